@@ -43,10 +43,19 @@ needs_apache = pytest.mark.skipif(
     not (shutil.which("apache2") and FPM and MOD_PHP and os.geteuid() == 0),
     reason="needs Debian's packages apache2, php-fpm and libapache2-mod-php, and root",
 )
-NOBODY = pwd.getpwnam("www-data")
+WWW_DATA = pwd.getpwnam("www-data")
 VOLUME, BRICK = "/var/www/html/drupal", "/gluster"
-_DEBIANS_MODULES = ("authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "dir", "mime")
-_MODULES = (*_DEBIANS_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
+_DEBIAN_DEFAULT_MODULES = (
+    "authz_core",
+    "authz_host",
+    "authz_user",
+    "authn_core",
+    "authn_file",
+    "auth_basic",
+    "dir",
+    "mime",
+)
+_MODULES = (*_DEBIAN_DEFAULT_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
 _PATHS = (
     get_document_root(),
     VOLUME,
@@ -66,7 +75,7 @@ _PATHS = (
     stall_probe.SOCKET_PATH,
     stall_probe.MARKER_PATH,
 )
-_MAIN = """ServerRoot {folder}
+_MAIN_CONFIG = """ServerRoot {folder}
 PidFile {folder}/pid
 DefaultRuntimeDir {folder}
 ServerName localhost
@@ -114,7 +123,7 @@ class Server:
             for name in names
         )
         parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
-        self.write("/apache2.conf", _MAIN.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
+        self.write("/apache2.conf", _MAIN_CONFIG.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
         pools = rendered.get("apache/fpm-pools.conf.j2", "")
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
@@ -130,10 +139,10 @@ class Server:
 
     def write(self, path: str, text: str) -> Path:
         """Write a file at a node's absolute ``path``."""
-        place = Path(f"{self.folder}{path}")
-        place.parent.mkdir(parents=True, exist_ok=True)
-        place.write_text(text)
-        return place
+        file = Path(f"{self.folder}{path}")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+        return file
 
     def publish(self, name: str, text: str) -> None:
         """Write a file below the DocumentRoot."""
@@ -164,10 +173,10 @@ class Server:
             else http.client.HTTPConnection(*address, **options)
         )
         connection.request(method, path, content, {name.replace("_", "-"): value for name, value in headers.items()})
-        answer = connection.getresponse()
-        body = answer.read().decode(errors="replace")
+        response = connection.getresponse()
+        body = response.read().decode(errors="replace")
         connection.close()
-        return answer.status, body, answer.headers
+        return response.status, body, response.headers
 
 
 @contextmanager
@@ -217,12 +226,12 @@ def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.P
 def _write_files(server: Server) -> None:
     server.write(str(live.STATUS_PAGE_PATH), "the state")
     server.publish("index.php", "the site")
-    users = server.write(STATUS_HTPASSWD_PATH, render_users())
-    os.chown(users, 0, NOBODY.pw_gid)
-    users.chmod(0o640)
+    htpasswd = server.write(STATUS_HTPASSWD_PATH, render_htpasswd())
+    os.chown(htpasswd, 0, WWW_DATA.pw_gid)
+    htpasswd.chmod(0o640)
     Path(f"{server.folder}{SOCKET}").parent.mkdir(parents=True)
     Path(f"{server.folder}{PHP_RUNTIME_DIR}").mkdir()
-    os.chown(f"{server.folder}{PHP_RUNTIME_DIR}", NOBODY.pw_uid, NOBODY.pw_gid)
+    os.chown(f"{server.folder}{PHP_RUNTIME_DIR}", WWW_DATA.pw_uid, WWW_DATA.pw_gid)
     request = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
     )
@@ -231,8 +240,8 @@ def _write_files(server: Server) -> None:
     )
 
 
-def render_users() -> str:
-    """Return the file that the step places, of the tests' password."""
+def render_htpasswd() -> str:
+    """Return the status page's password file for the tests' password."""
     with (
         tempfile.TemporaryDirectory() as secrets,
         patch.object(keys, "SECRETS_DIR", Path(secrets)),

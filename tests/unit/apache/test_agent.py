@@ -1,4 +1,4 @@
-"""The shell scripts that Pacemaker and systemd run on the nodes, run here with other programs in their places."""
+"""Apache's resource agent, run with fake programs in place of those that it calls."""
 
 import os
 import subprocess
@@ -16,8 +16,8 @@ STANDARD_AGENT = "/usr/lib/ocf/resource.d/heartbeat/apache"
 
 
 @pytest.fixture
-def here(tmp_path):
-    """Where a script's programs are, and what runs it there: its standard input, its environment."""
+def run_script(tmp_path):
+    """A function that runs a script with fake programs on its PATH. Its attributes add them and list their calls."""
 
     def run(text, *arguments, stdin="", **environment):
         (tmp_path / "script").write_text(text)
@@ -32,41 +32,43 @@ def here(tmp_path):
             check=False,
         )
 
-    run.program = lambda name, body=":": fake_program(tmp_path, name, f'echo "{name} $*" >> {tmp_path}/done\n{body}')
-    run.done = lambda: (tmp_path / "done").read_text().splitlines() if (tmp_path / "done").exists() else []
+    run.add_program = lambda name, body=":": fake_program(
+        tmp_path, name, f'echo "{name} $*" >> {tmp_path}/done\n{body}'
+    )
+    run.read_calls = lambda: (tmp_path / "done").read_text().splitlines() if (tmp_path / "done").exists() else []
     run.folder = tmp_path
     return run
 
 
-@pytest.mark.parametrize(("code", "passed"), [(6, 1), (0, 0), (1, 1), (2, 2), (5, 5), (7, 7), (8, 8)])
+@pytest.mark.parametrize(("stock_status", "expected_status"), [(6, 1), (0, 0), (1, 1), (2, 2), (5, 5), (7, 7), (8, 8)])
 def test_apache_resource_agent_reports_a_configuration_error_as_local_and_passes_other_exit_codes_on(
-    here, code, passed
+    run_script, stock_status, expected_status
 ):
-    here.program("apache-agent", f'echo "$OCF_RESKEY_configfile"; exit {code}')
+    run_script.add_program("apache-agent", f'echo "$OCF_RESKEY_configfile"; exit {stock_status}')
     text = render("apache/agent.sh.j2")
     assert text.count(STANDARD_AGENT) == 1
-    done = here(
-        text.replace(STANDARD_AGENT, str(here.folder / "apache-agent")), "monitor", OCF_RESKEY_configfile="x.conf"
+    result = run_script(
+        text.replace(STANDARD_AGENT, str(run_script.folder / "apache-agent")), "monitor", OCF_RESKEY_configfile="x.conf"
     )
-    assert (done.returncode, done.stdout) == (passed, "x.conf\n")
-    assert here.done() == ["apache-agent monitor"]
+    assert (result.returncode, result.stdout) == (expected_status, "x.conf\n")
+    assert run_script.read_calls() == ["apache-agent monitor"]
 
 
 @pytest.mark.parametrize(
-    ("action", "parent", "ended"),
+    ("action", "parent", "kills_workers"),
     [("start", "gone", True), ("start", "alive", False), ("start", None, True), ("stop", "gone", False)],
 )
-def test_apache_resource_agent_kills_orphaned_workers_only_before_a_start(here, action, parent, ended):
-    here.program("apache-agent", "exit 0")
-    here.program("pkill", "exit 1")
-    pid = here.folder / "apache2.pid"
+def test_apache_resource_agent_kills_orphaned_workers_only_before_a_start(run_script, action, parent, kills_workers):
+    run_script.add_program("apache-agent", "exit 0")
+    run_script.add_program("pkill", "exit 1")
+    pid = run_script.folder / "apache2.pid"
     if parent is not None:
         pid.write_text(f"{os.getpid() if parent == 'alive' else 99999999}\n")
-    text = render("apache/agent.sh.j2").replace(STANDARD_AGENT, str(here.folder / "apache-agent"))
-    done = here(text.replace("/run/apache2/apache2.pid", str(pid)), action, OCF_RESKEY_configfile="x.conf")
-    assert done.returncode == 0
-    killing = ["pkill -KILL -f apache2 .*-f x.conf( |$)"] if ended else []
-    assert here.done() == [*killing, f"apache-agent {action}"]
+    text = render("apache/agent.sh.j2").replace(STANDARD_AGENT, str(run_script.folder / "apache-agent"))
+    result = run_script(text.replace("/run/apache2/apache2.pid", str(pid)), action, OCF_RESKEY_configfile="x.conf")
+    assert result.returncode == 0
+    kill_calls = ["pkill -KILL -f apache2 .*-f x.conf( |$)"] if kills_workers else []
+    assert run_script.read_calls() == [*kill_calls, f"apache-agent {action}"]
 
 
 def test_apache_resource_agent_is_installed_where_pacemaker_looks_for_ocf_webha_apache():
@@ -87,15 +89,20 @@ def test_apache_resource_agent_has_a_shebang_and_valid_shell_syntax(template, va
 
 
 @pytest.mark.parametrize(
-    ("running", "page", "stock_agent_runs"), [(True, 0, False), (True, 22, True), (False, 0, True)]
+    ("is_running", "curl_status", "stock_agent_runs"), [(True, 0, False), (True, 22, True), (False, 0, True)]
 )
-def test_apache_monitor_skips_the_stock_resource_agent_only_if_apache_is_healthy(here, running, page, stock_agent_runs):
-    here.program("apache-agent", "exit 7")
-    here.program("curl", f"exit {page}")
-    (here.folder / "apache2.pid").write_text("42\n")
-    (here.folder / "42").mkdir()
-    (here.folder / "42/comm").write_text("apache2\n" if running else "bash\n")
-    text = render("apache/agent.sh.j2").replace(STANDARD_AGENT, str(here.folder / "apache-agent"))
-    text = text.replace("/run/apache2", str(here.folder)).replace("/proc", str(here.folder))
-    done = here(text, "monitor", OCF_RESKEY_configfile=__file__, OCF_RESKEY_statusurl="http://127.0.0.1/status")
-    assert (done.returncode, "apache-agent monitor" in here.done()) == (7 if stock_agent_runs else 0, stock_agent_runs)
+def test_apache_monitor_skips_the_stock_resource_agent_only_if_apache_is_healthy(
+    run_script, is_running, curl_status, stock_agent_runs
+):
+    run_script.add_program("apache-agent", "exit 7")
+    run_script.add_program("curl", f"exit {curl_status}")
+    (run_script.folder / "apache2.pid").write_text("42\n")
+    (run_script.folder / "42").mkdir()
+    (run_script.folder / "42/comm").write_text("apache2\n" if is_running else "bash\n")
+    text = render("apache/agent.sh.j2").replace(STANDARD_AGENT, str(run_script.folder / "apache-agent"))
+    text = text.replace("/run/apache2", str(run_script.folder)).replace("/proc", str(run_script.folder))
+    result = run_script(text, "monitor", OCF_RESKEY_configfile=__file__, OCF_RESKEY_statusurl="http://127.0.0.1/status")
+    assert (result.returncode, "apache-agent monitor" in run_script.read_calls()) == (
+        7 if stock_agent_runs else 0,
+        stock_agent_runs,
+    )

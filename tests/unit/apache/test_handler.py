@@ -13,29 +13,29 @@ from webha.settings.schema import Settings
 
 from ..prepared import planned
 
-NEW, OLD = WebNode(), WebNode("mod_php", is_running=True, htaccess="all")
+UNDEPLOYED, MOD_PHP = WebNode(), WebNode("mod_php", is_running=True, htaccess="all")
 FPM = WebNode("fpm", 9, is_running=True, htaccess="all")
 
 
-def choose(*nodes, rules="", **settings):
+def choose_tier(*nodes, rules="", **settings):
     return choose_web_tier(dict(zip("abc", nodes, strict=True)), Settings(settings), rules)
 
 
 @pytest.mark.parametrize(
     ("nodes", "settings", "tier"),
     [
-        ((NEW, NEW, NEW), {}, WebTier("fpm", 5)),
-        ((NEW, NEW, NEW), {"php_handler": "mod_php"}, WebTier("mod_php")),
-        ((NEW, NEW, NEW), {"rules": "php_flag engine on"}, WebTier("mod_php")),
-        ((NEW, OLD, OLD), {}, WebTier("mod_php")),
-        ((FPM, NEW, FPM), {}, WebTier("fpm", 9)),
-        ((OLD, OLD, WebNode("mod_php", htaccess="all")), {"php_handler": "fpm"}, WebTier("fpm", 0, ("a", "b"))),
+        ((UNDEPLOYED, UNDEPLOYED, UNDEPLOYED), {}, WebTier("fpm", 5)),
+        ((UNDEPLOYED, UNDEPLOYED, UNDEPLOYED), {"php_handler": "mod_php"}, WebTier("mod_php")),
+        ((UNDEPLOYED, UNDEPLOYED, UNDEPLOYED), {"rules": "php_flag engine on"}, WebTier("mod_php")),
+        ((UNDEPLOYED, MOD_PHP, MOD_PHP), {}, WebTier("mod_php")),
+        ((FPM, UNDEPLOYED, FPM), {}, WebTier("fpm", 9)),
+        ((MOD_PHP, MOD_PHP, WebNode("mod_php", htaccess="all")), {"php_handler": "fpm"}, WebTier("fpm", 0, ("a", "b"))),
         ((FPM, FPM, FPM), {"php_handler": "mod_php"}, WebTier("mod_php", 0, ("a", "b", "c"))),
         ((FPM, WebNode("fpm", 9, is_switching=True, htaccess="all"), FPM), {}, WebTier("fpm", 9, ("b",))),
     ],
 )
 def test_php_handler_and_cache_lifetime_follow_the_settings_or_else_what_the_cluster_runs(nodes, settings, tier):
-    assert choose(*nodes, **settings) == tier
+    assert choose_tier(*nodes, **settings) == tier
 
 
 @pytest.mark.parametrize(
@@ -46,23 +46,27 @@ def test_existing_cluster_applies_all_htaccess_rules_only_if_htaccess_is_set_to_
     configured, settings, htaccess, is_upgrade
 ):
     node = WebNode("fpm", 5, htaccess=configured)
-    tier = choose(node, NEW, node, **settings)
+    tier = choose_tier(node, UNDEPLOYED, node, **settings)
     assert (tier.htaccess, tier.is_upgrade) == (htaccess, is_upgrade)
 
 
 @pytest.mark.parametrize(
     ("nodes", "settings", "message"),
     [
-        ((OLD, OLD, None), {}, "cannot read Apache's configuration on c"),
-        ((FPM, OLD, OLD), {}, "interrupted .a has fpm, b has mod_php"),
-        ((OLD, OLD, OLD), {"php_handler": "fpm", "rules": "# php_flag\n  PHP_value a b"}, "line 2.*PHP_value"),
+        ((MOD_PHP, MOD_PHP, None), {}, "cannot read Apache's configuration on c"),
+        ((FPM, MOD_PHP, MOD_PHP), {}, "interrupted .a has fpm, b has mod_php"),
+        (
+            (MOD_PHP, MOD_PHP, MOD_PHP),
+            {"php_handler": "fpm", "rules": "# php_flag\n  PHP_value a b"},
+            "line 2.*PHP_value",
+        ),
         ((FPM, FPM, FPM), {"apache_modules": ["mpm_prefork"]}, "apache_modules has mpm_prefork"),
-        ((OLD, OLD, OLD), {"page_cache_seconds": 5}, "needs PHP-FPM"),
+        ((MOD_PHP, MOD_PHP, MOD_PHP), {"page_cache_seconds": 5}, "needs PHP-FPM"),
     ],
 )
 def test_php_handler_choice_is_refused_for_conflicting_settings_or_inconsistent_nodes(nodes, settings, message):
     with pytest.raises(ValueError, match=message):
-        choose(*nodes, **settings)
+        choose_tier(*nodes, **settings)
 
 
 def test_apache_body_limit_and_request_timeout_follow_the_php_settings():
@@ -72,23 +76,23 @@ def test_apache_body_limit_and_request_timeout_follow_the_php_settings():
 
 
 def test_web_configuration_fact_reads_the_deployed_php_handler_and_cache_lifetime(tmp_path):
-    def read():
+    def read_fact():
         command = re.sub(r"/(etc|run|var)/", rf"{tmp_path}\g<0>", WebConfiguration().command())
         return WebConfiguration().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())
 
-    def write(path, text="", time=1000):
+    def write_file(path, text="", time=1000):
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_text(text)
         os.utime(tmp_path / path, (time, time))
 
-    assert read() == NEW
-    write("etc/apache2/sites-available/webha-health.conf")
-    assert read() == WebNode("mod_php")
+    assert read_fact() == UNDEPLOYED
+    write_file("etc/apache2/sites-available/webha-health.conf")
+    assert read_fact() == WebNode("mod_php")
     rendered = {template: text for _, template, _, text in planned("tasks/apache.py").rendered}
-    write("etc/apache2/conf-available/webha-server.conf", rendered["apache/webha-server.conf.j2"])
-    write("etc/php/8.4/fpm/php.ini")
-    write("run/php/php8.4-fpm.pid", time=4e9)
-    assert read() == WebNode("fpm", 5, htaccess="all")
-    write("run/php/php8.4-fpm.pid")
-    write("var/lib/webha/php-switch")
-    assert read() == WebNode("fpm", 5, is_switching=True, stale_fpm=("8.4",), htaccess="all")
+    write_file("etc/apache2/conf-available/webha-server.conf", rendered["apache/webha-server.conf.j2"])
+    write_file("etc/php/8.4/fpm/php.ini")
+    write_file("run/php/php8.4-fpm.pid", time=4e9)
+    assert read_fact() == WebNode("fpm", 5, htaccess="all")
+    write_file("run/php/php8.4-fpm.pid")
+    write_file("var/lib/webha/php-switch")
+    assert read_fact() == WebNode("fpm", 5, is_switching=True, stale_fpm=("8.4",), htaccess="all")

@@ -26,7 +26,7 @@ RewriteRule . /index.php [L]
 </IfModule>
 # END WordPress
 """
-OWN_RULES = r"""Redirect 301 /old /new
+CUSTOM_RULES = r"""Redirect 301 /old /new
 RedirectMatch 301 ^/index\.php/(.*) /$1
 Header set X-Team web
 <FilesMatch "\.php$">
@@ -82,7 +82,7 @@ def server(request, tmp_path_factory):
         yield server
 
 
-@pytest.fixture(params=[OWN_RULES, OWN_RULES + STANDARD_RULES], ids=["own rules", "own and standard rules"])
+@pytest.fixture(params=[CUSTOM_RULES, CUSTOM_RULES + STANDARD_RULES], ids=["own rules", "own and standard rules"])
 def site(server, request):
     server.publish(".htaccess", adapt_top_level_file(request.param, "", WORDPRESS))
     yield server
@@ -136,11 +136,11 @@ def test_upload_folder_is_denied_only_if_its_htaccess_has_a_blocking_rule_that_a
     server.publish(f"{folder}/.htaccess", text)
     for path in (f"{folder}/a.pdf", f"{folder}/deep/er/a b.pdf", f"{UPLOADS}/beside.pdf"):
         server.publish(path, "<?php echo 6 * 7;")
-    answers = [server.ask(path)[:2] for path in (f"/{folder}/a.pdf", f"//{folder}/./deep/%65r/a%20b.pdf")]
+    responses = [server.ask(path)[:2] for path in (f"/{folder}/a.pdf", f"//{folder}/./deep/%65r/a%20b.pdf")]
     if name in GUARDS:
-        assert [status for status, _ in answers] == [403, 403]
+        assert [status for status, _ in responses] == [403, 403]
     else:
-        assert answers == [(200, "<?php echo 6 * 7;")] * 2
+        assert responses == [(200, "<?php echo 6 * 7;")] * 2
     assert server.ask(f"/{UPLOADS}/beside.pdf")[0] == 200
     assert closes_folder(text.encode()) == (name in GUARDS), "the status agrees with Apache"
 
@@ -186,7 +186,7 @@ def test_wordpress_core_scripts_in_subfolders_are_executed(server):
     assert server.ask("/wp-includes/js/tinymce/wp-tinymce.php")[:2] == (200, "42")
 
 
-@pytest.mark.parametrize("rules", ["", OWN_RULES + STANDARD_RULES], ids=["standard rules", "own rules"])
+@pytest.mark.parametrize("rules", ["", CUSTOM_RULES + STANDARD_RULES], ids=["standard rules", "own rules"])
 def test_webp_version_of_an_image_is_served_unless_the_original_is_denied(server, rules):
     server.publish("wp-content/plugins/webp-converter-for-media/readme.txt", "")
     server.publish(f"{UPLOADS}/denied/.htaccess", "deny from all")

@@ -1,4 +1,4 @@
-"""A limit of PHP's that another one makes useless is said."""
+"""The warning about an upload limit that post_max_size makes ineffective."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from webha.settings.schema import Settings
 
 
 @pytest.mark.parametrize(
-    ("own", "said"),
+    ("php_settings", "warns"),
     [
         ({}, False),
         ({"upload_max_filesize": "256M"}, True),
@@ -15,12 +15,12 @@ from webha.settings.schema import Settings
         ({"upload_max_filesize": 268435456}, True),
         ({"upload_max_filesize": "256M", "post_max_size": "256M"}, False),
         ({"upload_max_filesize": "256M", "post_max_size": "0"}, False),
-        ({"upload_max_filesize": "16M", "post_max_size": None}, True),  # PHP's own: 8M
-        ({"upload_max_filesize": None, "post_max_size": "1M"}, True),  # PHP's own: 2M
+        ({"upload_max_filesize": "16M", "post_max_size": None}, True),  # PHP's default: 8M
+        ({"upload_max_filesize": None, "post_max_size": "1M"}, True),  # PHP's default: 2M
         ({"upload_max_filesize": "much"}, False),  # PHP itself refuses that
     ],
 )
-def test_warning_is_shown_if_upload_max_filesize_exceeds_post_max_size(own, said):
-    words = upload_limit_warning(Settings({"php_settings": own}).php_settings)
-    assert bool(words) is said
-    assert not said or "set post_max_size to" in words
+def test_warning_is_shown_if_upload_max_filesize_exceeds_post_max_size(php_settings, warns):
+    warning = upload_limit_warning(Settings({"php_settings": php_settings}).php_settings)
+    assert bool(warning) is warns
+    assert not warns or "set post_max_size to" in warning

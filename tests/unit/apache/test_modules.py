@@ -1,4 +1,4 @@
-"""Apache's modules: PHP's is on, in processes, whatever somebody switched to."""
+"""Apache's modules: PHP and its MPM are enabled, whatever was changed by hand."""
 
 import hashlib
 import subprocess
@@ -15,14 +15,14 @@ from ..captured_facts import CONVERGED, fact
 from ..stubs import fake_program, given, perform
 
 SITE = "<VirtualHost *:80>\n"
-RIGHT = FileState("644", "root:root", hashlib.sha256(SITE.encode()).hexdigest())
-WANTED = list_required_modules(["rewrite"], 13)
+DEPLOYED_SITE_FILE = FileState("644", "root:root", hashlib.sha256(SITE.encode()).hexdigest())
+REQUIRED_MODULES = list_required_modules(["rewrite"], 13)
 
 
-def sites(*enabled):
+def run_sites_operation(*enabled):
     server = ApacheState(True, True, frozenset(enabled), frozenset({"webha"}), 1000.0, 900.0)
-    files = {"/etc/apache2/sites-available/webha.conf": RIGHT}
-    return perform(operations.sites, {"webha": SITE}, {}, WANTED, 8081, facts={Apache: server, Files: files})
+    files = {"/etc/apache2/sites-available/webha.conf": DEPLOYED_SITE_FILE}
+    return perform(operations.sites, {"webha": SITE}, {}, REQUIRED_MODULES, 8081, facts={Apache: server, Files: files})
 
 
 @pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
@@ -44,19 +44,19 @@ def test_required_apache_modules_always_include_php_and_the_prefork_mpm(debian, 
 @pytest.mark.parametrize(
     ("enabled", "idle"),
     [
-        (WANTED, True),
-        ((*WANTED, "ssl"), True),
+        (REQUIRED_MODULES, True),
+        ((*REQUIRED_MODULES, "ssl"), True),
         (("rewrite", "mpm_prefork"), False),  # a2dismod php8.4
         (("rewrite", "mpm_event"), False),  # and a2enmod mpm_event
-        ((*WANTED, "mpm_worker"), False),
+        ((*REQUIRED_MODULES, "mpm_worker"), False),
     ],
 )
 def test_apache_modules_are_corrected_if_one_is_disabled_or_another_mpm_is_enabled(enabled, idle):
-    assert sites(*enabled).idle is idle
+    assert run_sites_operation(*enabled).idle is idle
 
 
 def test_mpm_event_is_disabled_before_mpm_prefork_is_enabled(tmp_path):
-    """Run on a folder in the place of /etc/apache2: a2enmod refuses one MPM beside another."""
+    """a2enmod refuses to enable a second MPM. A temporary folder stands in for /etc/apache2."""
     configuration, tools, log = tmp_path / "apache2", tmp_path / "bin", tmp_path / "log"
     for folder in ("mods-enabled", "sites-available", "sites-enabled"):
         (configuration / folder).mkdir(parents=True)
@@ -65,12 +65,12 @@ def test_mpm_event_is_disabled_before_mpm_prefork_is_enabled(tmp_path):
     for name in ("a2enmod", "a2dismod", "a2ensite", "apache2"):
         fake_program(tools, name, f'case $1 in -t) ;; *) echo {name} "$@" >> {log};; esac')
     environment = {"PATH": f"{tools}:/usr/sbin:/usr/bin:/sbin:/bin"}
-    for command in sites("rewrite", "mpm_event").commands:
+    for command in run_sites_operation("rewrite", "mpm_event").commands:
         text = command.get_raw_value().replace("/etc/apache2", str(configuration))
-        done = subprocess.run(
+        result = subprocess.run(
             ["sh", "-c", text], input=given(command), env=environment, capture_output=True, text=True, check=False
         )
-        assert (done.returncode, done.stderr) == (0, "")
+        assert (result.returncode, result.stderr) == (0, "")
     assert log.read_text().splitlines() == 2 * [
         "a2dismod -q -f mpm_event",
         "a2enmod -q alias env mpm_prefork php8.4 rewrite setenvif",
@@ -90,23 +90,23 @@ def test_running_mpm_is_parsed_from_apache_server_status(status, mpm):
 
 def test_captured_apache_of_a_deployed_node_runs_the_configured_prefork_mpm():
     for suite in CONVERGED:
-        one = fact(suite, "apache")
-        assert one.mpm == "mpm_prefork" in one.modules
-        assert not one.has_mpm_mismatch
+        server = fact(suite, "apache")
+        assert server.mpm == "mpm_prefork" in server.modules
+        assert not server.has_mpm_mismatch
 
 
-def in_force(mpm, changed_at=900.0):
-    server = ApacheState(True, True, frozenset(WANTED), frozenset({"webha"}), 1000.0, changed_at, mpm=mpm)
+def run_reload_operation(mpm, changed_at=900.0):
+    server = ApacheState(True, True, frozenset(REQUIRED_MODULES), frozenset({"webha"}), 1000.0, changed_at, mpm=mpm)
     return perform(operations.reload_apache, 8081, facts={Apache: server})
 
 
 def test_apache_with_the_wrong_mpm_is_restarted_instead_of_reloaded():
-    """Seen on 2.4: AH00534, "The MPM cannot be changed during restart"; nothing runs then, and nobody said so."""
+    """Seen on 2.4: AH00534, "The MPM cannot be changed during restart"; Apache then exits without a report."""
     for changed_at in (900.0, 2000.0):
-        end, back = in_force("mpm_event", changed_at).texts
-        assert "kill -TERM" in end
-        assert "USR1" not in end
-        assert "Pacemaker to start Apache again" in back
-    assert in_force("mpm_prefork").idle
-    assert in_force(None).idle
-    assert "kill -USR1" in in_force("mpm_prefork", 2000.0).text
+        stop_command, wait_command = run_reload_operation("mpm_event", changed_at).texts
+        assert "kill -TERM" in stop_command
+        assert "USR1" not in stop_command
+        assert "Pacemaker to start Apache again" in wait_command
+    assert run_reload_operation("mpm_prefork").idle
+    assert run_reload_operation(None).idle
+    assert "kill -USR1" in run_reload_operation("mpm_prefork", 2000.0).text

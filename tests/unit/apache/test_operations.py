@@ -1,3 +1,5 @@
+"""The operations for Apache's sites, its reload and its handover to Pacemaker."""
+
 import hashlib
 from dataclasses import replace
 
@@ -24,10 +26,12 @@ SERVER = ApacheState(
 )
 VHOST = File("/etc/apache2/sites-available/webha.conf", "<VirtualHost>")
 RULES = File("/etc/apache2/conf-available/webha-protection.conf", "<Directory>")
-RIGHT = {one.path: FileState("644", "root:root", hashlib.sha256(one.raw).hexdigest()) for one in (VHOST, RULES)}
+DEPLOYED_FILES = {
+    file.path: FileState("644", "root:root", hashlib.sha256(file.raw).hexdigest()) for file in (VHOST, RULES)
+}
 
 
-def sites(server, files=RIGHT):
+def run_sites_operation(server, files=DEPLOYED_FILES):
     return perform(
         apache.sites,
         {"webha": VHOST.content},
@@ -39,38 +43,38 @@ def sites(server, files=RIGHT):
 
 
 def test_apache_sites_change_only_if_they_differ_and_are_validated_before_they_are_applied():
-    assert sites(SERVER).idle
+    assert run_sites_operation(SERVER).idle
     for server, files in (
-        (SERVER, RIGHT | {VHOST.path: ABSENT}),
-        (SERVER, RIGHT | {RULES.path: ABSENT}),
-        (replace(SERVER, confs=frozenset()), RIGHT),
-        (replace(SERVER, modules=frozenset()), RIGHT),
-        (replace(SERVER, sites=frozenset()), RIGHT),
-        (replace(SERVER, sites=frozenset({"webha", "000-default"})), RIGHT),
+        (SERVER, DEPLOYED_FILES | {VHOST.path: ABSENT}),
+        (SERVER, DEPLOYED_FILES | {RULES.path: ABSENT}),
+        (replace(SERVER, confs=frozenset()), DEPLOYED_FILES),
+        (replace(SERVER, modules=frozenset()), DEPLOYED_FILES),
+        (replace(SERVER, sites=frozenset()), DEPLOYED_FILES),
+        (replace(SERVER, sites=frozenset({"webha", "000-default"})), DEPLOYED_FILES),
     ):
-        done = sites(server, files)
-        assert done.text.index("check -t") < done.text.rindex("apply /etc/apache2")
+        outcome = run_sites_operation(server, files)
+        assert outcome.text.index("check -t") < outcome.text.rindex("apply /etc/apache2")
     assert all(
-        sites(*unknown).refused
-        for unknown in ((None, RIGHT), (SERVER, None), (replace(SERVER, installed=False), RIGHT))
+        run_sites_operation(*facts).refused
+        for facts in ((None, DEPLOYED_FILES), (SERVER, None), (replace(SERVER, installed=False), DEPLOYED_FILES))
     )
 
 
 def test_apache_unit_is_handed_to_pacemaker_once_and_an_unknown_state_is_refused():
-    def handed_over(server):
+    def run_handover(server):
         return perform(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
 
-    assert handed_over(SERVER).idle
-    assert "systemctl start apache2.service" in handed_over(replace(SERVER, handed=False)).text
-    assert handed_over(replace(SERVER, handed=None)).refused
-    assert handed_over(None).refused
+    assert run_handover(SERVER).idle
+    assert "systemctl start apache2.service" in run_handover(replace(SERVER, handed=False)).text
+    assert run_handover(replace(SERVER, handed=None)).refused
+    assert run_handover(None).refused
 
 
 def test_apache_is_reloaded_only_if_it_runs_with_an_outdated_configuration():
-    def reloaded(server):
+    def run_reload(server):
         return perform(apache.reload_apache, 8081, facts={Apache: server})
 
-    assert reloaded(SERVER).idle
-    assert reloaded(replace(SERVER, running=False, changed_at=2000.0)).idle
-    assert "kill -USR1" in reloaded(replace(SERVER, changed_at=2000.0)).text
-    assert reloaded(None).refused
+    assert run_reload(SERVER).idle
+    assert run_reload(replace(SERVER, running=False, changed_at=2000.0)).idle
+    assert "kill -USR1" in run_reload(replace(SERVER, changed_at=2000.0)).text
+    assert run_reload(None).refused

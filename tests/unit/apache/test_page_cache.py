@@ -71,7 +71,7 @@ def server(tmp_path_factory):
 
 
 @pytest.fixture
-def short_lived():
+def short_cache_server():
     with run_apache(app="php", page_cache_seconds=2) as server:
         server.publish("index.php", PAGE)
         yield server
@@ -99,15 +99,15 @@ def test_page_cache_key_consists_of_scheme_host_path_and_query(server):
 
 @pytest.mark.parametrize(("path", "script"), [("/seen?a=b%20c", "/index.php"), ("/other.php?a=b%20c", "/other.php")])
 def test_php_sees_the_original_url_and_no_cookies_behind_the_page_cache(server, path, script):
-    seen = json.loads(fetch(server, path, Cookie="_ga=1"))
-    assert (seen["REQUEST_URI"], seen["QUERY_STRING"]) == (path, "a=b%20c")
-    assert (seen["SCRIPT_NAME"], seen["PHP_SELF"], seen["SCRIPT_FILENAME"]) == (
+    server_variables = json.loads(fetch(server, path, Cookie="_ga=1"))
+    assert (server_variables["REQUEST_URI"], server_variables["QUERY_STRING"]) == (path, "a=b%20c")
+    assert (server_variables["SCRIPT_NAME"], server_variables["PHP_SELF"], server_variables["SCRIPT_FILENAME"]) == (
         script,
         script,
         f"{server.root}{script}",
     )
-    assert not seen.get("PATH_INFO")
-    assert "HTTP_COOKIE" not in seen
+    assert not server_variables.get("PATH_INFO")
+    assert "HTTP_COOKIE" not in server_variables
 
 
 @pytest.mark.parametrize(
@@ -140,11 +140,11 @@ def test_cached_page_cannot_be_fetched_through_its_internal_cache_url(server):
     assert (status, body == page) == (404, False)
 
 
-def test_only_one_of_many_concurrent_requests_refreshes_an_expired_cached_page(short_lived):
-    old = fetch(short_lived, "/crowd?sleep=1500000")
+def test_only_one_of_many_concurrent_requests_refreshes_an_expired_cached_page(short_cache_server):
+    old = fetch(short_cache_server, "/crowd?sleep=1500000")
     time.sleep(3)
     with ThreadPoolExecutor(12) as pool:
-        pages = set(pool.map(lambda _: fetch(short_lived, "/crowd?sleep=1500000"), range(12)))
+        pages = set(pool.map(lambda _: fetch(short_cache_server, "/crowd?sleep=1500000"), range(12)))
     assert len(pages - {old}) == 1
 
 
@@ -171,27 +171,27 @@ def test_varying_or_unbuffered_response_is_not_shared_between_concurrent_visitor
         assert list(pool.map(fetch_language, ("de", "en", "es"))) == ["de", "en", "es"]
 
 
-def test_page_cache_seconds_caps_the_applications_max_age(short_lived):
-    first = fetch(short_lived, "/")
+def test_page_cache_seconds_caps_the_applications_max_age(short_cache_server):
+    first = fetch(short_cache_server, "/")
     time.sleep(3)
-    assert fetch(short_lived, "/") != first
+    assert fetch(short_cache_server, "/") != first
 
 
-def test_expired_cached_page_is_served_only_after_a_500_or_while_php_is_down(short_lived):
-    pages = {status: fetch(short_lived, f"/{status}") for status in (500, 403, 404, 503, "down")}
+def test_expired_cached_page_is_served_only_after_a_500_or_while_php_is_down(short_cache_server):
+    pages = {status: fetch(short_cache_server, f"/{status}") for status in (500, 403, 404, 503, "down")}
     time.sleep(3)
-    short_lived.publish("status", "500")
-    assert fetch(short_lived, "/500") == pages[500]
+    short_cache_server.publish("status", "500")
+    assert fetch(short_cache_server, "/500") == pages[500]
     for status in (403, 404, 503):
-        short_lived.publish("status", str(status))
+        short_cache_server.publish("status", str(status))
         if status == 503:
-            code, _, headers = short_lived.ask("/503")
+            code, _, headers = short_cache_server.ask("/503")
             assert (code, headers["Location"]) == (307, "/503")
-        assert short_lived.ask(f"/{status}")[:2] == (status, f"failed with {status}")
-    short_lived.fpm.terminate()
-    short_lived.fpm.wait(30)
-    assert fetch(short_lived, "/down") == pages["down"]
-    assert short_lived.ask("/never-seen")[0] == 503
+        assert short_cache_server.ask(f"/{status}")[:2] == (status, f"failed with {status}")
+    short_cache_server.fpm.terminate()
+    short_cache_server.fpm.wait(30)
+    assert fetch(short_cache_server, "/down") == pages["down"]
+    assert short_cache_server.ask("/never-seen")[0] == 503
 
 
 @pytest.mark.parametrize(
@@ -212,12 +212,12 @@ def test_conditional_request_does_not_change_the_cached_page_for_the_next_visito
     assert fetch(server, path) == "the page"
 
 
-def test_cached_page_keeps_its_body_and_status_after_a_refresh(short_lived):
-    short_lived.publish("index.php", VALIDATED_PAGE)
+def test_cached_page_keeps_its_body_and_status_after_a_refresh(short_cache_server):
+    short_cache_server.publish("index.php", VALIDATED_PAGE)
     paths = ["/jsonapi?type=application/vnd.api%2Bjson", "/feed/?type=text/xml&early"]
     for pause in (0, 0, 3, 0, 3, 0):
         time.sleep(pause)
-        assert [short_lived.ask(path)[:2] for path in paths] == [(200, "the page")] * 2
+        assert [short_cache_server.ask(path)[:2] for path in paths] == [(200, "the page")] * 2
 
 
 def test_a_cached_page_is_answered_with_304_if_the_browser_has_it(server):
@@ -244,12 +244,12 @@ def test_page_that_becomes_private_or_crashes_after_its_first_output_is_not_cach
     assert "HIT" not in "".join(server.ask(f"/{name}")[2].get("X-Cache", "") for _ in range(2))
 
 
-def test_page_truncated_by_a_php_error_does_not_replace_the_cached_copy(short_lived):
-    short_lived.publish("index.php", PUBLIC + "is_file(__DIR__ . '/broken') && missing_function(); echo 'end';")
-    good = fetch(short_lived, "/")
-    short_lived.publish("broken", "")
+def test_page_truncated_by_a_php_error_does_not_replace_the_cached_copy(short_cache_server):
+    short_cache_server.publish("index.php", PUBLIC + "is_file(__DIR__ . '/broken') && missing_function(); echo 'end';")
+    good = fetch(short_cache_server, "/")
+    short_cache_server.publish("broken", "")
     time.sleep(3)
-    assert [fetch(short_lived, "/") for _ in range(2)] == [good, good]
+    assert [fetch(short_cache_server, "/") for _ in range(2)] == [good, good]
 
 
 @pytest.mark.parametrize("ending", ["echo 'a'; echo ob_get_clean(), 'b';", "echo 'x'; ob_clean(); echo 'ab';"])

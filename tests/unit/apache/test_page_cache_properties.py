@@ -38,7 +38,7 @@ echo json_encode([
 ]);
 """
 PATHS = ("/public/a", "/public/a?b", "/api/a", "/missing/a", "/language/a", "/private/a", "/silent/a", "/late/a")
-ODDITIES = (
+REQUEST_VARIATIONS = (
     *({"method": method} for method in ("HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PURGE")),
     *({name: '"1"'} for name in ("If_None_Match", "If_Match", "If_Range")),
     *({name: "Mon, 01 Jan 2024 00:00:00 GMT"} for name in ("If_Modified_Since", "If_Unmodified_Since")),
@@ -66,8 +66,8 @@ def check_random_requests(server, seed):
         path = f"{generator.choice(PATHS)}{seed}"
         request = {"Host": "site"} | {
             name: value
-            for oddity in generator.sample(ODDITIES, generator.randint(1, 3))
-            for name, value in oddity.items()
+            for variation in generator.sample(REQUEST_VARIATIONS, generator.randint(1, 3))
+            for name, value in variation.items()
         }
         history.append((path, request))
         server.ask(path, "http", **request)

@@ -58,11 +58,11 @@ def test_php_overload_answers_503_while_static_files_and_health_checks_are_serve
             assert server.ask("/?alive", "health")[1] == "alive"
             time.sleep(0.2)
         server.publish("go", "")
-        answers = [request.result() for request in requests]
-    assert sorted(status for status, _, _ in answers) == [200] * 4 + [503] * 256
-    labels = {(head["Retry-After"], head["X-Webha-State"]) for status, _, head in answers if status == 503}
+        responses = [request.result() for request in requests]
+    assert sorted(status for status, _, _ in responses) == [200] * 4 + [503] * 256
+    labels = {(headers["Retry-After"], headers["X-Webha-State"]) for status, _, headers in responses if status == 503}
     assert labels == {("10", "overloaded")}
-    assert any("Service Unavailable" in body for _, body, _ in answers) == server.is_fpm, "Apache's own 503"
+    assert any("Service Unavailable" in body for _, body, _ in responses) == server.is_fpm, "Apache's own 503"
     assert server.ask("/visitor.php")[0] == 200
     assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
 

@@ -34,18 +34,18 @@ class Storage:
     """The volume and the database, as the probe and the page see them."""
 
     def __init__(self, server: Server) -> None:
-        self.server, self.answers = server, Event()
-        self.answers.set()
+        self.server, self.is_responsive = server, Event()
+        self.is_responsive.set()
 
     @contextmanager
     def stall(self) -> Iterator[None]:
-        self.answers.clear()
+        self.is_responsive.clear()
         self.server.publish("stall", "")
         try:
             yield
         finally:
             (self.server.root / "stall").unlink()
-            self.answers.set()
+            self.is_responsive.set()
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def storage(monkeypatch: pytest.MonkeyPatch) -> Iterator[Storage]:
         def answer_probes() -> None:
             with suppress(OSError):  # the listener is shut down
                 while True:
-                    stall_probe.answer_waiting_clients(listener, storage.answers.wait)
+                    stall_probe.answer_waiting_clients(listener, storage.is_responsive.wait)
 
         thread = Thread(target=answer_probes)
         thread.start()
@@ -163,8 +163,8 @@ def test_only_drupal_css_and_js_aggregates_are_served_directly_from_the_brick() 
 def test_top_level_htaccess_still_applies_to_drupal_css_aggregates(added: str, status: int, body: str) -> None:
     with serve_aggregate() as server:
         server.publish(".htaccess", htaccess.adapt_top_level_file(f"{TEMPLATE}{added}\n", TEMPLATE, APPS["drupal"]))
-        answer = server.ask(f"/{STYLE}")
-        assert (answer[0], answer[1] if status == 200 else "") == (status, body)
+        response = server.ask(f"/{STYLE}")
+        assert (response[0], response[1] if status == 200 else "") == (status, body)
 
 
 @pytest.mark.parametrize("rules", ["Require ip 192.0.2.1", "RewriteEngine On\nRewriteRule ^ - [F]"])

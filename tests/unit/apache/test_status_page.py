@@ -1,4 +1,4 @@
-"""Who gets the status page, asked of a real Apache with the site's own virtual hosts."""
+"""Access to the status page, with a real Apache and the site's virtual hosts."""
 
 import re
 from collections.abc import Iterator
@@ -12,15 +12,15 @@ from webha_node.site.webroot import get_document_root
 from webha_node.system.commands import wait_until
 
 from ..prepared import SECRETS
-from .real_server import NOBODY, Server, needs_apache, run_apache
+from .real_server import WWW_DATA, Server, needs_apache, run_apache
 
 pytestmark = needs_apache
 
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    with run_apache() as running:
-        yield running
+    with run_apache() as running_server:
+        yield running_server
 
 
 PASSWORD = SECRETS["WEBHA_STATUS_PAGE_PASSWORD"]
@@ -30,15 +30,15 @@ def test_apache_workers_run_as_www_data_and_the_status_password_file_has_mode_64
     server.ask("/")
     (parent,) = (server.folder / "pid").read_text().split()
     children = Path(f"/proc/{parent}/task/{parent}/children").read_text().split()
-    # One that has just begun is root for a moment.
-    assert wait_until(lambda: {Path(f"/proc/{one}").stat().st_uid for one in children} == {NOBODY.pw_uid}, 20, 0.05)
+    # A worker that has just started runs as root for a moment.
+    assert wait_until(lambda: {Path(f"/proc/{pid}").stat().st_uid for pid in children} == {WWW_DATA.pw_uid}, 20, 0.05)
     assert Path(f"{server.folder}{STATUS_HTPASSWD_PATH}").stat().st_mode & 0o777 == 0o640
 
 
 def test_status_page_requires_the_correct_password(server: Server) -> None:
     assert server.ask("/webha-status/", password=PASSWORD)[:2] == (200, "the state")
-    for wrong in ("", "x"):
-        status, body, headers = server.ask("/webha-status/", password=wrong)
+    for wrong_password in ("", "x"):
+        status, body, headers = server.ask("/webha-status/", password=wrong_password)
         assert status == 401
         assert headers["WWW-Authenticate"].startswith("Basic")
         assert "the state" not in body

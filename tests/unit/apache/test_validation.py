@@ -16,11 +16,11 @@ def check_site_after_boot(folder, content):
     """Run the check with an empty /run, as on a node where Apache has not started since the boot."""
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode:
         pytest.skip("needs a mount namespace")
-    trial = build_sites_validator("rewrite", "", 1)
+    validator = build_sites_validator("rewrite", "", 1)
     candidate = folder / "sites"
     candidate.write_text(f"site sites webha {b64encode(content.encode()).decode()}\n")
-    script = f"mount -t tmpfs none /run\n{trial.script}"
-    command = ["unshare", "--mount", "sh", "-euc", script, "sh", candidate, *trial.arguments]
+    script = f"mount -t tmpfs none /run\n{validator.script}"
+    command = ["unshare", "--mount", "sh", "-euc", script, "sh", candidate, *validator.arguments]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 

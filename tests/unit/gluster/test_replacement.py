@@ -1,4 +1,4 @@
-"""A new machine under the name of a member of the pool: how it is recognised, and what it is given."""
+"""Replacing and removing Gluster nodes: peer identity, brick moves and pending heals."""
 
 import subprocess
 from dataclasses import replace
@@ -14,68 +14,68 @@ from webha.ground import probe
 from webha.run.remote import NodeRunner
 
 from ..stubs import NAMES, execute, fake_program, perform
-from .test_gluster import store, volume
+from .test_gluster import make_volume, store
 
 A, B, C = NAMES
 UUIDS = dict(zip(NAMES, ("aaaa", "bbbb", "cccc"), strict=True))
 BRICKS = tuple(f"{name}:/gluster" for name in NAMES)
-WHERE = {"brick": "/gluster", "root": "/srv/www"}
+PATHS = {"brick": "/gluster", "root": "/srv/www"}
 
 
 def member(name, **changes):
-    peers = tuple(PoolMember((one,), True, "3", uuid) for one, uuid in UUIDS.items() if one != name)
-    whole = store(
+    peers = tuple(PoolMember((peer,), True, "3", uuid) for peer, uuid in UUIDS.items() if peer != name)
+    healthy = store(
         pool=peers,
         uuid=UUIDS[name],
         operating="110000",
         known={"fs_ha": "1"},
-        volumes=(volume(bricks=BRICKS),),
+        volumes=(make_volume(bricks=BRICKS),),
         brick="used",
     )
-    return replace(whole, **changes)
+    return replace(healthy, **changes)
 
 
-NEW = store(glusterd="inactive", pool=None, volumes=None, brick="absent")
+NEW_MACHINE = store(glusterd="inactive", pool=None, volumes=None, brick="absent")
 
 
-def stores(**changes):
+def make_cluster_states(**changes):
     return {name: member(name) for name in NAMES} | changes
 
 
 def test_healthy_gluster_pool_reports_no_replacement_machine():
-    assert identity.describe_replacement_machines(stores()) == []
+    assert identity.describe_replacement_machines(make_cluster_states()) == []
 
 
-@pytest.mark.parametrize("new", [NEW, store(uuid="dddd"), member(B, replacing=True)])
-def test_new_machine_with_a_gluster_peers_name_is_reported_with_the_replace_command(new):
-    (said,) = identity.describe_replacement_machines(stores(nodoha2=new))
-    assert said.startswith("nodoha2 is a new machine")
-    assert "tasks/replace.py --data node=nodoha2" in said
+@pytest.mark.parametrize("new_state", [NEW_MACHINE, store(uuid="dddd"), member(B, replacing=True)])
+def test_new_machine_with_a_gluster_peers_name_is_reported_with_the_replace_command(new_state):
+    (message,) = identity.describe_replacement_machines(make_cluster_states(nodoha2=new_state))
+    assert message.startswith("nodoha2 is a new machine")
+    assert "tasks/replace.py --data node=nodoha2" in message
 
 
 def test_nodes_of_an_interrupted_first_deploy_are_not_reported_as_replacement_machines():
-    """Whoever was probed has the identity that the pool knows; whoever was not is not known."""
+    """A probed node has the UUID that the pool knows, and the pool does not know a node that was not probed."""
     first = store(uuid="aaaa", pool=(PoolMember((B,), True, "3", "bbbb"),))
     assert identity.describe_replacement_machines({A: first, B: store(uuid="bbbb"), C: store(brick="absent")}) == []
 
 
-@pytest.mark.parametrize("silent", [None, store(pool=None, volumes=None)])
-def test_unreachable_node_is_not_reported_as_a_replacement_machine(silent):
-    assert identity.describe_replacement_machines({A: silent, B: silent, C: silent}) == []
+@pytest.mark.parametrize("unreachable", [None, store(pool=None, volumes=None)])
+def test_unreachable_node_is_not_reported_as_a_replacement_machine(unreachable):
+    assert identity.describe_replacement_machines({A: unreachable, B: unreachable, C: unreachable}) == []
 
 
 def test_replacement_machine_adopts_the_gluster_uuid_that_its_peers_know():
-    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW))
+    verdict = identity.decide_uuid_adoption(B, make_cluster_states(nodoha2=NEW_MACHINE))
     assert (verdict.action, verdict.uuid, verdict.operating) == ("adopt", "bbbb", "110000")
     assert dict(verdict.peers) == {A: "aaaa", C: "cccc"}
 
 
 def test_existing_gluster_peer_keeps_its_uuid():
-    assert identity.decide_uuid_adoption(B, stores()).action == "nothing"
+    assert identity.decide_uuid_adoption(B, make_cluster_states()).action == "nothing"
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         ({B: None}, "cannot read the state of glusterd on nodoha2"),
         ({C: member(C, pool=None)}, "glusterd on nodoha3 does not answer"),
@@ -83,25 +83,27 @@ def test_existing_gluster_peer_keeps_its_uuid():
         ({C: member(C, pool=(PoolMember((B,), True, "3", "eeee"),))}, "by different UUIDs"),
     ],
 )
-def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_has_another_pool(changes, words):
-    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW) | changes)
+def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_has_another_pool(changes, message):
+    verdict = identity.decide_uuid_adoption(B, make_cluster_states(nodoha2=NEW_MACHINE) | changes)
     assert verdict.action == "refuse"
-    assert words in verdict.reason
+    assert message in verdict.reason
 
 
 def test_gluster_uuid_adoption_writes_the_info_and_peer_files_in_glusterds_format(tmp_path, monkeypatch):
-    where = {**WHERE, "brick": f"{tmp_path}/brick"}
-    (command,) = perform(replacement.adopt_peer_uuid, NAMES, on=B, peers=stores(nodoha2=NEW), **where).commands
+    paths = {**PATHS, "brick": f"{tmp_path}/brick"}
+    (command,) = perform(
+        replacement.adopt_peer_uuid, NAMES, on=B, peers=make_cluster_states(nodoha2=NEW_MACHINE), **paths
+    ).commands
     for name in ("systemctl", "sync"):
         fake_program(tmp_path / "bin", name, "exit 0")
     text = command.get_raw_value().replace("/var/lib", str(tmp_path))
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:/usr/bin:/bin")
     command.get_raw_value = lambda: text
-    done = execute(command)
-    assert done.returncode == 0, done.stderr
+    result = execute(command)
+    assert result.returncode == 0, result.stderr
     glusterd = tmp_path / "glusterd"
     assert (glusterd / "glusterd.info").read_text() == "UUID=bbbb\noperating-version=110000\n"
-    assert {one.name: one.read_text() for one in (glusterd / "peers").iterdir()} == {
+    assert {file.name: file.read_text() for file in (glusterd / "peers").iterdir()} == {
         "aaaa": "uuid=aaaa\nstate=3\nhostname1=nodoha\n",
         "cccc": "uuid=cccc\nstate=3\nhostname1=nodoha3\n",
     }
@@ -119,7 +121,12 @@ def runner(monkeypatch):
 @pytest.mark.parametrize("brick", ["absent", "empty"])
 def test_empty_brick_is_reset_after_glusterd_restarts_and_all_peers_reconnect(runner, brick):
     restart, wait, reset = perform(
-        replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=member(B, brick=brick)), **WHERE
+        replacement.reset_empty_brick,
+        "fs_ha",
+        NAMES,
+        on=B,
+        peers=make_cluster_states(nodoha2=member(B, brick=brick)),
+        **PATHS,
     ).commands
     assert "systemctl restart glusterd.service" in restart.get_raw_value()
     wait.function()
@@ -133,67 +140,71 @@ def test_empty_brick_is_reset_after_glusterd_restarts_and_all_peers_reconnect(ru
 
 @pytest.mark.usefixtures("runner")
 def test_brick_in_use_is_reset_only_if_its_replacement_was_interrupted():
-    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(), **WHERE).idle
-    cut_off = stores(nodoha2=member(B, replacing=True))
-    outcome = perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=cut_off, **WHERE)
+    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(), **PATHS).idle
+    interrupted = make_cluster_states(nodoha2=member(B, replacing=True))
+    outcome = perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=interrupted, **PATHS)
     assert "reset-brick" in outcome.commands[-1].get_raw_value()
 
 
-@pytest.mark.parametrize("new", [None, member(B, brick="foreign")])
-def test_brick_reset_is_refused_if_the_directory_has_foreign_files_or_cannot_be_read(new):
-    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=stores(nodoha2=new), **WHERE).refused
+@pytest.mark.parametrize("new_state", [None, member(B, brick="foreign")])
+def test_brick_reset_is_refused_if_the_directory_has_foreign_files_or_cannot_be_read(new_state):
+    assert perform(
+        replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(nodoha2=new_state), **PATHS
+    ).refused
 
 
-def healed(**debts):
-    return perform(replacement.wait_for_heal, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | debts)
+def run_wait_for_heal(**pending_heals):
+    return perform(
+        replacement.wait_for_heal, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | pending_heals
+    )
 
 
 def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown():
-    assert healed().idle
-    assert "all files to heal" in healed(nodoha={B: 3}).text
-    assert "all files to heal" in healed(nodoha3=None).text
+    assert run_wait_for_heal().idle
+    assert "all files to heal" in run_wait_for_heal(nodoha={B: 3}).text
+    assert "all files to heal" in run_wait_for_heal(nodoha3=None).text
 
 
 def test_pending_gluster_heals_are_reported_except_those_for_the_lost_node():
     assert identity.describe_pending_heals({A: {B: 7}, C: {B: 7}}, (B,)) == []
-    (said,) = identity.describe_pending_heals({A: {B: 7, C: 2}, C: {}}, (B,))
-    assert said.startswith("nodoha3 lacks 2 files that nodoha has")
+    (message,) = identity.describe_pending_heals({A: {B: 7, C: 2}, C: {}}, (B,))
+    assert message.startswith("nodoha3 lacks 2 files that nodoha has")
     assert "cannot tell" in identity.describe_pending_heals({A: None, C: {}}, (B,))[0]
 
 
 def test_pending_heals_per_node_are_counted_from_the_bricks_xattrop_index(tmp_path):
-    """Of three files one is owed to the second brick, one to the second and the third, and one to nobody any more."""
-    owed = {
+    """One file is pending for the second brick, one for the second and third, and one is already healed."""
+    pending_attributes = {
         "01aa1111": ("fs_ha-client-1=0x000000010000000000000000",),
         "02bb2222": ("fs_ha-client-1=0x000000000000000000000001", "fs_ha-client-2=0x000000020000000000000000"),
         "03cc3333": ("fs_ha-client-1=0x000000000000000000000000",),
     }
     index = tmp_path / ".glusterfs/indices/xattrop"
     index.mkdir(parents=True)
-    for name in (*owed, "xattrop-base"):
+    for name in (*pending_attributes, "xattrop-base"):
         (index / name).touch()
-    said = "".join(
-        f'[ "$one" != ../../{name[:2]}/{name[2:4]}/{name} ] || printf "# file: '
-        f'$one\\n{"".join(f"trusted.afr.{line}{chr(92)}n" for line in lines)}\\n"\n'
-        for name, lines in owed.items()
+    getfattr_cases = "".join(
+        f'[ "$path" != ../../{name[:2]}/{name[2:4]}/{name} ] || printf "# file: '
+        f'$path\\n{"".join(f"trusted.afr.{line}{chr(92)}n" for line in lines)}\\n"\n'
+        for name, lines in pending_attributes.items()
     )
-    fake_program(tmp_path / "bin", "getfattr", f"for one; do\n{said}done")
+    fake_program(tmp_path / "bin", "getfattr", f"for path; do\n{getfattr_cases}done")
     script = _COUNT_PENDING_HEALS_SCRIPT.format(brick=tmp_path, volume="fs_ha")
-    done = subprocess.run(
+    result = subprocess.run(
         ["sh", "-c", script], env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"}, capture_output=True, text=True, check=True
     )
     answers = probe.Answers(
         bricks=probe.Answer("fs_ha-client-0 nodoha\nfs_ha-client-1 nodoha2\nfs_ha-client-2 nodoha3", 0),
-        owed=probe.Answer(done.stdout, 0),
+        owed=probe.Answer(result.stdout, 0),
     )
     assert PendingHeals().answer(answers) == {B: 2, C: 1}
 
 
-VOLUME = volume(bricks=BRICKS)
+VOLUME = make_volume(bricks=BRICKS)
 
 
 @pytest.mark.parametrize(
-    ("names", "wanted"),
+    ("names", "expected"),
     [
         ((A, B, C, "d"), {}),
         ((A, "d", C), {f"{B}:/gluster": "d:/gluster"}),
@@ -201,39 +212,41 @@ VOLUME = volume(bricks=BRICKS)
         ((A, C), {f"{B}:/gluster": ""}),
     ],
 )
-def test_removed_nodes_brick_moves_to_a_node_without_a_brick_or_is_dropped(names, wanted):
-    assert identity.plan_brick_moves(VOLUME, names, "/gluster") == wanted
+def test_removed_nodes_brick_moves_to_a_node_without_a_brick_or_is_dropped(names, expected):
+    assert identity.plan_brick_moves(VOLUME, names, "/gluster") == expected
 
 
 def test_nodes_that_lack_the_existing_gluster_volume_are_listed_as_nodes_to_add():
-    assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=NEW)) == [B]
-    assert identity.find_nodes_to_add("fs_ha", stores(nodoha2=member(B, replacing=True), nodoha3=None)) == [B]
+    assert identity.find_nodes_to_add("fs_ha", make_cluster_states(nodoha2=NEW_MACHINE)) == [B]
+    assert identity.find_nodes_to_add(
+        "fs_ha", make_cluster_states(nodoha2=member(B, replacing=True), nodoha3=None)
+    ) == [B]
     assert (
-        identity.find_nodes_to_add("fs_ha", stores())
-        == identity.find_nodes_to_add("fs_ha", dict.fromkeys(NAMES, NEW))
+        identity.find_nodes_to_add("fs_ha", make_cluster_states())
+        == identity.find_nodes_to_add("fs_ha", dict.fromkeys(NAMES, NEW_MACHINE))
         == []
     )
 
 
 def test_brick_reset_skips_a_node_that_only_mounts_the_volume():
-    four = stores(d=member(B, brick="absent"))
-    assert identity.decide_brick_reset("d", "fs_ha", "/gluster", four).action == "nothing"
+    four_nodes = make_cluster_states(d=member(B, brick="absent"))
+    assert identity.decide_brick_reset("d", "fs_ha", "/gluster", four_nodes).action == "nothing"
 
 
-class Pool:
-    """What is run on which node, noted instead of done."""
+class RecordingRunner:
+    """A NodeRunner that records each node's commands instead of running them."""
 
     def __init__(self, output):
-        self.done, self.output = [], output
+        self.commands, self.output = [], output
 
     def run(self, name, command, _seconds=120):
-        self.done.append((name, command.get_raw_value()))
+        self.commands.append((name, command.get_raw_value()))
         return self.output
 
 
-def left(monkeypatch, nodes, peers, output="committed"):
-    pool = Pool(output)
-    monkeypatch.setattr(replacement, "NodeRunner", lambda: pool)
+def run_peer_removal(monkeypatch, nodes, peers, output="committed"):
+    runner = RecordingRunner(output)
+    monkeypatch.setattr(replacement, "NodeRunner", lambda: runner)
     options = {"auth.ssl-allow": "all"}
     outcome = perform(
         replacement.remove_departed_peers,
@@ -242,77 +255,85 @@ def left(monkeypatch, nodes, peers, output="committed"):
         aliases={},
         options=options,
         peers=peers,
-        **WHERE,
+        **PATHS,
     )
-    for one in outcome.commands:
-        if isinstance(one, FunctionCommand):
-            one.function()
-    return outcome, pool.done
+    for command in outcome.commands:
+        if isinstance(command, FunctionCommand):
+            command.function()
+    return outcome, runner.commands
 
 
 def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_gluster_pool(monkeypatch):
-    encrypted = volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
-    there = {A: member(A, volumes=(encrypted,)), C: member(C, volumes=(encrypted,)), "d": NEW}
-    _, done = left(monkeypatch, (A, "d", C), there)
-    lets, room, probe_, waits, move, unmark, *detach = done
-    assert lets[1].endswith("webha fs_ha auth.ssl-allow all")
-    assert room[0] == "d"
-    assert "lost+found" in room[1]
-    assert probe_[1].endswith("webha d nodoha")
-    assert move[1].endswith("webha fs_ha nodoha2:/gluster d:/gluster")
-    assert (waits[0], unmark[0]) == ("d", "d")
-    assert f"rm {replacement.REPLACING_MARKER_PATH}" in unmark[1]
-    assert all("peer detach" in text and text.endswith("webha nodoha2") for _, text in detach)
-    assert [name for name, _ in detach][:2] == [A, C]
+    encrypted = make_volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
+    states = {A: member(A, volumes=(encrypted,)), C: member(C, volumes=(encrypted,)), "d": NEW_MACHINE}
+    _, commands = run_peer_removal(monkeypatch, (A, "d", C), states)
+    allow_command, prepare_command, probe_command, wait_command, move_command, unmark_command, *detach_commands = (
+        commands
+    )
+    assert allow_command[1].endswith("webha fs_ha auth.ssl-allow all")
+    assert prepare_command[0] == "d"
+    assert "lost+found" in prepare_command[1]
+    assert probe_command[1].endswith("webha d nodoha")
+    assert move_command[1].endswith("webha fs_ha nodoha2:/gluster d:/gluster")
+    assert (wait_command[0], unmark_command[0]) == ("d", "d")
+    assert f"rm {replacement.REPLACING_MARKER_PATH}" in unmark_command[1]
+    assert all("peer detach" in text and text.endswith("webha nodoha2") for _, text in detach_commands)
+    assert [name for name, _ in detach_commands][:2] == [A, C]
 
 
 def test_half_failed_replace_brick_keeps_the_replacement_marker_on_the_new_node(monkeypatch):
-    _, done = left(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW}, output="")
-    (prepare,) = [text for name, text in done if name == "d" and replacement.REPLACING_MARKER_PATH in text]
+    _, commands = run_peer_removal(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW_MACHINE}, output="")
+    (prepare,) = [text for name, text in commands if name == "d" and replacement.REPLACING_MARKER_PATH in text]
     assert f": > {replacement.REPLACING_MARKER_PATH}" in prepare
 
 
 def test_gluster_server_quorum_is_suspended_while_a_lost_nodes_brick_is_replaced(monkeypatch):
-    guarded = volume(bricks=BRICKS, **{"cluster.server-quorum-type": "server"})
-    there = {A: member(A, volumes=(guarded,)), C: member(C, volumes=(guarded,)), "d": NEW}
-    _, (first, *_, last) = left(monkeypatch, (A, "d", C), there)
+    with_server_quorum = make_volume(bricks=BRICKS, **{"cluster.server-quorum-type": "server"})
+    states = {
+        A: member(A, volumes=(with_server_quorum,)),
+        C: member(C, volumes=(with_server_quorum,)),
+        "d": NEW_MACHINE,
+    }
+    _, (first, *_, last) = run_peer_removal(monkeypatch, (A, "d", C), states)
     assert first[1].endswith("cluster.server-quorum-type none")
     assert last[1].endswith("cluster.server-quorum-type server")
 
 
 def test_next_run_detaches_a_removed_gluster_peer_that_one_node_still_knows(monkeypatch):
-    moved = volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
-    there = {A: member(A, volumes=(moved,), pool=()), C: member(C, volumes=(moved,))}
-    _, done = left(monkeypatch, (A, C), there)
-    assert [name for name, text in done if text.endswith("webha nodoha2")] == [A, C]
+    moved = make_volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
+    states = {A: member(A, volumes=(moved,), pool=()), C: member(C, volumes=(moved,))}
+    _, commands = run_peer_removal(monkeypatch, (A, C), states)
+    assert [name for name, text in commands if text.endswith("webha nodoha2")] == [A, C]
 
 
 def test_gluster_pool_is_unchanged_if_no_node_was_removed(monkeypatch):
-    outcome, done = left(monkeypatch, NAMES, stores())
+    outcome, commands = run_peer_removal(monkeypatch, NAMES, make_cluster_states())
     assert outcome.idle
-    assert done == []
+    assert commands == []
 
 
-@pytest.mark.parametrize("there", ["nodoha2:/gluster", "nodoha20:/gluster", None])
-def test_replace_brick_is_skipped_only_if_volume_info_shows_that_the_old_brick_is_gone(tmp_path, there):
-    """glusterd is asked first, and one that does not answer has said nothing."""
+@pytest.mark.parametrize("listed_brick", ["nodoha2:/gluster", "nodoha20:/gluster", None])
+def test_replace_brick_is_skipped_only_if_volume_info_shows_that_the_old_brick_is_gone(tmp_path, listed_brick):
+    """If glusterd does not answer, the brick does not count as moved."""
     log = tmp_path / "log"
-    info = f"echo 'Brick2: {there}'" if there else "exit 1"
+    info = f"echo 'Brick2: {listed_brick}'" if listed_brick else "exit 1"
     fake_program(tmp_path / "bin", "gluster", f'case "$*" in *info*) {info};; *) echo "$*" >> {log};; esac')
     script = replacement._MOVE_BRICK_SCRIPT.replace("180", "0")
-    done = subprocess.run(
+    result = subprocess.run(
         ["sh", "-euc", script, "webha", "fs_ha", "nodoha2:/gluster", "d:/gluster"],
         env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"},
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr
     moved = log.read_text() if log.exists() else ""
-    assert ("replace-brick fs_ha nodoha2:/gluster d:/gluster commit force" in moved) == (there != "nodoha20:/gluster")
+    assert ("replace-brick fs_ha nodoha2:/gluster d:/gluster commit force" in moved) == (
+        listed_brick != "nodoha20:/gluster"
+    )
 
 
 def test_gluster_uuid_adoption_ignores_other_new_machines():
-    assert identity.decide_uuid_adoption("d", stores(d=NEW, e=NEW)).action == "nothing"
-    verdict = identity.decide_uuid_adoption(B, stores(nodoha2=NEW, e=NEW))
+    assert identity.decide_uuid_adoption("d", make_cluster_states(d=NEW_MACHINE, e=NEW_MACHINE)).action == "nothing"
+    verdict = identity.decide_uuid_adoption(B, make_cluster_states(nodoha2=NEW_MACHINE, e=NEW_MACHINE))
     assert (verdict.uuid, [name for name, _ in verdict.peers]) == ("bbbb", [A, C])

@@ -1,3 +1,5 @@
+"""The operations for Gluster's pool, volume, brick directory and mount."""
+
 import pytest
 
 from webha.gluster import operations as gluster
@@ -7,20 +9,20 @@ from webha.ground import shell
 
 from ..captured_facts import CONVERGED, fact
 from ..stubs import NAMES, execute, fake_program, perform
-from .test_gluster import pool, store, volume
+from .test_gluster import make_pool, make_volume, store
 
 ALIASES = {name: (f"10.0.0.{133 + i}",) for i, name in enumerate(NAMES)}
-WHERE = {"brick": "/gluster", "root": "/srv/www"}
+PATHS = {"brick": "/gluster", "root": "/srv/www"}
 BRICKS = tuple(f"{name}:/gluster" for name in NAMES)
-FULL = pool("nodoha2", "nodoha3")
+FULL_POOL = make_pool("nodoha2", "nodoha3")
 
 
-def peers(one, on="nodoha"):
-    return perform(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: one})
+def run_peers(pool, on="nodoha"):
+    return perform(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: pool})
 
 
 def test_missing_gluster_peers_are_probed_by_name_and_awaited():
-    first, second, wait = peers(()).texts
+    first, second, wait = run_peers(()).texts
     assert first.endswith("webha nodoha2")
     assert second.endswith("webha nodoha3")
     assert "peer probe" in first
@@ -28,128 +30,128 @@ def test_missing_gluster_peers_are_probed_by_name_and_awaited():
 
 
 def test_second_node_probes_the_first_by_name_if_gluster_knows_only_its_address():
-    probe, _ = peers(pool("10.0.0.133", "nodoha3"), on="nodoha2").texts
+    probe, _ = run_peers(make_pool("10.0.0.133", "nodoha3"), on="nodoha2").texts
     assert probe.endswith("webha nodoha")
 
 
 def test_complete_gluster_pool_is_unchanged_and_a_disconnected_peer_is_awaited():
-    assert peers(FULL).idle
-    (wait,) = peers((FULL[0], PoolMember(("nodoha3",), False, "3"))).texts
+    assert run_peers(FULL_POOL).idle
+    (wait,) = run_peers((FULL_POOL[0], PoolMember(("nodoha3",), False, "3"))).texts
     assert "all peers to connect" in wait
     assert "peer probe" not in wait
 
 
-@pytest.mark.parametrize("one", [None, pool("stranger")])
-def test_gluster_peers_operation_refuses_an_unreadable_pool_or_a_foreign_peer(one):
-    assert peers(one).refused
+@pytest.mark.parametrize("pool", [None, make_pool("stranger")])
+def test_gluster_peers_operation_refuses_an_unreadable_pool_or_a_foreign_peer(pool):
+    assert run_peers(pool).refused
 
 
-def volumes(*stores, options=None):
-    everyone = dict(zip(NAMES, stores, strict=True))
-    return perform(gluster.volume, "fs_ha", NAMES, options=options or {}, peers=everyone, **WHERE)
+def run_volume(*states, options=None):
+    states_by_node = dict(zip(NAMES, states, strict=True))
+    return perform(gluster.volume, "fs_ha", NAMES, options=options or {}, peers=states_by_node, **PATHS)
 
 
 def test_gluster_volume_is_created_then_configured_then_started():
-    one = store(brick="empty")
-    create, options, start = volumes(one, one, one, options={"b": "2", "a": "1"}).texts
+    state = store(brick="empty")
+    create, options, start = run_volume(state, state, state, options={"b": "2", "a": "1"}).texts
     assert create.endswith(f"webha fs_ha replica 3 {' '.join(BRICKS)}")
     assert options.endswith("webha fs_ha a 1 b 2")
     assert "volume start" in start
 
 
 def test_only_gluster_volume_options_that_differ_are_set():
-    one = store(volumes=(volume(bricks=BRICKS, a="1", b="2"),))
-    (command,) = volumes(one, one, one, options={"a": "1", "b": "3"}).texts
+    state = store(volumes=(make_volume(bricks=BRICKS, a="1", b="2"),))
+    (command,) = run_volume(state, state, state, options={"a": "1", "b": "3"}).texts
     assert command.endswith("webha fs_ha b 3")
-    assert volumes(one, one, one, options={"a": "1", "b": "2"}).idle
+    assert run_volume(state, state, state, options={"a": "1", "b": "2"}).idle
 
 
 def test_stopped_gluster_volume_is_started_and_a_running_one_is_unchanged():
-    stopped = store(volumes=(volume("Stopped", BRICKS),))
-    (command,) = volumes(stopped, stopped, stopped).texts
+    stopped = store(volumes=(make_volume("Stopped", BRICKS),))
+    (command,) = run_volume(stopped, stopped, stopped).texts
     assert "volume start" in command
-    assert volumes(*[store(volumes=(volume(bricks=BRICKS),))] * 3).idle
+    assert run_volume(*[store(volumes=(make_volume(bricks=BRICKS),))] * 3).idle
 
 
 @pytest.mark.parametrize(
-    "one", [None, store(volumes=None), store(brick="foreign"), store(brick="used"), store(volumes=(volume(),))]
+    "state", [None, store(volumes=None), store(brick="foreign"), store(brick="used"), store(volumes=(make_volume(),))]
 )
-def test_gluster_volume_operation_refuses_unknown_nodes_and_foreign_data(one):
-    assert volumes(store(brick="empty"), store(brick="empty"), one).refused
+def test_gluster_volume_operation_refuses_unknown_nodes_and_foreign_data(state):
+    assert run_volume(store(brick="empty"), store(brick="empty"), state).refused
 
 
 @pytest.mark.parametrize(("brick", "idle"), [("absent", False), ("empty", True), ("used", True), ("foreign", True)])
 def test_brick_directory_is_created_only_if_it_is_missing(brick, idle):
-    done = perform(gluster.brick_directory, facts={Gluster: store(brick=brick)}, **WHERE)
-    assert done.idle is idle
-    assert idle or "mkdir" in done.text
+    outcome = perform(gluster.brick_directory, facts={Gluster: store(brick=brick)}, **PATHS)
+    assert outcome.idle is idle
+    assert idle or "mkdir" in outcome.text
 
 
 def test_brick_directory_is_created_with_its_parents_and_mode_755(tmp_path):
     (command,) = perform(
-        gluster.brick_directory, facts={Gluster: store(brick="absent")}, **WHERE | {"brick": str(tmp_path / "a/b/c")}
+        gluster.brick_directory, facts={Gluster: store(brick="absent")}, **PATHS | {"brick": str(tmp_path / "a/b/c")}
     ).commands
-    done = execute(command)
-    assert (done.returncode, done.stderr) == (0, "")
-    assert [oct((tmp_path / one).stat().st_mode & 0o777) for one in ("a", "a/b", "a/b/c")] == ["0o755"] * 3
+    result = execute(command)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert [oct((tmp_path / folder).stat().st_mode & 0o777) for folder in ("a", "a/b", "a/b/c")] == ["0o755"] * 3
 
 
-def seal(one, **where):
-    return perform(gluster.immutable_mountpoint, facts={Gluster: one}, **WHERE | where)
+def run_immutable_mountpoint(state, **paths):
+    return perform(gluster.immutable_mountpoint, facts={Gluster: state}, **PATHS | paths)
 
 
 def test_mount_point_that_is_already_immutable_is_unchanged():
-    assert seal(store(sealed=True)).idle
-    assert seal(store(sealed=True, mounted="fuse.glusterfs")).idle
+    assert run_immutable_mountpoint(store(sealed=True)).idle
+    assert run_immutable_mountpoint(store(sealed=True, mounted="fuse.glusterfs")).idle
 
 
 def test_mount_point_in_use_is_made_immutable_through_a_bind_mount():
-    assert "mount --bind" in seal(store(sealed=False, mounted="fuse.glusterfs")).text
-    assert "mount --bind" not in seal(store(sealed=None)).text
+    assert "mount --bind" in run_immutable_mountpoint(store(sealed=False, mounted="fuse.glusterfs")).text
+    assert "mount --bind" not in run_immutable_mountpoint(store(sealed=None)).text
 
 
 def test_files_in_the_unmounted_docroot_cause_a_refusal_and_are_kept(tmp_path):
     (tmp_path / "precious").write_text("x")
-    (command,) = seal(store(sealed=False), root=str(tmp_path)).commands
-    done = execute(command)
-    assert done.returncode == 1
-    assert f"refused: {tmp_path} has files that exist on this node only" in done.stderr
+    (command,) = run_immutable_mountpoint(store(sealed=False), root=str(tmp_path)).commands
+    result = execute(command)
+    assert result.returncode == 1
+    assert f"refused: {tmp_path} has files that exist on this node only" in result.stderr
     assert (tmp_path / "precious").exists()
 
 
-def mounted(one):
-    return perform(gluster.mount_volume, "srv-www.mount", facts={Gluster: one}, **WHERE)
+def run_mount_volume(state):
+    return perform(gluster.mount_volume, "srv-www.mount", facts={Gluster: state}, **PATHS)
 
 
 def test_working_gluster_mount_is_unchanged():
-    assert mounted(store(mounted="fuse.glusterfs", reachable=True)).idle
+    assert run_mount_volume(store(mounted="fuse.glusterfs", reachable=True)).idle
 
 
-@pytest.mark.parametrize(("kind", "detached"), [("fuse.glusterfs", True), (None, False)])
-def test_dead_gluster_mount_is_lazily_unmounted_and_mounted_again(kind, detached):
-    done = mounted(store(mounted=kind, reachable=False))
-    assert ("umount -l /srv/www" in done.text) is detached
-    assert "systemctl start" in done.texts[1]
+@pytest.mark.parametrize(("file_system", "detached"), [("fuse.glusterfs", True), (None, False)])
+def test_dead_gluster_mount_is_lazily_unmounted_and_mounted_again(file_system, detached):
+    outcome = run_mount_volume(store(mounted=file_system, reachable=False))
+    assert ("umount -l /srv/www" in outcome.text) is detached
+    assert "systemctl start" in outcome.texts[1]
 
 
-@pytest.mark.parametrize("kind", ["ext4", "nfs4"])
-def test_gluster_mount_is_refused_if_another_file_system_is_mounted_at_the_docroot(kind):
-    assert f"is a mount of type {kind}" in mounted(store(mounted=kind, reachable=True)).refused
+@pytest.mark.parametrize("file_system", ["ext4", "nfs4"])
+def test_gluster_mount_is_refused_if_another_file_system_is_mounted_at_the_docroot(file_system):
+    assert f"is a mount of type {file_system}" in run_mount_volume(store(mounted=file_system, reachable=True)).refused
 
 
 @pytest.mark.parametrize("operation", [gluster.brick_directory, gluster.immutable_mountpoint])
 def test_brick_and_mount_operations_refuse_if_the_gluster_state_cannot_be_read(operation):
-    assert perform(operation, facts={Gluster: None}, **WHERE).refused
-    assert mounted(None).refused
+    assert perform(operation, facts={Gluster: None}, **PATHS).refused
+    assert run_mount_volume(None).refused
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_gluster_operations_change_nothing_on_a_fully_deployed_node(suite):
-    one = fact(suite, "gluster")
-    assert peers(one.pool).idle
-    assert seal(one).idle
-    assert mounted(one).idle
-    assert volumes(one, one, one, options={"network.ping-timeout": "10"}).idle
+    state = fact(suite, "gluster")
+    assert run_peers(state.pool).idle
+    assert run_immutable_mountpoint(state).idle
+    assert run_mount_volume(state).idle
+    assert run_volume(state, state, state, options={"network.ping-timeout": "10"}).idle
 
 
 def test_gluster_change_command_is_retried_after_a_failure_and_reports_a_timeout(tmp_path):

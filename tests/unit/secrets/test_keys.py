@@ -1,4 +1,4 @@
-"""What is kept on the control machine of keys and certificates, and with which rights."""
+"""The keys and certificates that are stored on the control machine, and their permissions."""
 
 import os
 from datetime import UTC, datetime, timedelta
@@ -17,10 +17,10 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def ours(names: list[str] = NAMES) -> str:
-    found = keys.build_site_pem("self-signed", "hacloud", names, None, None)
-    assert found is not None
-    return found
+def build_self_signed_pem(names: list[str] = NAMES) -> str:
+    pem = keys.build_site_pem("self-signed", "hacloud", names, None, None)
+    assert pem is not None
+    return pem
 
 
 def test_no_certificate_or_secrets_folder_is_created_if_https_is_off(folder: Path) -> None:
@@ -29,15 +29,15 @@ def test_no_certificate_or_secrets_folder_is_created_if_https_is_off(folder: Pat
 
 
 def test_self_signed_site_certificate_is_generated_once_and_readable_only_by_its_owner(folder: Path) -> None:
-    before = os.umask(0)
+    old_umask = os.umask(0)
     try:
-        first = ours()
+        first = build_self_signed_pem()
     finally:
-        os.umask(before)
-    assert ours() == first
+        os.umask(old_umask)
+    assert build_self_signed_pem() == first
     assert first.startswith("# Written by pyinfra-webha")
-    found = {one.name: one.stat().st_mode & 0o777 for one in (folder / "secrets").iterdir()}
-    assert found == {"ca.pem": 0o600, "ca.crt": 0o600, "site.pem": 0o600}
+    modes = {file.name: file.stat().st_mode & 0o777 for file in (folder / "secrets").iterdir()}
+    assert modes == {"ca.pem": 0o600, "ca.crt": 0o600, "site.pem": 0o600}
     assert (folder / "secrets").stat().st_mode & 0o777 == 0o700
     assert "PRIVATE KEY" not in (folder / "secrets/ca.crt").read_text()
     assert (
@@ -47,45 +47,45 @@ def test_self_signed_site_certificate_is_generated_once_and_readable_only_by_its
 
 
 def test_site_certificate_is_reissued_by_the_same_ca_for_new_names_or_near_expiry(folder: Path) -> None:
-    first, authority = ours(), (folder / "secrets/ca.pem").read_text()
-    second = ours(["www.example.com"])
+    first, ca_pair = build_self_signed_pem(), (folder / "secrets/ca.pem").read_text()
+    second = build_self_signed_pem(["www.example.com"])
     assert second != first
     assert certificates.parse_pem_certificates(second)[0].names == {"www.example.com"}
-    old = certificates.issue_certificate(authority, NAMES, datetime.now(UTC) - timedelta(days=800))
+    old = certificates.issue_certificate(ca_pair, NAMES, datetime.now(UTC) - timedelta(days=800))
     (folder / "secrets/site.pem").write_text(old)
-    assert old not in ours()
+    assert old not in build_self_signed_pem()
     assert (folder / "secrets/site.pem").stat().st_mode & 0o777 == 0o600
-    assert (folder / "secrets/ca.pem").read_text() == authority
+    assert (folder / "secrets/ca.pem").read_text() == ca_pair
 
 
 @pytest.mark.parametrize(("file", "content"), [("ca.pem", "no key"), ("ca.pem", ""), ("site.pem", "")])
 def test_corrupt_or_empty_pem_file_in_secrets_raises_an_error_that_names_the_file(
     folder: Path, file: str, content: str
 ) -> None:
-    ours()
+    build_self_signed_pem()
     (folder / "secrets" / file).write_text(content)
     with pytest.raises(ValueError, match=f"secrets/{file}"):
-        ours()
+        build_self_signed_pem()
 
 
 def test_exported_ca_certificate_has_no_private_key_whatever_the_order_in_ca_pem(folder: Path) -> None:
-    ours()
+    build_self_signed_pem()
     key, begin, certificate = (folder / "secrets/ca.pem").read_text().partition("-----BEGIN CERTIFICATE-----")
     (folder / "secrets/ca.pem").write_text(begin + certificate + key)
     (folder / "secrets/ca.crt").unlink()
-    ours()
+    build_self_signed_pem()
     assert (folder / "secrets/ca.crt").read_text() == begin + certificate
 
 
 def test_site_pem_signed_by_a_foreign_ca_is_not_overwritten(folder: Path) -> None:
-    ours()
-    theirs = certificates.issue_certificate(
+    build_self_signed_pem()
+    foreign_pair = certificates.issue_certificate(
         certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)
     )
-    (folder / "secrets/site.pem").write_text(theirs)
+    (folder / "secrets/site.pem").write_text(foreign_pair)
     with pytest.raises(ValueError, match=r"secrets/site.pem is signed by .*theirs.*https = 'files'"):
-        ours()
-    assert (folder / "secrets/site.pem").read_text() == theirs
+        build_self_signed_pem()
+    assert (folder / "secrets/site.pem").read_text() == foreign_pair
 
 
 def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: Path) -> None:
@@ -95,14 +95,14 @@ def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: 
     key, begin, chain = pair.partition("-----BEGIN CERTIFICATE-----")
     (folder / "key.pem").write_text(key)
     (folder / "chain.pem").write_text(f"some words\n{begin}{chain}")
-    found = keys.build_site_pem("files", "hacloud", NAMES, "chain.pem", "key.pem")
-    assert found is not None
-    assert found.partition("\n")[2] == pair
+    pem = keys.build_site_pem("files", "hacloud", NAMES, "chain.pem", "key.pem")
+    assert pem is not None
+    assert pem.partition("\n")[2] == pair
     assert not (folder / "secrets").exists()
 
 
 @pytest.mark.parametrize(
-    ("chain", "key", "words"),
+    ("chain", "key", "message"),
     [
         (None, "key.pem", "https_certificate and https_key name the files"),
         ("nowhere.pem", "nowhere.pem", "nowhere.pem: cannot be read on this machine"),
@@ -110,10 +110,10 @@ def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: 
     ],
 )
 def test_unset_missing_or_invalid_https_certificate_file_is_refused(
-    folder: Path, chain: str | None, key: str, words: str
+    folder: Path, chain: str | None, key: str, message: str
 ) -> None:
     (folder / "bad.pem").write_text("bad")
-    with pytest.raises(ValueError, match=words):
+    with pytest.raises(ValueError, match=message):
         keys.build_site_pem("files", "hacloud", NAMES, chain, key)
 
 

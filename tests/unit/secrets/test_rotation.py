@@ -1,4 +1,4 @@
-"""What lies in secrets/ while keys are made anew, stage by stage, and after a run that was cut off."""
+"""The content of secrets/ at each stage of a rotation, and after an interrupted one."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -12,7 +12,7 @@ from webha.secrets.decisions import find_foreign_ca_problems
 from webha.settings.schema import find_invalid_value_problems
 
 NODES = tuple(Node(name, f"10.0.0.{number}", f"{name}.example.org") for number, name in enumerate(("a", "b", "c"), 1))
-DATA = SimpleNamespace(
+SETTINGS = SimpleNamespace(
     cluster_name="hacloud",
     galera_tls=True,
     gluster_tls=True,
@@ -26,86 +26,95 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(rotation, "_stages_by_part", {})
     monkeypatch.delenv("WEBHA_DRUPAL_DB_PASSWORD", raising=False)
-    rotation.generate_missing_secrets(NODES, DATA)
+    rotation.generate_missing_secrets(NODES, SETTINGS)
     return tmp_path / "secrets"
 
 
-def signer(pair: str) -> str:
+def get_issuer(pair: str) -> str:
     return certificates.parse_pem_certificates(pair)[0].issuer
 
 
-def by(folder: Path) -> list[bool]:
-    """Whether each node's certificate and the site's is of the authority that signs."""
-    authority, now = (folder / "ca.pem").read_text(), datetime.now(UTC)
-    found = [
+def check_node_certificates(folder: Path) -> list[bool]:
+    """Return, for each node, whether its certificate is current and from the folder's CA."""
+    ca_pair, now = (folder / "ca.pem").read_text(), datetime.now(UTC)
+    reasons = [
         certificates.describe_renewal_reason(
-            (folder / f"node-{one.name}.pem").read_text(),
-            authority,
-            [one.name, one.fqdn, one.address],
+            (folder / f"node-{node.name}.pem").read_text(),
+            ca_pair,
+            [node.name, node.fqdn, node.address],
             now,
             client=True,
         )
-        for one in NODES
+        for node in NODES
     ]
-    return [said == "" for said in found]
+    return [reason == "" for reason in reasons]
 
 
 def test_ca_rotation_trusts_the_new_ca_before_it_signs_and_drops_the_old_ca_last(folder: Path) -> None:
-    first = certificates.extract_ca_certificate((folder / "ca.pem").read_text())
-    one, two, three = (stage.folder for stage in rotation.prepare_stages("ca", NODES, DATA))
-    following = certificates.extract_ca_certificate((one / "ca-next.pem").read_text())
-    assert keys.read_trusted_cas(one) == first + following
-    assert keys.read_trusted_cas(two) == following + first
-    assert keys.read_trusted_cas(three) == following
-    assert by(one) == by(two) == by(three) == [True] * 3
-    assert (one / "node-a.pem").read_text() == (folder / "node-a.pem").read_text() != (two / "node-a.pem").read_text()
-    assert (two / "node-a.pem").read_text() == (three / "node-a.pem").read_text()
-    assert [stage.steps for stage in rotation.prepare_stages("ca", NODES, DATA)] == [
+    old_ca = certificates.extract_ca_certificate((folder / "ca.pem").read_text())
+    first_stage, second_stage, third_stage = (stage.folder for stage in rotation.prepare_stages("ca", NODES, SETTINGS))
+    new_ca = certificates.extract_ca_certificate((first_stage / "ca-next.pem").read_text())
+    assert keys.read_trusted_cas(first_stage) == old_ca + new_ca
+    assert keys.read_trusted_cas(second_stage) == new_ca + old_ca
+    assert keys.read_trusted_cas(third_stage) == new_ca
+    assert (
+        check_node_certificates(first_stage)
+        == check_node_certificates(second_stage)
+        == check_node_certificates(third_stage)
+        == [True] * 3
+    )
+    assert (
+        (first_stage / "node-a.pem").read_text()
+        == (folder / "node-a.pem").read_text()
+        != (second_stage / "node-a.pem").read_text()
+    )
+    assert (second_stage / "node-a.pem").read_text() == (third_stage / "node-a.pem").read_text()
+    assert [stage.steps for stage in rotation.prepare_stages("ca", NODES, SETTINGS)] == [
         ("galera", "gluster"),
         ("galera", "apache", "gluster"),
         ("galera", "gluster"),
     ]
-    assert {path.stat().st_mode & 0o777 for path in one.iterdir()} == {0o600}
+    assert {path.stat().st_mode & 0o777 for path in first_stage.iterdir()} == {0o600}
 
 
 def test_each_committed_ca_rotation_stage_replaces_the_secrets_and_leaves_no_extra_files(folder: Path) -> None:
-    made = rotation.prepare_stages("ca", NODES, DATA)
-    last = {path.name: path.read_text() for path in made[-1].folder.iterdir()}
-    for stage in made:
-        wanted = keys.read_trusted_cas(stage.folder)
+    stages = rotation.prepare_stages("ca", NODES, SETTINGS)
+    last = {path.name: path.read_text() for path in stages[-1].folder.iterdir()}
+    for stage in stages:
+        expected = keys.read_trusted_cas(stage.folder)
         rotation.move_stage_files(stage.folder, folder)
-        assert keys.read_trusted_cas(folder) == wanted
+        assert keys.read_trusted_cas(folder) == expected
     assert {path.name: path.read_text() for path in folder.iterdir()} == last
-    assert by(folder) == [True] * 3
+    assert check_node_certificates(folder) == [True] * 3
 
 
-@pytest.mark.parametrize("done", [1, 2])
-def test_interrupted_ca_rotation_is_resumed(folder: Path, monkeypatch: pytest.MonkeyPatch, done: int) -> None:
-    made = rotation.prepare_stages("ca", NODES, DATA)
-    for stage in made[:done]:
+@pytest.mark.parametrize("committed", [1, 2])
+def test_interrupted_ca_rotation_is_resumed(folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int) -> None:
+    stages = rotation.prepare_stages("ca", NODES, SETTINGS)
+    for stage in stages[:committed]:
         rotation.move_stage_files(stage.folder, folder)
     before = keys.read_trusted_cas(folder)
     monkeypatch.setattr(rotation, "_stages_by_part", {})
-    again = rotation.prepare_stages("ca", NODES, DATA)
-    assert len(again) == (3 if done == 1 else 1)
-    with rotation.use_stage_directory(again[0].folder):
-        known = keys.get_or_issue_node_certificate(NODES[0], "hacloud")
-    held = certificates.parse_pem_certificates(before)
-    assert find_foreign_ca_problems({"a": held}, known.accepted) == []
-    if done == 1:
-        assert keys.read_trusted_cas(again[0].folder) == before, "the one that was begun"
+    resumed_stages = rotation.prepare_stages("ca", NODES, SETTINGS)
+    assert len(resumed_stages) == (3 if committed == 1 else 1)
+    with rotation.use_stage_directory(resumed_stages[0].folder):
+        node_keys = keys.get_or_issue_node_certificate(NODES[0], "hacloud")
+    trusted_cas = certificates.parse_pem_certificates(before)
+    assert find_foreign_ca_problems({"a": trusted_cas}, node_keys.accepted) == []
+    if committed == 1:
+        assert keys.read_trusted_cas(resumed_stages[0].folder) == before, "the rotation keeps the CA that it began with"
 
 
 def test_certificate_rotation_reissues_all_certificates_and_keeps_the_ca(folder: Path) -> None:
-    (stage,) = rotation.prepare_stages("certificates", NODES, DATA)
+    (stage,) = rotation.prepare_stages("certificates", NODES, SETTINGS)
     assert (stage.folder / "ca.pem").read_text() == (folder / "ca.pem").read_text()
     for name in ("node-a.pem", "node-b.pem", "node-c.pem", "site.pem"):
         assert (stage.folder / name).read_text() != (folder / name).read_text()
-    assert by(stage.folder) == [True] * 3
+    assert check_node_certificates(stage.folder) == [True] * 3
 
 
 def test_database_password_rotation_changes_no_other_secret(folder: Path) -> None:
-    (stage,) = rotation.prepare_stages("database", NODES, DATA)
+    (stage,) = rotation.prepare_stages("database", NODES, SETTINGS)
     different = [
         path.name
         for path in folder.iterdir()
@@ -121,8 +130,8 @@ def test_database_password_rotation_changes_no_other_secret(folder: Path) -> Non
 
 
 def test_all_nodes_of_a_run_get_the_same_secret_rotation_stages(folder: Path) -> None:
-    first = rotation.prepare_stages("certificates", NODES, DATA)
-    assert rotation.prepare_stages("certificates", NODES, DATA) is first
+    first = rotation.prepare_stages("certificates", NODES, SETTINGS)
+    assert rotation.prepare_stages("certificates", NODES, SETTINGS) is first
     assert folder.exists()
 
 
@@ -138,20 +147,20 @@ def test_rotation_is_refused_for_a_password_from_the_environment_or_unused_certi
     monkeypatch.setenv("WEBHA_DRUPAL_DB_PASSWORD", "theirs")
     with pytest.raises(ValueError, match="WEBHA_DRUPAL_DB_PASSWORD"):
         rotation.validate_rotation_part("database")
-    nothing = SimpleNamespace(**{**vars(DATA), "galera_tls": False, "gluster_tls": False, "https": "off"})
+    without_tls = SimpleNamespace(**{**vars(SETTINGS), "galera_tls": False, "gluster_tls": False, "https": "off"})
     with pytest.raises(ValueError, match="no certificate is in use"):
-        rotation.prepare_stages("certificates", NODES, nothing)
+        rotation.prepare_stages("certificates", NODES, without_tls)
 
 
 def test_nodes_that_trust_a_different_ca_than_the_local_secrets_are_reported(folder: Path) -> None:
-    theirs = certificates.parse_pem_certificates(
+    foreign_cas = certificates.parse_pem_certificates(
         certificates.extract_ca_certificate(certificates.generate_ca("hacloud", datetime.now(UTC)))
     )
-    _, said = find_foreign_ca_problems(
-        {"a": theirs, "b": (), "c": None}, keys.get_or_issue_node_certificate(NODES[0], "hacloud").accepted
+    _, problem = find_foreign_ca_problems(
+        {"a": foreign_cas, "b": (), "c": None}, keys.get_or_issue_node_certificate(NODES[0], "hacloud").accepted
     )
-    assert said.startswith("a: the nodes trust another authority")
-    assert "galera_tls=False" in said
+    assert problem.startswith("a: the nodes trust another authority")
+    assert "galera_tls=False" in problem
     assert folder.exists()
 
 

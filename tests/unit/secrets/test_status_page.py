@@ -1,4 +1,4 @@
-"""The status page's password: a hash of it lands on the nodes, the same in each run."""
+"""The status page's password. The nodes get its hash, which is the same in every run."""
 
 from pathlib import Path
 
@@ -9,43 +9,43 @@ from webha.secrets import keys, status_page
 
 from ..refusals.nodes import refused
 
-PASSWORD = "WEBHA_STATUS_PAGE_PASSWORD"
+PASSWORD_VARIABLE = "WEBHA_STATUS_PAGE_PASSWORD"
 
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(keys, "SECRETS_DIR", tmp_path / "secrets")
-    monkeypatch.delenv(PASSWORD, raising=False)
+    monkeypatch.delenv(PASSWORD_VARIABLE, raising=False)
     return tmp_path / "secrets"
 
 
-def hashed() -> bytes:
+def build_password_hash() -> bytes:
     comment, line = status_page.build_htpasswd("self-signed").splitlines()
     assert comment.startswith("# ")
-    user, _, found = line.partition(":")
+    user, _, password_hash = line.partition(":")
     assert user == status_page.USER
-    return found.encode()
+    return password_hash.encode()
 
 
 def test_status_page_password_is_generated_once_and_its_hash_is_stable(folder: Path) -> None:
-    first = hashed()
-    assert hashed() == first
+    first = build_password_hash()
+    assert build_password_hash() == first
     password = (folder / status_page.PASSWORD_NAME).read_text().strip()
     assert bcrypt.checkpw(password.encode(), first)
-    assert {one.stat().st_mode & 0o777 for one in folder.iterdir()} == {0o600}
+    assert {file.stat().st_mode & 0o777 for file in folder.iterdir()} == {0o600}
 
 
 def test_status_page_hash_changes_when_the_password_changes(monkeypatch: pytest.MonkeyPatch) -> None:
-    first = hashed()
-    monkeypatch.setenv(PASSWORD, "another one")
-    assert hashed() != first
-    assert bcrypt.checkpw(b"another one", hashed())
+    first = build_password_hash()
+    monkeypatch.setenv(PASSWORD_VARIABLE, "another one")
+    assert build_password_hash() != first
+    assert bcrypt.checkpw(b"another one", build_password_hash())
 
 
 def test_corrupt_status_page_hash_file_is_replaced(folder: Path) -> None:
-    hashed()
+    build_password_hash()
     (folder / "status_page.htpasswd").write_text("x\n")
-    assert hashed().startswith(b"$2y$")
+    assert build_password_hash().startswith(b"$2y$")
 
 
 def test_status_page_password_is_refused_without_https_or_if_longer_than_72_bytes(
@@ -53,7 +53,7 @@ def test_status_page_password_is_refused_without_https_or_if_longer_than_72_byte
 ) -> None:
     with pytest.raises(ValueError, match="https is 'off'"):
         status_page.build_htpasswd("off")
-    monkeypatch.setenv(PASSWORD, "ñ" * 40)
+    monkeypatch.setenv(PASSWORD_VARIABLE, "ñ" * 40)
     with pytest.raises(ValueError, match="80 bytes: 72 at most"):
         status_page.build_htpasswd("files")
 
