@@ -1,4 +1,4 @@
-"""Who gets the cluster's messages: a mail server and a webhook in the lab's network."""
+"""The recipients of the cluster's alerts: a mail server and a webhook in the lab's network."""
 
 import json
 import subprocess
@@ -14,7 +14,7 @@ from tests.receivers import MAIL, WEB
 
 
 def settings(address: str) -> tuple[str, ...]:
-    """Return what a deploy is told of people who are at ``address``."""
+    """Return the deploy options that send alerts to recipients at ``address``."""
     url = f"http://{address}:{WEB}"
     return (
         *("--data", "alert_mail=ops@example.org", "--data", f"site_mail_relay={address}:{MAIL}"),
@@ -22,33 +22,35 @@ def settings(address: str) -> tuple[str, ...]:
     )
 
 
-SET = settings(GATEWAY)
-STARTED = 125  # seconds after a boot in which a node tells nobody
+ALERT_OPTIONS = settings(GATEWAY)
+BOOT_SILENCE_SECONDS = 125  # seconds after a boot during which a node sends no alerts
 
 
 class People:
-    """Who gets the messages; ``file``: a line for each.
+    """A mail server and a webhook that append each message to ``file``.
 
-    Without ``namespace`` and ``address``: at the gateway, to which no packet gets lost.
+    By default they listen on the gateway, which no simulated packet loss affects.
     """
 
     def __init__(self, file: Path, namespace: str = HUB_NAMESPACE, address: str = GATEWAY) -> None:
         self.file = file
-        there = ("nsenter", f"--net=/run/netns/{namespace}")
-        self.process = subprocess.Popen([*there, sys.executable, "-m", "tests.receivers", address, file], cwd=ROOT)
+        in_namespace = ("nsenter", f"--net=/run/netns/{namespace}")
+        self.process = subprocess.Popen(
+            [*in_namespace, sys.executable, "-m", "tests.receivers", address, file], cwd=ROOT
+        )
 
-    def got(self, way: str, since: float = 0.0) -> list[dict[str, Any]]:
+    def got(self, channel: str, since: float = 0.0) -> list[dict[str, Any]]:
         lines = self.file.read_text().splitlines() if self.file.exists() else []
-        return [one for one in map(json.loads, lines) if one["way"] == way and one["at"] >= since]
+        return [message for message in map(json.loads, lines) if message["way"] == channel and message["at"] >= since]
 
-    def told(self, kind: str, since: float, seconds: float, what: str) -> float:
-        """Wait for a message of that kind; return how long after ``since`` it came."""
-        while not (found := [one for one in self.got("url", since) if one["body"]["kind"] == kind]):
+    def told(self, kind: str, since: float, seconds: float, description: str) -> float:
+        """Wait for a message of that kind, and return how long after ``since`` it arrived."""
+        while not (messages := [message for message in self.got("url", since) if message["body"]["kind"] == kind]):
             assert time.time() - since < scale_timeout(seconds), (
-                f"after {scale_timeout(seconds)} s nobody was told: {what}"
+                f"after {scale_timeout(seconds)} s nobody was told: {description}"
             )
             time.sleep(0.5)
-        return float(found[0]["at"] - since)
+        return float(messages[0]["at"] - since)
 
     def leave(self) -> None:
         self.process.terminate()
@@ -56,5 +58,7 @@ class People:
 
 
 def all_speak() -> None:
-    """Wait until no node is too young to tell anybody."""
-    time.sleep(max(0.0, STARTED - min(float(one) for one in everywhere("ps -o etimes= -p 1").values())))
+    """Wait until every node has been up long enough to send alerts."""
+    time.sleep(
+        max(0.0, BOOT_SILENCE_SECONDS - min(float(uptime) for uptime in everywhere("ps -o etimes= -p 1").values()))
+    )

@@ -20,19 +20,21 @@ def capture_facts(node: Node, folder_name: str, names: list[str]) -> None:
     """Run the facts' commands as the deploy would: on a cloud VM as ``debian`` with sudo."""
     folder = (CAPTURED_ON_VMS if node.vm_kind else CAPTURED) / folder_name
     folder.mkdir(parents=True, exist_ok=True)
-    # A login takes an emulated node longer than most facts, so they share one.
+    # On an emulated node a login takes longer than most facts, so they share one connection.
     shared = {"ControlMaster": "auto", "ControlPath": RUN_DIR / f"{node.name}.capture", "ControlPersist": 5}
     for name in names or [name for name in VM_FACTS if node.vm_kind or name in FACTS]:
         fact, arguments = VM_FACTS[name]
-        # The status gives all its questions seven seconds, and asks a slow node again. Here one longer try does that.
+        # The status allows its queries seven seconds, and then retries a slow node. Use one longer attempt instead.
         command = fact().command(**arguments, **({"seconds": 300} if name == "status" and node.vm_kind else {}))
-        line = (
+        ssh_command = (
             access.build_ssh_command(node, f"sudo -H -n sh -c {shlex.quote(command)}", user="debian", **shared)
             if node.vm_kind == "cloud"
             else access.build_ssh_command(node, command, user="root", **shared)
         )
-        output = subprocess.run(line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True).stdout
-        (folder / f"{name}.txt").write_text(HASH.sub(lambda found: re.sub(r"\w", "0", found[0]), output))
+        output = subprocess.run(
+            ssh_command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True
+        ).stdout
+        (folder / f"{name}.txt").write_text(HASH.sub(lambda match: re.sub(r"\w", "0", match[0]), output))
 
 
 def main() -> None:

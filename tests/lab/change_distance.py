@@ -1,4 +1,4 @@
-"""How far a test is from a changed file: by the tasks that it names, and by what those import."""
+"""The distance between a test and a changed file, counted in imports from the test or from the tasks that it runs."""
 
 import ast
 import re
@@ -7,56 +7,56 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-FAR = 9  # imports away: not concerned
-_STARTED = re.compile(r'"(webha(?:\.\w+)+)"')  # as a process: python -m
-_TASK = re.compile(r"tasks/\w+\.py")
+FAR = 9  # the distance of an unrelated file
+_MODULE_PATTERN = re.compile(r'"(webha(?:\.\w+)+)"')  # modules that are run with python -m
+_TASK_PATTERN = re.compile(r"tasks/\w+\.py")
 
 
 def changed_since(commit: str) -> frozenset[Path]:
-    """Return the files that differ from those of the commit; none where it is not known here."""
-    done = subprocess.run(
+    """Return the files that differ from the commit, or none if the commit is unknown."""
+    result = subprocess.run(
         ["git", "diff", "--name-only", commit, "--"], cwd=ROOT, capture_output=True, text=True, check=False
     )
-    return frozenset(map(Path, done.stdout.splitlines())) if done.returncode == 0 else frozenset()
+    return frozenset(map(Path, result.stdout.splitlines())) if result.returncode == 0 else frozenset()
 
 
 def distance(test: Path, changed: frozenset[Path]) -> int:
-    """Return by how many imports the nearest of the changed files is away from the test, or from a task that it
-    runs.
-    """
-    starts = [test, *(ROOT / name for name in _TASK.findall(test.read_text()))]
-    return min((_steps(start, ROOT / one) for start in starts if start.is_file() for one in changed), default=FAR)
+    """Return the number of imports from the test, or a task that it runs, to the nearest changed file."""
+    starts = [test, *(ROOT / name for name in _TASK_PATTERN.findall(test.read_text()))]
+    return min(
+        (_count_imports(start, ROOT / path) for start in starts if start.is_file() for path in changed), default=FAR
+    )
 
 
-def _steps(start: Path, file: Path) -> int:
-    found = imported(start)
-    if file.is_relative_to(ROOT / "templates"):  # as near as the layer whose folder it is in
+def _count_imports(start: Path, file: Path) -> int:
+    distances = measure_import_distances(start)
+    if file.is_relative_to(ROOT / "templates"):  # a template is as near as its layer
         layer = ROOT / "src/webha" / file.relative_to(ROOT / "templates").parts[0]
-        return min((steps for one, steps in found.items() if one.is_relative_to(layer)), default=FAR)
-    return found.get(file, FAR)
+        return min((steps for path, steps in distances.items() if path.is_relative_to(layer)), default=FAR)
+    return distances.get(file, FAR)
 
 
 @cache
-def imported(start: Path) -> dict[Path, int]:
-    """Return the file and all of this repository that it imports, directly or not, each with the number of steps."""
-    found, waiting = {start: 0}, [start]
-    for one in waiting:
-        for other in _imports(one):
-            if other not in found:
-                found[other] = min(found[one] + 1, FAR)
-                waiting.append(other)
-    return found
+def measure_import_distances(start: Path) -> dict[Path, int]:
+    """Return the file and all repository files that it imports, directly or not, each with its distance."""
+    distances, queue = {start: 0}, [start]
+    for path in queue:
+        for dependency in _list_imports(path):
+            if dependency not in distances:
+                distances[dependency] = min(distances[path] + 1, FAR)
+                queue.append(dependency)
+    return distances
 
 
 @cache
-def _imports(file: Path) -> tuple[Path, ...]:
+def _list_imports(file: Path) -> tuple[Path, ...]:
     text = file.read_text()
-    names = set(_STARTED.findall(text))
+    names = set(_MODULE_PATTERN.findall(text))
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Import):
-            names |= {one.name for one in node.names}
+            names |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
-            names |= {node.module} | {f"{node.module}.{one.name}" for one in node.names}
-    tops = (ROOT.joinpath(*part, *name.split(".")) for name in sorted(names) for part in ((), ("src",)))
-    places = (place for top in tops for place in (top.with_suffix(".py"), top / "__init__.py"))
-    return tuple(place for place in places if place.is_file())
+            names |= {node.module} | {f"{node.module}.{alias.name}" for alias in node.names}
+    stems = (ROOT.joinpath(*part, *name.split(".")) for name in sorted(names) for part in ((), ("src",)))
+    candidates = (candidate for stem in stems for candidate in (stem.with_suffix(".py"), stem / "__init__.py"))
+    return tuple(candidate for candidate in candidates if candidate.is_file())

@@ -1,4 +1,4 @@
-"""A visitor that asks for the page all the time, beside what a test does."""
+"""A background client that requests the site continuously during a test."""
 
 import threading
 import time
@@ -8,16 +8,16 @@ from tests.lab.nodes import VIP, lab
 
 
 class Client:
-    """Asks for the page twenty times a second on the usual machine, and counts what was not answered below 500."""
+    """Requests the page about twenty times a second, and counts the requests with a 5xx status or no response."""
 
     def __init__(self, scheme: str = "http", path: str = "/") -> None:
-        self.asked, self.failed, self._ended = 0, 0, threading.Event()
+        self.sent, self.failed, self._stopped = 0, 0, threading.Event()
         self._url = f"{scheme}://{VIP}{path}"
-        self._thread = threading.Thread(target=self._ask)
+        self._thread = threading.Thread(target=self._send_requests)
 
-    def _ask(self) -> None:
-        while not self._ended.is_set():
-            said = lab(
+    def _send_requests(self) -> None:
+        while not self._stopped.is_set():
+            output = lab(
                 "run",
                 "sh",
                 "-c",
@@ -27,21 +27,21 @@ class Client:
                 ),
                 check=False,
             )
-            self.asked += 10
-            self.failed += 10 - sum("200" <= word < "500" for word in said.split())
+            self.sent += 10
+            self.failed += 10 - sum("200" <= status < "500" for status in output.split())
 
-    def _await(self, asked: int) -> None:
-        """Let a round end: the client is at work before and after what it watches, however short that is."""
-        while self.asked < asked and self._thread.is_alive():
+    def _wait_for_requests(self, count: int) -> None:
+        """Wait for that many requests, so that the client is active before and after even a short event."""
+        while self.sent < count and self._thread.is_alive():
             time.sleep(0.05)
 
     def __enter__(self) -> "Client":
         self._thread.start()
-        self._await(10)
+        self._wait_for_requests(10)
         return self
 
     def __exit__(self, *_: object) -> None:
         time.sleep(1)
-        self._await(self.asked + 10)
-        self._ended.set()
+        self._wait_for_requests(self.sent + 10)
+        self._stopped.set()
         self._thread.join()

@@ -1,8 +1,8 @@
-"""The lab as fixtures, and which of its tests run, in which order. These tests own the machine's lab.
+"""Fixtures for the lab, and the selection and order of its tests. These tests take over the machine's lab.
 
-A test names the state that it needs (``needs``, see tests/lab/states.py) and leaves it as it was, or says that it
-``spoils`` it: then, and after a failure, the next module begins with a cluster that was kept. So any one runs alone, in
-any order.
+A test declares the state that it ``needs`` (see tests/lab/states.py). It either leaves that state unchanged or is
+marked ``spoils``. After a failure, the next module starts from a saved cluster; after a ``spoils`` test it does so
+unless any cluster will do. Any test can therefore run alone and in any order.
 """
 
 import json
@@ -18,13 +18,21 @@ from lab.variant import PLAIN, VARIANTS
 from tests.lab import nodes, patching, priority
 from tests.lab.standin import write
 from tests.lab.states import Machines
-from tests.lab.tenant import FLOATING_IP, ON, allocate_as_administrator, allowed, ask, close_sessions, floating
+from tests.lab.tenant import (
+    CLOUD_OPTIONS,
+    FLOATING_IP,
+    allocate_as_administrator,
+    close_sessions,
+    list_floating_ips,
+    list_nodes_allowing_vip,
+    query_neutron,
+)
 
 patching.prevent()
 
 MACHINES = pytest.StashKey[Machines]()
-_LEFT = pytest.StashKey[list[str]]()
-_SPOILT = pytest.StashKey[set[str]]()
+_SKIPPED = pytest.StashKey[list[str]]()
+_SPOIL_REASONS = pytest.StashKey[set[str]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -36,8 +44,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.stash[_LEFT] = []
-    config.stash[_SPOILT] = set()
+    config.stash[_SKIPPED] = []
+    config.stash[_SPOIL_REASONS] = set()
     for marker in (
         "needs(state): what the nodes have to be: bare, deployed, or any cluster (tests/lab/states.py)",
         "spoils: leaves them otherwise",
@@ -46,40 +54,40 @@ def pytest_configure(config: pytest.Config) -> None:
         config.addinivalue_line("markers", marker)
 
 
-@pytest.hookimpl(trylast=True)  # after -m and -k have chosen
+@pytest.hookimpl(trylast=True)  # after the selection by -m and -k
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     part = config.getoption("--part")
-    chosen = [one for one in items if part is None or (part == "core") == priority.core(one)]
-    if dropped := [one for one in items if one not in chosen]:
-        config.hook.pytest_deselected(items=dropped)
-    items[:] = sorted(chosen, key=priority.place)
+    selected = [item for item in items if part is None or (part == "core") == priority.is_core(item)]
+    if deselected := [item for item in items if item not in selected]:
+        config.hook.pytest_deselected(items=deselected)
+    items[:] = sorted(selected, key=priority.get_sort_key)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Have the nodes as the test needs them, or leave it out where the time is over."""
+    """Put the nodes into the state that the test needs, or skip the test if the time is up."""
     until = item.config.getoption("--until")
-    if until and time.monotonic() > until and not priority.core(item):
-        item.config.stash[_LEFT].append(priority.name(item))
+    if until and time.monotonic() > until and not priority.is_core(item):
+        item.config.stash[_SKIPPED].append(priority.format_test_id(item))
         pytest.skip("no time left")
     needs = item.get_closest_marker("needs")
     if needs:
-        _machines(item.config).be(needs.args[0])
+        _get_machines(item.config).ensure_state(needs.args[0])
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
-    if report.when == "teardown":  # comes after the look below
+    if report.when == "teardown":  # reported after pytest_runtest_teardown has checked
         if report.failed and MACHINES in item.config.stash:
             item.config.stash[MACHINES].spoil(failed=True)
     elif report.failed or item.get_closest_marker("spoils"):
-        item.config.stash[_SPOILT].add("failed" if report.failed else "spoils")
+        item.config.stash[_SPOIL_REASONS].add("failed" if report.failed else "spoils")
     return report
 
 
 def pytest_exception_interact(node: pytest.Item, report: pytest.TestReport) -> None:
-    """Say at once what failed: the end of a long run is far, and may never come."""
+    """Print a failure immediately, because a long run may never reach its summary."""
     terminal = node.config.pluginmanager.getplugin("terminalreporter")
     terminal.write_line("")
     terminal.write_line(f"{report.nodeid}, {report.when}:")
@@ -88,13 +96,13 @@ def pytest_exception_interact(node: pytest.Item, report: pytest.TestReport) -> N
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
-    """Forget a state that was spoiled, once the fixtures of the module are gone."""
+    """Invalidate a spoiled state once the module's fixtures have been torn down."""
     result = yield
     stash = item.config.stash
-    if stash[_SPOILT] and (nextitem is None or nextitem.path != item.path):
+    if stash[_SPOIL_REASONS] and (nextitem is None or nextitem.path != item.path):
         if MACHINES in stash:
-            stash[MACHINES].spoil(failed="failed" in stash[_SPOILT])
-        stash[_SPOILT].clear()
+            stash[MACHINES].spoil(failed="failed" in stash[_SPOIL_REASONS])
+        stash[_SPOIL_REASONS].clear()
     return result
 
 
@@ -104,22 +112,24 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         stash[MACHINES].end()
     file = session.config.getoption("--left")
     if file:
-        file.write_text(json.dumps([*json.loads(file.read_text() or "[]"), *stash[_LEFT]]))
+        file.write_text(json.dumps([*json.loads(file.read_text() or "[]"), *stash[_SKIPPED]]))
 
 
-def _machines(config: pytest.Config) -> Machines:
+def _get_machines(config: pytest.Config) -> Machines:
     if MACHINES not in config.stash:
-        given = os.environ.get("WEBHA_DRUPAL_ARCHIVE")
-        archive = Path(given) if given else write(Path("/var/cache/webha-lab/drupal-stand-in.tar"))
-        found = Machines(config.getoption("--suite"), config.getoption("--variant"), archive)
-        found.begin()
-        config.stash[MACHINES] = found
+        configured_archive = os.environ.get("WEBHA_DRUPAL_ARCHIVE")
+        archive = (
+            Path(configured_archive) if configured_archive else write(Path("/var/cache/webha-lab/drupal-stand-in.tar"))
+        )
+        machines = Machines(config.getoption("--suite"), config.getoption("--variant"), archive)
+        machines.begin()
+        config.stash[MACHINES] = machines
     return config.stash[MACHINES]
 
 
 @pytest.fixture(scope="session")
 def machines(pytestconfig: pytest.Config) -> Machines:
-    return _machines(pytestconfig)
+    return _get_machines(pytestconfig)
 
 
 @pytest.fixture(scope="session")
@@ -134,12 +144,12 @@ def archive(machines: Machines) -> Path:
 
 @pytest.fixture(params=sorted(nodes.ADDRESSES))
 def node(request: pytest.FixtureRequest) -> Host:
-    return nodes.host(str(request.param))
+    return nodes.get_testinfra_host(str(request.param))
 
 
 @pytest.fixture
-def first() -> Host:
-    return nodes.host("nodoha")
+def first_node() -> Host:
+    return nodes.get_testinfra_host("nodoha")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -151,15 +161,15 @@ def _close_cloud_sessions() -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def cloud(machines: Machines) -> None:
-    """A lab with a cloud in which nothing is ours; nodes may be bare or deployed, the step does not ask."""
+    """A lab with an OpenStack that has no managed resources. The nodes may be bare or deployed."""
     nodes.lab("up", "--suite", machines.suite, "--variant", machines.variant, "--cloud", timeout=900)
-    ask("[n.delete_port(port.id) for port in n.ports(name='theirs')]", "lab-admin")  # an earlier session's
+    query_neutron("[n.delete_port(port.id) for port in n.ports(name='theirs')]", "lab-admin")  # left by an earlier run
     allocate_as_administrator()
-    nodes.converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *ON)
+    nodes.converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *CLOUD_OPTIONS)
 
 
 @pytest.fixture
-def associated(cloud: None) -> None:  # noqa: ARG001 (needed before)
-    if floating().get(FLOATING_IP) != nodes.VIP or allowed() != set(nodes.ADDRESSES):
-        nodes.converge("tasks/cloud.py", *ON)
+def associated_floating_ip(cloud: None) -> None:  # noqa: ARG001 (needed before)
+    if list_floating_ips().get(FLOATING_IP) != nodes.VIP or list_nodes_allowing_vip() != set(nodes.ADDRESSES):
+        nodes.converge("tasks/cloud.py", *CLOUD_OPTIONS)
     nodes.lab("forward")

@@ -1,5 +1,6 @@
-"""An inventory of three other machines, of names and addresses that are not the document's: the lab's own nodes
-after :func:`tests.lab.test_disaster_recovery_new_addresses.moved`.
+"""An inventory of three machines whose names and addresses differ from the how-to's.
+
+They are the lab's nodes after :func:`tests.lab.test_disaster_recovery_new_addresses.readdress_nodes`.
 """
 
 from os import environ

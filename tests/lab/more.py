@@ -1,6 +1,4 @@
-"""An inventory of the lab's machines, spare ones among them: ``WEBHA_LAB_NODES`` has their names and addresses,
-"nodoha=10.0.0.133 …".
-"""
+"""An inventory of lab machines, which may include spares. ``WEBHA_LAB_NODES`` lists them: "nodoha=10.0.0.133 …"."""
 
 from os import environ
 
@@ -16,6 +14,6 @@ _login = {
 
 nodes = [
     (name, {"ssh_hostname": address, **_login})
-    for name, _, address in (one.partition("=") for one in environ["WEBHA_LAB_NODES"].split())
+    for name, _, address in (entry.partition("=") for entry in environ["WEBHA_LAB_NODES"].split())
 ]
 control = [("@local", {"_sudo": False})]

@@ -1,4 +1,4 @@
-"""How the lab's tests reach the lab: its verbs, pyinfra against its nodes, testinfra on them."""
+"""Access to the lab for tests: lab commands, pyinfra runs, and testinfra hosts."""
 
 import json
 import subprocess
@@ -21,8 +21,8 @@ from webha_node.system.vip import MARKER_ADDRESS
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 ROOT = Path(__file__).parents[2]
-ADDRESSES = {one.name: one.address for one in NODES}
-_BY_NAME = {one.name: one for one in (*NODES, *SPARES, CLOUD)}
+ADDRESSES = {node.name: node.address for node in NODES}
+_BY_NAME = {node.name: node for node in (*NODES, *SPARES, CLOUD)}
 VIP = "10.0.0.250"
 DOCROOT = "/var/www/html/drupal"
 STEPS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "watch", "vip")
@@ -31,7 +31,7 @@ MOUNT = "var-www-html-drupal.mount"
 
 @dataclass(frozen=True)
 class Run:
-    """How a pyinfra run ended: exit code, what it printed for a person, and its JSON (None: it was stopped)."""
+    """The result of a pyinfra run: exit code, all output, and the JSON report (None if the run stopped early)."""
 
     code: int
     text: str
@@ -39,37 +39,39 @@ class Run:
 
     @property
     def changed(self) -> dict[str, list[str]]:
-        """Operation name (without its file) to the hosts it changed."""
+        """The hosts that each operation changed, by operation name without the file prefix."""
         assert self.json is not None, self.text
         operations = self.json["results"]["operations"]
-        return {one["name"].split(" | ")[-1]: sorted(one["success"]) for one in operations if one["success"]}
+        return {
+            operation["name"].split(" | ")[-1]: sorted(operation["success"])
+            for operation in operations
+            if operation["success"]
+        }
 
     @property
     def converged(self) -> bool:
-        """Whether it changed nothing and failed nowhere."""
+        """Whether the run had neither changes nor errors."""
         if self.json is None:
             return False
         totals = self.json["results"]["totals"]
         return bool(totals["success"] == 0 and totals["error"] == 0 and not self.json["results"]["failed_hosts"])
 
 
-def lab(*words: str, timeout: float = 300, check: bool = True) -> str:
-    """Do what ``script/lab WORDS`` does, without a new Python for what tests do by the thousand; return what it
-    printed.
-    """
-    verb, *rest = words
+def lab(*arguments: str, timeout: float = 300, check: bool = True) -> str:
+    """Run a ``script/lab`` command and return its output. ``run`` and ``ssh`` avoid starting a new Python."""
+    verb, *rest = arguments
     environment = None
     if verb == "run":
-        line, environment = network.build_hub_command(*rest), access.build_environment()
+        command, environment = network.build_hub_command(*rest), access.build_environment()
     elif verb == "ssh":
-        line = access.build_shared_ssh_command(_BY_NAME[rest[0]], *rest[1:])
+        command = access.build_shared_ssh_command(_BY_NAME[rest[0]], *rest[1:])
     else:
-        line = [sys.executable, "-P", "-m", "lab", *words]
-    done = subprocess.run(
-        line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(timeout), check=False  # noqa: E501
+        command = [sys.executable, "-P", "-m", "lab", *arguments]
+    result = subprocess.run(
+        command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=scale_timeout(timeout), check=False  # noqa: E501
     )  # fmt: skip
-    assert not check or done.returncode == 0, f"script/lab {' '.join(words)}: {done.stdout}{done.stderr}"
-    return done.stdout
+    assert not check or result.returncode == 0, f"script/lab {' '.join(arguments)}: {result.stdout}{result.stderr}"
+    return result.stdout
 
 
 def start(*arguments: str, inventory: str = "inventory.py", **environment: str) -> subprocess.Popen[str]:
@@ -82,7 +84,7 @@ def start(*arguments: str, inventory: str = "inventory.py", **environment: str) 
 
 
 def pyinfra(*arguments: str, inventory: str = "inventory.py", timeout: float = 1200, **environment: str) -> Run:
-    """Run pyinfra against the lab to its end."""
+    """Run pyinfra against the lab and wait for the result."""
     process = start(*arguments, "--json", inventory=inventory, **environment)
     try:
         out, err = process.communicate(timeout=scale_timeout(timeout))
@@ -93,30 +95,27 @@ def pyinfra(*arguments: str, inventory: str = "inventory.py", timeout: float = 1
 
 
 def converge(*arguments: str, inventory: str = "inventory.py", **environment: str) -> Run:
-    """Run pyinfra for real; it must succeed."""
+    """Run pyinfra with ``-y``, and assert that it succeeds."""
     run = pyinfra(*arguments, "-y", inventory=inventory, **environment)
     assert run.code == 0, run.text[-6000:]
     assert run.json is not None, run.text[-6000:]
     return run
 
 
-def agree(*arguments: str) -> str:
-    """Run pyinfra as a person does, who sees the changes and presses Enter; it must succeed.
-
-    Returns what it printed.
-    """
-    line = network.build_hub_command("pyinfra", "inventory.py", *arguments)
-    done = subprocess.run(
-        line, cwd=ROOT, input=(
+def run_interactively(*arguments: str) -> str:
+    """Run pyinfra, press Enter at its prompt, assert that it succeeds, and return its output."""
+    command = network.build_hub_command("pyinfra", "inventory.py", *arguments)
+    result = subprocess.run(
+        command, cwd=ROOT, input=(
 "\n"
 ), env=access.build_environment(), capture_output=True, text=True, timeout=scale_timeout(1200), check=False
     )  # fmt: skip
-    assert done.returncode == 0, (done.stdout + done.stderr)[-6000:]
-    return done.stdout + done.stderr
+    assert result.returncode == 0, (result.stdout + result.stderr)[-6000:]
+    return result.stdout + result.stderr
 
 
-def refused(*arguments: str, inventory: str = "inventory.py", **environment: str) -> str:
-    """Run pyinfra, which must end with exit code 1; return what it said."""
+def expect_refusal(*arguments: str, inventory: str = "inventory.py", **environment: str) -> str:
+    """Run pyinfra, assert that it exits with code 1, and return its output."""
     run = pyinfra(*arguments, "-y", inventory=inventory, **environment)
     assert run.code == 1, f"exit code {run.code}: {run.text[-3000:]}"
     return run.text
@@ -143,30 +142,30 @@ def get_active_address() -> str:
 
 
 def holder() -> str:
-    """Return the node that has the virtual IP. Raises StopIteration where none has it."""
+    """Return the node that has the virtual IP. Raises StopIteration if there is none."""
     return next(
         name
-        for name, said in everywhere(f"ip -4 -o address show | grep -cF ' {get_active_address()}/' || :").items()
-        if said == "1"
+        for name, output in everywhere(f"ip -4 -o address show | grep -cF ' {get_active_address()}/' || :").items()
+        if output == "1"
     )
 
 
-# Where a deploy puts anything, and where packages, their scripts and their daemons do.
-_ROOMS = (
+# The directories that a deploy, packages, their scripts or their daemons may write to.
+_FIND_ARGUMENTS = (
     "/ -xdev ( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /usr/share -o -path "
     "/usr/lib -o -path /var/cache/apt -o -path /var/lib/apt -o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path "
     "/var/log/journal -o -path /var/tmp ) -prune -o -print"
 )
 
 
-def listing() -> dict[str, set[str]]:
-    """Return all files and folders of every node, but for what a boot makes and what apt keeps."""
-    found = everywhere("find " + _ROOMS.replace("(", "\\(").replace(")", "\\)"))
-    return {name: set(text.splitlines()) for name, text in found.items()}
+def list_node_files() -> dict[str, set[str]]:
+    """Return the paths on every node, except for runtime files and apt's own data."""
+    outputs = everywhere("find " + _FIND_ARGUMENTS.replace("(", "\\(").replace(")", "\\)"))
+    return {name: set(text.splitlines()) for name, text in outputs.items()}
 
 
-def host(name: str) -> Host:
-    """Return the node for testinfra, as root, over the kept connection, or by one of its own where that has ended."""
+def get_testinfra_host(name: str) -> Host:
+    """Return a testinfra host for root on the node, using the shared SSH connection if it is still open."""
     on(name, "true", check=False)
     config = Path(f"/run/webha-lab/{name}.ssh_config")
     config.write_text(
@@ -178,13 +177,15 @@ def host(name: str) -> Host:
     return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config), controlpersist=0)
 
 
-def eventually(condition: Callable[[], bool], seconds: float, what: str, pause: float = 1) -> float:
+def eventually(condition: Callable[[], bool], seconds: float, description: str, pause: float = 1) -> float:
     """Wait until ``condition`` holds; return how long that took."""
-    begin = time.monotonic()
+    start_time = time.monotonic()
     while not condition():
-        assert time.monotonic() - begin < scale_timeout(seconds), f"after {scale_timeout(seconds)} s still not: {what}"
+        assert time.monotonic() - start_time < scale_timeout(seconds), (
+            f"after {scale_timeout(seconds)} s still not: {description}"
+        )
         time.sleep(pause)
-    return time.monotonic() - begin
+    return time.monotonic() - start_time
 
 
 def page() -> str:
@@ -194,7 +195,7 @@ def page() -> str:
     return lab("run", "curl", "-s", "-b", CACHE_BYPASS_COOKIE, "-m", "30", f"http://{VIP}/", check=False)
 
 
-_STATE = (
+_STATE_COMMAND = (
     'mariadb -NBe "SHOW STATUS WHERE Variable_name IN '
     "('wsrep_cluster_size','wsrep_local_state_comment','wsrep_cluster_status')\" | cut -f2;"
     f"findmnt -n -o FSTYPE --mountpoint {DOCROOT}; timeout 5 stat -t {DOCROOT}/index.php >/dev/null && echo readable"
@@ -202,64 +203,71 @@ _STATE = (
 
 
 def resources_problem(xml: str) -> str:
-    """Say what Pacemaker lacks, from ``crm_mon --output-as=xml``; empty where nothing.
+    """Return the problem that ``crm_mon --output-as=xml`` shows, or an empty string.
 
-    The web server may be one primitive, with the virtual IP, or a clone on every node.
+    The web server may be a primitive that runs with the virtual IP, or a clone on every node.
     """
     if not xml.lstrip().startswith("<"):
         return "crm_mon does not answer"
-    root = ElementTree.fromstring(xml)  # noqa: S314 -- of our own node
-    up = {
-        one.get("name")
-        for one in root.findall("nodes/node")
-        if one.get("online") == "true" and not {"true"} & {one.get(bad) for bad in ("standby", "pending", "unclean")}
+    root = ElementTree.fromstring(xml)  # noqa: S314 -- output of a lab node
+    online = {
+        node.get("name")
+        for node in root.findall("nodes/node")
+        if node.get("online") == "true"
+        and not {"true"} & {node.get(flag) for flag in ("standby", "pending", "unclean")}
     }
-    if up != set(ADDRESSES):
-        return f"online: {sorted(map(str, up))}"
-    failed = {one.get("id") for one in root.iter("resource") if "true" in (one.get("failed"), one.get("blocked"))}
+    if online != set(ADDRESSES):
+        return f"online: {sorted(map(str, online))}"
+    failed = {
+        resource.get("id")
+        for resource in root.iter("resource")
+        if "true" in (resource.get("failed"), resource.get("blocked"))
+    }
     if failed:
         return f"failed: {sorted(map(str, failed))}"
-    cloned = any(one.get("id", "").startswith("WebServer") for one in root.findall(".//clone//resource"))
+    cloned = any(resource.get("id", "").startswith("WebServer") for resource in root.findall(".//clone//resource"))
     active: dict[str, list[str]] = {"HA_VIP": [], "WebServer": []}
-    for one in root.iter("resource"):
-        if one.get("active") == "true" and one.get("role") == "Started":
-            nodes = [str(node.get("name")) for node in one.findall("node")]
-            active.setdefault(one.get("id", "").split(":")[0], []).extend(nodes)
-    wanted = sorted(ADDRESSES) if cloned else active["HA_VIP"]
-    if len(active["HA_VIP"]) != 1 or sorted(active["WebServer"]) != wanted:
+    for resource in root.iter("resource"):
+        if resource.get("active") == "true" and resource.get("role") == "Started":
+            nodes = [str(node.get("name")) for node in resource.findall("node")]
+            active.setdefault(resource.get("id", "").split(":")[0], []).extend(nodes)
+    expected = sorted(ADDRESSES) if cloned else active["HA_VIP"]
+    if len(active["HA_VIP"]) != 1 or sorted(active["WebServer"]) != expected:
         return f"active: {active}"
     return ""
 
 
 def unhealthy() -> str:
-    """Say what keeps the cluster from being whole; empty where nothing does."""
+    """Return the reason why the cluster is not healthy, or an empty string."""
     try:
         with ThreadPoolExecutor(len(ADDRESSES)) as pool:
-            states = list(pool.map(lambda name: on(name, _STATE, check=False, timeout=30), ADDRESSES))
+            states = list(pool.map(lambda name: on(name, _STATE_COMMAND, check=False, timeout=30), ADDRESSES))
         for name, state in zip(ADDRESSES, states, strict=True):
             if sorted(state.split()) != ["3", "Primary", "Synced", "fuse.glusterfs", "readable"]:
                 return f"{name}: {state.split()}"
-        found = resources_problem(on("nodoha", "crm_mon -1 --output-as=xml", check=False, timeout=30))
-        return found or ("" if "<title>" in page() else "no page at the VIP")
+        problem = resources_problem(on("nodoha", "crm_mon -1 --output-as=xml", check=False, timeout=30))
+        return problem or ("" if "<title>" in page() else "no page at the VIP")
     except subprocess.TimeoutExpired as error:
         return f"no answer within {error.timeout:.0f} s: {error.cmd[-1]}"
 
 
-def unsettled() -> str:
-    """Say what Gluster has still to do: files to heal, peers to connect to; empty where nothing."""
-    owed = on("nodoha", "gluster volume heal fs_ha statistics heal-count", check=False, timeout=30)
-    if owed.count("Number of entries: 0") != len(ADDRESSES):
-        return f"to heal: {owed}"
+def find_gluster_problem() -> str:
+    """Return Gluster's pending heals or disconnected peers, or an empty string."""
+    pending_heals = on("nodoha", "gluster volume heal fs_ha statistics heal-count", check=False, timeout=30)
+    if pending_heals.count("Number of entries: 0") != len(ADDRESSES):
+        return f"to heal: {pending_heals}"
     pools = {name: on(name, "gluster pool list", check=False, timeout=30) for name in ADDRESSES}
-    return next((f"{name}: {said}" for name, said in pools.items() if said.count("Connected") != len(ADDRESSES)), "")
+    return next(
+        (f"{name}: {output}" for name, output in pools.items() if output.count("Connected") != len(ADDRESSES)), ""
+    )
 
 
 def whole(seconds: float = 120) -> float:
-    """Wait until the cluster is whole again and Gluster at rest; return how long that took."""
-    begin = time.monotonic()
-    while found := unhealthy() or unsettled():
-        assert time.monotonic() - begin < scale_timeout(seconds), (
-            f"after {scale_timeout(seconds)} s still not whole: {found}"
+    """Wait until the cluster is healthy and Gluster has no pending heals, and return how long that took."""
+    start_time = time.monotonic()
+    while problem := unhealthy() or find_gluster_problem():
+        assert time.monotonic() - start_time < scale_timeout(seconds), (
+            f"after {scale_timeout(seconds)} s still not whole: {problem}"
         )
-        time.sleep(scale_timeout(1))  # each look takes processor time from the nodes
-    return time.monotonic() - begin
+        time.sleep(scale_timeout(1))  # each check takes CPU time from the nodes
+    return time.monotonic() - start_time

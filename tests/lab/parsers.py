@@ -1,7 +1,6 @@
-"""Runs on a node: puts rendered files, a folder each case, through the programs that read them in earnest.
+"""Runs on a node: checks rendered files with the programs that read them. Each test case is a directory.
 
-``parsers.py FOLDER`` prints JSON: by case and file, what its program refused, and by case what two of them read of the
-values.
+``parsers.py FOLDER`` prints JSON with the errors by case and file, and the values that PHP and MariaDB read.
 """
 
 import json
@@ -26,16 +25,16 @@ APACHE = {
 }
 
 
-def ran(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=60)
+def run_command(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(arguments, capture_output=True, text=True, errors="replace", check=False, timeout=60)
 
 
-def problem(done: subprocess.CompletedProcess[str]) -> str:
-    """Return what was said where it did not end well."""
-    return f"{done.returncode}: {(done.stderr + done.stdout)[-600:]}" if done.returncode else ""
+def describe_failure(result: subprocess.CompletedProcess[str]) -> str:
+    """Return the exit code and output of a failed command, or an empty string."""
+    return f"{result.returncode}: {(result.stderr + result.stdout)[-600:]}" if result.returncode else ""
 
 
-def of_xml(path: Path) -> str:
+def check_cib(path: Path) -> str:
     from lxml import etree  # type: ignore[import-not-found]  # noqa: PLC0415 (crmsh brings it to the node)
 
     try:
@@ -46,28 +45,30 @@ def of_xml(path: Path) -> str:
     return "" if schema.validate(root) else str(schema.error_log)
 
 
-def apache(path: Path) -> str:
-    """Try a copy of the node's configuration with this file in the place of its own."""
-    there = path.parent / "apache2"
-    shutil.copytree("/etc/apache2", there, symlinks=True)
-    shutil.copy(there / "mods-available/remoteip.load", there / "mods-enabled/zz.load")  # for trusted_proxies
-    shutil.copy(path, there / APACHE[path.name])
-    words = f'cd "{there}"; . ./envvars; exec apache2 -t -d "{there}" -f "{there}/apache2.conf"'
-    said = problem(ran("sh", "-c", words))
-    shutil.rmtree(there)
-    return said
+def check_apache_config(path: Path) -> str:
+    """Test a copy of the node's Apache configuration that has this file in place of the original."""
+    server_root = path.parent / "apache2"
+    shutil.copytree("/etc/apache2", server_root, symlinks=True)
+    shutil.copy(
+        server_root / "mods-available/remoteip.load", server_root / "mods-enabled/zz.load"
+    )  # for trusted_proxies
+    shutil.copy(path, server_root / APACHE[path.name])
+    script = f'cd "{server_root}"; . ./envvars; exec apache2 -t -d "{server_root}" -f "{server_root}/apache2.conf"'
+    output = describe_failure(run_command("sh", "-c", script))
+    shutil.rmtree(server_root)
+    return output
 
 
-def looked_at(path: Path) -> str:
-    """Return what the program that reads this file says against it."""
+def check_file(path: Path) -> str:
+    """Return the error of the program that reads this file, or an empty string."""
     name, text = path.name, str(path)
     if name.endswith(".php"):
-        return problem(ran("php", "-n", "-l", text))
+        return describe_failure(run_command("php", "-n", "-l", text))
     if name == "cib.xml":
-        return of_xml(path)
+        return check_cib(path)
     if name in APACHE:
-        return apache(path)
-    words = {
+        return check_apache_config(path)
+    command = {
         "firewall.nft": ("nft", "-c", "-f", text),
         "corosync.conf": ("corosync", "-t", "-c", text),
         "agent.sh": ("sh", "-n", text),
@@ -75,40 +76,48 @@ def looked_at(path: Path) -> str:
         "php.ini": ("php", "-n", "-r", INI, text),
         "commands.ini": ("php", "-n", "-r", INI, text),
     }.get(name)
-    return problem(ran(*words)) if words else ""
+    return describe_failure(run_command(*command)) if command else ""
 
 
-def units(case: Path) -> dict[str, str]:
-    """Return what systemd says against each unit; all in one call, for it loads what the node has beside them."""
-    names = {one.name for one in case.iterdir() if one.suffix in UNITS}
-    said = ran(
+def check_units(case: Path) -> dict[str, str]:
+    """Return systemd's error for each unit. One call checks all, because each call also loads the node's units."""
+    names = {entry.name for entry in case.iterdir() if entry.suffix in UNITS}
+    output = run_command(
         "systemd-analyze", "verify", "--man=no", *(f"{case}/{name}" for name in sorted(names))
     ).stderr.splitlines()
-    # It speaks of a unit by its path or by its name; what it says of the node's own is not asked here.
-    lines = [line.removeprefix(f"{case}/").partition(":") for line in said]
+    # systemd names a unit by its path or its name. Ignore messages about the node's own units.
+    lines = [line.removeprefix(f"{case}/").partition(":") for line in output]
     return {name: text for name, _, text in lines if name in names}
 
 
-def read(case: Path) -> dict[str, object]:
-    """Return what PHP and MariaDB take the values to be."""
-    told = ran("mariadbd", f"--defaults-file={case}/galera.cnf", "--help", "--verbose").stdout.splitlines()
-    rows = dict(line.split(None, 1) for line in told if line.startswith("wsrep-") and len(line.split(None, 1)) > 1)
+def read_values(case: Path) -> dict[str, object]:
+    """Return the values as PHP and MariaDB read them."""
+    help_lines = run_command(
+        "mariadbd", f"--defaults-file={case}/galera.cnf", "--help", "--verbose"
+    ).stdout.splitlines()
+    rows = dict(
+        line.split(None, 1) for line in help_lines if line.startswith("wsrep-") and len(line.split(None, 1)) > 1
+    )
     return {
-        "php.ini": json.loads(ran("php", "-n", "-r", INI, f"{case}/php.ini").stdout or "null"),
-        "trusted_hosts": json.loads(ran("php", "-n", "-r", SETTINGS, f"{case}/settings.webha.php").stdout or "null"),
+        "php.ini": json.loads(run_command("php", "-n", "-r", INI, f"{case}/php.ini").stdout or "null"),
+        "trusted_hosts": json.loads(
+            run_command("php", "-n", "-r", SETTINGS, f"{case}/settings.webha.php").stdout or "null"
+        ),
         "galera": [rows.get("wsrep-cluster-name"), rows.get("wsrep-provider-options")],
     }
 
 
 def main(folder: Path) -> None:
-    found: dict[str, dict[str, str]] = {}
+    problems: dict[str, dict[str, str]] = {}
     values: dict[str, dict[str, object]] = {}
-    for case in sorted(one for one in folder.iterdir() if one.is_dir()):
-        said = units(case) | {path.name: looked_at(path) for path in sorted(case.iterdir()) if path.suffix not in UNITS}
-        found[case.name] = {name: text for name, text in said.items() if text}
-        if not found[case.name]:
-            values[case.name] = read(case)
-    print(json.dumps({"problems": found, "values": values}))
+    for case in sorted(entry for entry in folder.iterdir() if entry.is_dir()):
+        errors = check_units(case) | {
+            path.name: check_file(path) for path in sorted(case.iterdir()) if path.suffix not in UNITS
+        }
+        problems[case.name] = {name: text for name, text in errors.items() if text}
+        if not problems[case.name]:
+            values[case.name] = read_values(case)
+    print(json.dumps({"problems": problems, "values": values}))
 
 
 main(Path(sys.argv[1]))

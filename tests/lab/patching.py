@@ -1,7 +1,7 @@
-"""Importing pyinfra's command line makes gevent replace much of the standard library. In the lab's tests it must not.
+"""Prevent gevent from patching the standard library when the lab tests import pyinfra's command line.
 
-They need real threads, which enter a node's network namespace each. The pyinfra command that they start has gevent as
-users do.
+The tests need real threads, each of which enters a node's network namespace. The pyinfra processes that they start use
+gevent as usual.
 """
 
 import subprocess
@@ -10,8 +10,8 @@ from unittest.mock import patch
 
 
 def prevent() -> None:
-    """Import it, and leave the standard library as it is."""
-    # pyinfra asks for gevent's by name. After one use that would collect every child, and each exit code would read 0.
+    """Import pyinfra's command line without patching the standard library."""
+    # pyinfra imports gevent's Popen directly. Once used, it would reap every child, and all exit codes would read 0.
     import_module("gevent.subprocess").Popen = subprocess.Popen
     with patch("gevent.monkey.patch_all"):
         import_module("pyinfra_cli")

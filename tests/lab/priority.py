@@ -1,5 +1,7 @@
-"""Which of the lab's tests come first: the core, which always runs; then those near to what was changed, those that
-the last run had no time for, and the most valuable.
+"""The order of the lab tests.
+
+The core tests always run, and come first. The rest are sorted by their distance from the changed files, then by whether
+the last run skipped them for lack of time, then by importance.
 """
 
 import json
@@ -12,10 +14,10 @@ from lab.layout import STATE_DIR
 from lab.patience import is_cpu_starved
 from tests.lab import change_distance
 
-LEFT = STATE_DIR / "left"  # the names of the tests that this machine's last run had no time for
+LEFT = STATE_DIR / "left"  # the tests that this machine's last run skipped for lack of time
 GREEN = STATE_DIR / "green"  # the commit of this machine's last run in which every test passed
 
-# The most valuable first: what loses data or shuts a site, then what a visitor sees, then what an operator does.
+# The most important first: data loss and outages, then what visitors see, then operators' tasks.
 MODULES = (
     *(
         "first_run",
@@ -82,40 +84,45 @@ MODULES = (
     ),
     *("disaster_recovery_new_addresses", "reset", "lab", "lab_saves", "lab_variants"),
 )
-_FIRST = ("bare_node_refusals", "first_run")  # of the core: on nodes that are still bare
-_LAST = "cloud"  # of the core: it needs no cluster, and the two would share the processors
-# Of the rest on a starved machine: what is no layer's main test, and what runs on the other Debian.
-_SPARED = {
+_FIRST = ("bare_node_refusals", "first_run")  # the first core tests, while the nodes are still bare
+_LAST = "cloud"  # the last core test: it needs no cluster, and would compete with one for CPU time
+# Not core on a CPU-starved machine: secondary tests, and those that run on the other Debian release.
+_NOT_CORE_WHEN_STARVED = {
     "trixie": ("test_bare_node_refusals.py", "test_secrets_appear_in_no_world_readable_file_journal_or_debug_output"),
     "bookworm": ("test_status.py", "test_network_exposure.py"),
 }
 
 
-def core(item: pytest.Item) -> bool:
-    if is_cpu_starved() and {item.path.name, item.name} & set(_SPARED[item.config.getoption("--suite")]):
+def is_core(item: pytest.Item) -> bool:
+    if is_cpu_starved() and {item.path.name, item.name} & set(_NOT_CORE_WHEN_STARVED[item.config.getoption("--suite")]):
         return False
     return item.get_closest_marker("core") is not None
 
 
-def name(item: pytest.Item) -> str:
-    """Return what the test is called among those that were left out: it may have run on the other Debian."""
+def format_test_id(item: pytest.Item) -> str:
+    """Return the test's name in the list of skipped tests. It includes the Debian release."""
     return f"{item.nodeid} on {item.config.getoption('--suite')}"
 
 
-def place(item: pytest.Item) -> tuple[bool, int, bool, int]:
-    """Return by what the tests are sorted."""
+def get_sort_key(item: pytest.Item) -> tuple[bool, int, bool, int]:
+    """Return the test's sort key."""
     module = item.path.stem.removeprefix("test_")
-    if core(item):
+    if is_core(item):
         return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), module == _LAST, MODULES.index(module)
-    return True, change_distance.distance(item.path, changed()), name(item) not in left(), MODULES.index(module)
+    return (
+        True,
+        change_distance.distance(item.path, list_changed_files()),
+        format_test_id(item) not in read_skipped_tests(),
+        MODULES.index(module),
+    )
 
 
 @cache
-def left() -> frozenset[str]:
+def read_skipped_tests() -> frozenset[str]:
     return frozenset(json.loads(LEFT.read_text())) if LEFT.exists() else frozenset()
 
 
 @cache
-def changed() -> frozenset[Path]:
-    """Return the files that differ from those of the last green run; none where it is not known here."""
+def list_changed_files() -> frozenset[Path]:
+    """Return the files that changed since the last green run, or none if that run is unknown."""
     return change_distance.changed_since(GREEN.read_text().strip() or "none") if GREEN.exists() else frozenset()

@@ -1,4 +1,4 @@
-"""An operator's Prometheus in the lab's network, with the configuration and the rules of monitoring/ as they are."""
+"""A Prometheus server in the lab's network, with the unmodified configuration and rules from monitoring/."""
 
 import json
 import subprocess
@@ -18,7 +18,7 @@ UNITS = "prometheus-node-exporter prometheus-mysqld-exporter prometheus-apache-e
 
 
 class Prometheus:
-    """Debian's daemon; ``folder`` takes its data and its log."""
+    """Debian's Prometheus, with its data and log in ``folder``."""
 
     def __init__(self, folder: Path) -> None:
         options = f"--config.file={MONITORING_DIR}/prometheus.yml", f"--storage.tsdb.path={folder}/prometheus"
@@ -30,19 +30,19 @@ class Prometheus:
             )
 
     def wait_for(self, exporters: int) -> None:
-        """Wait until it has read so many exporters."""
+        """Wait until Prometheus has scraped that many exporters."""
         ready = ("run", "curl", "-sf", f"http://{ADDRESS}/-/ready")
         eventually(lambda: lab(*ready, check=False) != "", 60, "Prometheus is ready")
         eventually(lambda: len(self.query("up == 1")) == exporters, 90, "Prometheus has read every exporter")
 
     def query(self, expression: str) -> list[dict[str, Any]]:
-        said = lab("run", "curl", "-sSf", "--data-urlencode", f"query={expression}", f"http://{ADDRESS}/api/v1/query")
-        return list(json.loads(said)["data"]["result"])
+        output = lab("run", "curl", "-sSf", "--data-urlencode", f"query={expression}", f"http://{ADDRESS}/api/v1/query")
+        return list(json.loads(output)["data"]["result"])
 
     def fired(self, since: float) -> list[str]:
-        """Return the alerts that have fired since that second of the epoch."""
-        found = self.query(f'last_over_time(ALERTS{{alertstate="firing"}}[{time.time() - since + 1:.0f}s])')
-        return sorted({one["metric"]["alertname"] for one in found})
+        """Return the alerts that have fired since a Unix timestamp."""
+        samples = self.query(f'last_over_time(ALERTS{{alertstate="firing"}}[{time.time() - since + 1:.0f}s])')
+        return sorted({sample["metric"]["alertname"] for sample in samples})
 
     def leave(self) -> None:
         self.process.terminate()

@@ -1,4 +1,4 @@
-"""What the tests of restore points have in common."""
+"""Shared helpers for the tests of restore points."""
 
 import json
 import re
@@ -10,29 +10,29 @@ from tests.faults.points import TARGET, WITH
 from tests.faults.saving import clear, prepare
 from tests.lab.nodes import DOCROOT, ROOT, Run, converge, lab, on
 
-DRUPAL = "mariadb -N -B drupal -e"
+DRUPAL_SQL = "mariadb -N -B drupal -e"
 CONFIRM = ("--data", "confirm=hacloud")
-# Of a cluster that keeps binary logs, which it did not on its first day.
-LOGGED = (*WITH, "--data", "galera_binlog=True", "--data", "backup_log_minutes=1")
+# Backup options that also enable binary logs, which the saved cluster does not have.
+BINLOG_OPTIONS = (*WITH, "--data", "galera_binlog=True", "--data", "backup_log_minutes=1")
 
 
-def begin() -> None:
-    """Have an empty folder that all nodes share, and a page that writes."""
+def prepare_backup_target() -> None:
+    """Create an empty backup target that all nodes share, and a page that writes data."""
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup; mkdir {TARGET}")
     prepare()
 
 
-def share() -> Iterator[None]:
-    """The same as a fixture, which takes them away again."""
-    begin()
+def provide_backup_target() -> Iterator[None]:
+    """Fixture body: prepare the backup target and the page, and remove them afterwards."""
+    prepare_backup_target()
     yield
     clear()
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup")
-    converge("tasks/backups.py", "tasks/watch.py")  # off again, and not missed, as all other tests want it
+    converge("tasks/backups.py", "tasks/watch.py")  # turn backups and their monitoring off for the other tests
 
 
 def status(data: tuple[str, ...] = WITH) -> dict[str, Any]:
-    run = lab(
+    output = lab(
         "run",
         "sh",
         "-c",
@@ -41,23 +41,23 @@ def status(data: tuple[str, ...] = WITH) -> dict[str, Any]:
             "cat /tmp/webha-points.json"
         ),
     )
-    return dict(json.loads(run)["layers"]["backup"])
+    return dict(json.loads(output)["layers"]["backup"])
 
 
-def point(run: Run) -> str:
-    found = re.search(r"restore point ([0-9a-f]{8,}), made on", run.text)
-    assert found is not None, run.text[-3000:]
-    return found[1]
+def parse_restore_point_id(run: Run) -> str:
+    match = re.search(r"restore point ([0-9a-f]{8,}), made on", run.text)
+    assert match is not None, run.text[-3000:]
+    return match[1]
 
 
-def hashes() -> str:
-    """Return the sum of every file of the volume that a point brings back as it was."""
-    ours = "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz'"
-    return on("nodoha", f"cd {DOCROOT}; find . -type f {ours} -print0 | sort -z | xargs -0 sha256sum")
+def hash_site_files() -> str:
+    """Return the checksum of every file on the volume that a restore must reproduce."""
+    exclusions = "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz'"
+    return on("nodoha", f"cd {DOCROOT}; find . -type f {exclusions} -print0 | sort -z | xargs -0 sha256sum")
 
 
-def only_the_password() -> None:
-    """Have the control machine be gone, too: all secrets but the repository's password."""
+def keep_only_backup_password() -> None:
+    """Simulate the loss of the control machine: delete all secrets except the repository's password."""
     for path in (ROOT / "secrets").glob("*"):
         if path.name != "backup_password":
             path.unlink()

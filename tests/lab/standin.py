@@ -1,8 +1,7 @@
-"""A release with Drupal's entry points, for where neither a real one nor drupal.org is at hand. It is no Drupal.
+"""A stand-in release with Drupal's entry points, for use without a real release or drupal.org. It is not Drupal.
 
-What the deploy touches is there and works: the installer's ``install_drupal``, settings.php's database, a front page
-from rows of the cluster, cron, updates of the database, the maintenance mode. ``python tests/lab/standin.py FILE``
-writes it as a tar archive.
+It implements what the deploy uses: ``install_drupal``, the database from settings.php, a front page that reads the
+database, cron, database updates and maintenance mode. ``python tests/lab/standin.py FILE`` writes it as a tar archive.
 """
 
 import io
@@ -13,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 TOP = "drupal-stand-in"
-FILLER = 300  # files, so that unpacking is work
+FILLER = 300  # extra files, so that unpacking takes some time
 
 FILES = {
     "autoload.php": "<?php return require __DIR__ . '@up@/vendor/autoload.php';\n",
@@ -143,7 +142,7 @@ function update_do_one($module, $number, $after, &$context) {
     ".htaccess": "# as in the real one, which the vhost does not read\n",
 }
 
-# Of a project that composer has built, elsewhere.
+# The settings.php of a Composer project from another server.
 SETTINGS = """<?php
 // Of the place where the site was.
 $databases['default']['default'] = ['database' => 'old_site', 'username' => 'old', 'password' => 'old', 'host' => 'db.old.example'];
@@ -178,11 +177,10 @@ def write(
     docroot: str = "",
     more: Mapping[str, str] | None = None,
 ) -> Path:
-    """Write the archive to ``path``; the same bytes every time. ``schema``: how many updates of the database it has
-    had; they may fail.
+    """Write the archive to ``path``. The result is reproducible.
 
-    ``docroot``: as composer lays a project out, its served folder, with vendor beside it; ``more``: further files, by
-    their place in the project.
+    ``schema`` is the number of database updates in the release, and ``fails`` makes them fail. ``docroot`` is the
+    served directory of a Composer layout, next to vendor. ``more`` has additional files by their path in the project.
     """
     up, inner = ("/..", f"{docroot}/") if docroot else ("", "")
     values = {
@@ -204,7 +202,7 @@ def write(
             info.type, info.mode = tarfile.DIRTYPE, 0o755
             archive.addfile(info)
         for name, text in sorted(names.items()):
-            raw = re.sub("@[a-z]+@", lambda found: values[found[0]], text).encode()
+            raw = re.sub("@[a-z]+@", lambda match: values[match[0]], text).encode()
             info = tarfile.TarInfo(f"{TOP}/{name}")
             info.size, info.mode = len(raw), 0o644
             archive.addfile(info, io.BytesIO(raw))
@@ -212,16 +210,14 @@ def write(
 
 
 def project(path: Path, version: str) -> Path:
-    """Write the archive of a project as composer builds it, with settings of its own and drush; its database is
-    tests/unit/site/mysql8.sql.
-    """
-    own = {
+    """Write a Composer project with its own settings and drush. Its database is tests/unit/site/mysql8.sql."""
+    project_files = {
         "web/sites/default/settings.php": SETTINGS,
         "vendor/bin/drush": DRUSH_LAUNCHER,
         "vendor/bin/drush.php": DRUSH,
         "composer.json": "{}",
     }
-    return write(path, version, schema=1, docroot="web", more=own)
+    return write(path, version, schema=1, docroot="web", more=project_files)
 
 
 if __name__ == "__main__":

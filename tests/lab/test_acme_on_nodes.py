@@ -24,7 +24,7 @@ NAMES = ("www.example.org", "example.org")
 LIFETIME = int(scale_timeout(120))
 SETTINGS = {
     "https": "acme",
-    "acme_directory": f"https://{GATEWAY}:{acme.DIRECTORY}/dir",
+    "acme_directory": f"https://{GATEWAY}:{acme.DIRECTORY_PORT}/dir",
     "server_name": NAMES[0],
     "server_aliases": json.dumps(NAMES[1:]),
     "redirect_aliases": "true",
@@ -38,7 +38,7 @@ DATA = [word for key, value in SETTINGS.items() for word in ("--data", f"{key}={
 def ca(machines: Machines, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Run pebble, deploy with ACME, and return the folder with pebble's log and root certificate."""
     folder = tmp_path_factory.mktemp("pebble")
-    listen = f"{GATEWAY}:{acme.DIRECTORY}"
+    listen = f"{GATEWAY}:{acme.DIRECTORY_PORT}"
     acme.write_pebble_config(folder, listenAddress=listen, httpPort=80, certificateValidityPeriod=LIFETIME)
     dns = (f"-dns01={acme.DNS}", f"-defaultIPv4={VIP}", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=")
     commands = (("pebble-challtestsrv", *dns), ("pebble", f"-config={folder}/pebble.json", f"-dnsserver={acme.DNS}"))
@@ -53,7 +53,7 @@ def ca(machines: Machines, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         nodes.converge("deploy.py", *DATA)
         trust = f"echo '{(folder / 'ca.pem').read_text()}' > /usr/local/share/ca-certificates/pebble.crt"
         nodes.everywhere(f"{trust}; update-ca-certificates; sync")
-        root = nodes.lab("run", "curl", "-sk", f"https://127.0.0.1:{acme.MANAGEMENT}/roots/0")
+        root = nodes.lab("run", "curl", "-sk", f"https://127.0.0.1:{acme.MANAGEMENT_PORT}/roots/0")
         (folder / "root.pem").write_text(root)
         yield folder
 
@@ -128,7 +128,7 @@ def test_first_acme_certificate_covers_the_server_name_and_its_alias(ca: Path) -
 def test_nodes_renew_the_acme_certificate_without_a_failed_request(ca: Path) -> None:
     with Client("https") as client:
         wait_for_new_chain(ca, fetch_chain(ca, "nodoha"), 150)
-    print(f"{client.failed} of {client.asked} requests failed")
+    print(f"{client.failed} of {client.sent} requests failed")
     assert (client.failed, count_orders(ca)) == (0, 2)
 
 
@@ -151,7 +151,7 @@ def test_remaining_nodes_renew_the_certificate_after_a_power_cut_during_an_acme_
 
 def test_unreachable_acme_ca_is_reported_before_the_certificate_expires(ca: Path) -> None:
     old, state = fetch_chain(ca, "nodoha"), "cat /run/webha-watch/state.json"
-    with drop_packets(f"tcp sport {acme.DIRECTORY}"):
+    with drop_packets(f"tcp sport {acme.DIRECTORY_PORT}"):
         nodes.eventually(lambda: "was not renewed: the CA at" in nodes.on(nodes.holder(), state), 150, "the problem")
         assert fetch_chain(ca, "nodoha") == old
     wait_for_new_chain(ca, old, 90)

@@ -1,4 +1,4 @@
-"""What administrators do to a node, as guides advise: each goes on working, or is named before it costs a failover."""
+"""Common manual changes to a node: each one either keeps working, or is reported before it causes a failover."""
 
 import json
 from collections.abc import Iterator
@@ -9,7 +9,19 @@ import pytest
 
 from lab import access
 from lab.layout import NODES
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, lab, on, pyinfra, refused, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    converge,
+    eventually,
+    everywhere,
+    expect_refusal,
+    lab,
+    on,
+    pyinfra,
+    whole,
+)
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
 
@@ -25,35 +37,35 @@ KEEPALIVED = """vrrp_instance x {
 """
 
 
-def problems(layer: str) -> str:
-    """Return what the status says of a layer."""
+def read_problems(layer: str) -> str:
+    """Return the problems that the status reports for a layer."""
     REPORT.unlink(missing_ok=True)
     run = pyinfra("tasks/status.py", "--data", f"report={REPORT}")
     assert REPORT.exists(), run.text
     return "\n".join(json.loads(REPORT.read_text())["layers"][layer]["problems"])
 
 
-def enters(name: str, port: int) -> bool:
-    """Whether a new connection by ssh gets in at that port."""
-    node = next(one for one in NODES if one.name == name)
-    return access.try_ssh_command(node, "true") if port == 22 else _answers_at(node.address, port)
+def can_connect_by_ssh(name: str, port: int) -> bool:
+    """Return True if a new SSH connection to that port succeeds."""
+    node = next(candidate for candidate in NODES if candidate.name == name)
+    return access.try_ssh_command(node, "true") if port == 22 else _has_ssh_banner(node.address, port)
 
 
-def _answers_at(address: str, port: int) -> bool:
+def _has_ssh_banner(address: str, port: int) -> bool:
     return "SSH-2.0" in lab("run", "sh", "-c", f"sleep 2 | timeout 4 socat - TCP4:{address}:{port},connect-timeout=3", check=False)  # fmt: skip  # noqa: E501
 
 
 @contextmanager
-def moved(name: str, there: str, back: str) -> Iterator[None]:
-    on(name, there)  # over a connection that stays
+def temporary_change(name: str, change: str, undo: str) -> Iterator[None]:
+    on(name, change)  # over an SSH connection that stays open
     try:
         yield
     finally:
-        on(name, back)
+        on(name, undo)
 
 
 @pytest.mark.parametrize(
-    ("there", "back"),
+    ("change", "undo"),
     [
         (
             "echo Port 2222 > /etc/ssh/sshd_config.d/port.conf; systemctl restart ssh",
@@ -71,10 +83,10 @@ def moved(name: str, there: str, back: str) -> Iterator[None]:
     ],
     ids=["sshd_config", "ssh.socket"],
 )
-def test_firewall_follows_a_changed_ssh_port(there: str, back: str) -> None:
-    with moved("nodoha2", there, back):
-        eventually(lambda: enters("nodoha2", 2222), 10, "the firewall lets in at port 2222")
-    eventually(lambda: enters("nodoha2", 22), 10, "the firewall lets in at port 22 again")
+def test_firewall_follows_a_changed_ssh_port(change: str, undo: str) -> None:
+    with temporary_change("nodoha2", change, undo):
+        eventually(lambda: can_connect_by_ssh("nodoha2", 2222), 10, "the firewall lets in at port 2222")
+    eventually(lambda: can_connect_by_ssh("nodoha2", 22), 10, "the firewall lets in at port 22 again")
 
 
 @pytest.mark.spoils
@@ -84,16 +96,16 @@ def test_deleted_log_directories_are_recreated_after_a_power_cut_or_daemon_crash
     lab("boot", "nodoha3")
     on("nodoha2", f"rm -rf {LOGS}; pkill -KILL corosync; pkill -KILL -x apache2; umount -l {DOCROOT}")
     whole(180)
-    assert {name: said.count("/var/log") for name, said in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
+    assert {name: output.count("/var/log") for name, output in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
 
 
 def test_deploy_refuses_a_health_port_that_another_program_listens_on() -> None:
     on("nodoha2", "systemd-run -q -u other python3 -m http.server 8082")
     try:
         for task in ("tasks/guards.py", "tasks/apache.py"):
-            said = refused(task, "--data", "health_port=8082")
-            assert "8082" in said, said[-2000:]
-            assert "python3" in said, said[-2000:]
+            output = expect_refusal(task, "--data", "health_port=8082")
+            assert "8082" in output, output[-2000:]
+            assert "python3" in output, output[-2000:]
     finally:
         on("nodoha2", "systemctl stop other")
 
@@ -108,46 +120,48 @@ def test_htaccess_deny_rules_and_custom_apache_rules_are_enforced(tmp_path: Path
         ),
     )
 
-    def get(path: str) -> str:
-        shown = lab("run", "curl", "-s", "-m", "20", "-w", " %{http_code} %{redirect_url}", f"http://{VIP}/{path}")
-        return shown.partition("</html>")[2].strip() or " ".join(shown.split())
+    def fetch(path: str) -> str:
+        response = lab("run", "curl", "-s", "-m", "20", "-w", " %{http_code} %{redirect_url}", f"http://{VIP}/{path}")
+        return response.partition("</html>")[2].strip() or " ".join(response.split())
 
-    eventually(lambda: get("tools/a.html") == "x 200", 30, "the new folders are served")
-    assert get("staff/a.html") == "403"
-    assert get("tools/a.php") == "403"
+    eventually(lambda: fetch("tools/a.html") == "x 200", 30, "the new folders are served")
+    assert fetch("staff/a.html") == "403"
+    assert fetch("tools/a.php") == "403"
     rules = tmp_path / "site.conf"
     rules.write_text(
         'Redirect 301 /old /new\n<LocationMatch "^/tools/[^/]+\\.php$">\n    Require all granted\n</LocationMatch>\n'
     )
     converge("tasks/apache.py", "--data", f"apache_rules={rules}")
-    assert get("tools/a.php") == "42 200"
-    assert get("old") == f"301 http://{VIP}/new"
-    assert get("staff/a.html") == "403"
+    assert fetch("tools/a.php") == "42 200"
+    assert fetch("old") == f"301 http://{VIP}/new"
+    assert fetch("staff/a.html") == "403"
 
 
 def test_status_reports_an_uploads_directory_symlinked_to_a_local_disk() -> None:
-    here = f"cd {DOCROOT}/sites/default"
-    on("nodoha", f"{here}; mkdir -p /srv/large; mv files files.was; ln -s /srv/large files")
+    change_directory = f"cd {DOCROOT}/sites/default"
+    on("nodoha", f"{change_directory}; mkdir -p /srv/large; mv files files.was; ln -s /srv/large files")
     try:
-        assert "sites/default/files leads to /srv/large" in problems("drupal")
+        assert "sites/default/files leads to /srv/large" in read_problems("drupal")
     finally:
-        on("nodoha", f"{here}; rm files; mv files.was files; rmdir /srv/large")
+        on("nodoha", f"{change_directory}; rm files; mv files.was files; rmdir /srv/large")
 
 
 @pytest.mark.spoils
 def test_status_reports_a_table_without_a_primary_key_and_its_slow_update() -> None:
-    make = "CREATE TABLE old_log (a INT, b VARCHAR(100)); INSERT INTO old_log SELECT seq, MD5(seq) FROM seq_1_to_20000"
-    on("nodoha", f"mariadb drupal -e '{make}'")
-    (line,) = (one for one in problems("drupal").splitlines() if "old_log" in one)
+    create_table = (
+        "CREATE TABLE old_log (a INT, b VARCHAR(100)); INSERT INTO old_log SELECT seq, MD5(seq) FROM seq_1_to_20000"
+    )
+    on("nodoha", f"mariadb drupal -e '{create_table}'")
+    (line,) = (problem for problem in read_problems("drupal").splitlines() if "old_log" in problem)
     on("nodoha", "mariadb drupal -e 'UPDATE old_log SET b=MD5(b)'")
-    assert '"UPDATE old_log SET …", so the table needs a primary key' in problems("galera")
+    assert '"UPDATE old_log SET …", so the table needs a primary key' in read_problems("galera")
     on("nodoha", f"mariadb -e '{line[line.index('USE') :]}'", timeout=600)
-    eventually(lambda: "old_log" not in problems("drupal"), 120, "every node has the key")
+    eventually(lambda: "old_log" not in read_problems("drupal"), 120, "every node has the key")
 
 
 @pytest.mark.spoils
 def test_status_reports_blocked_keepalived_traffic_until_the_firewall_allows_vrrp() -> None:
-    """Two that do not hear each other both take the address."""
+    """Two keepalived instances that cannot reach each other both take the address."""
     for name, priority in (("nodoha2", 100), ("nodoha3", 50)):
         on(name, "apt-get -q update; DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends keepalived", timeout=600)  # fmt: skip  # noqa: E501
         device = on(name, f"ip -o route get {VIP} | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p'")
@@ -159,12 +173,12 @@ def test_status_reports_blocked_keepalived_traffic_until_the_firewall_allows_vrr
             ),
         )
 
-    def holders() -> list[str]:
-        shown = everywhere("ip -4 -o address show | grep -c ' 10.0.0.77/' || :")
-        return [name for name, said in shown.items() if said == "1"]
+    def list_address_owners() -> list[str]:
+        counts = everywhere("ip -4 -o address show | grep -c ' 10.0.0.77/' || :")
+        return [name for name, output in counts.items() if output == "1"]
 
-    eventually(lambda: len(holders()) == 2, 30, "both take the address")
-    assert "keepalived waits for vrrp, which the firewall blocks" in problems("firewall")
+    eventually(lambda: len(list_address_owners()) == 2, 30, "both take the address")
+    assert "keepalived waits for vrrp, which the firewall blocks" in read_problems("firewall")
     converge("tasks/firewall.py", "--data", 'firewall_open=["vrrp from 10.0.0.0/24"]')
-    eventually(lambda: holders() == ["nodoha2"], 30, "one of them has the address")
-    assert problems("firewall") == ""
+    eventually(lambda: list_address_owners() == ["nodoha2"], 30, "one of them has the address")
+    assert read_problems("firewall") == ""

@@ -24,13 +24,13 @@ _NODE_COMMAND_PATTERN = re.compile(
     r"(?:systemctl (?:start|enable|unmask)|crm (?:configure|node|resource)|crm_ticket|gluster volume start)[^,']*"
 )
 _RELEASE = f"$(readlink {DOCROOT}/.webha-current)"
-_STOP_KEEPER = "systemctl stop webha-docroot.timer webha-docroot.service"
+_STOP_DOCROOT_SERVICE = "systemctl stop webha-docroot.timer webha-docroot.service"
 _SET = "mariadb -e 'SET GLOBAL {}'".format
 
 
 @dataclass(frozen=True)
 class Fault:
-    """A shell command that breaks something on a node, and the words by which the status names it."""
+    """A shell command that breaks something on a node, and the text that the status must report for it."""
 
     node: str
     command: str
@@ -107,8 +107,8 @@ GROUPS = {
         ),
     ),
     "releases": (
-        Fault("nodoha2", f"{_STOP_KEEPER}; echo old > /run/webha/site.release", "serves the release old"),
-        Fault("nodoha3", f"{_STOP_KEEPER}; rm {_RELEASE}.json", "is not on its disk"),
+        Fault("nodoha2", f"{_STOP_DOCROOT_SERVICE}; echo old > /run/webha/site.release", "serves the release old"),
+        Fault("nodoha3", f"{_STOP_DOCROOT_SERVICE}; rm {_RELEASE}.json", "is not on its disk"),
         Fault("nodoha2", "true", "nodoha2: webha-docroot.timer does not run"),
         Fault("nodoha3", "true", "nodoha3: webha-docroot.timer does not run"),
     ),
@@ -138,7 +138,7 @@ def list_problems(file: Path, *options: str) -> list[str]:
     return [problem for layer in read_report(file, *options)["layers"].values() for problem in layer["problems"]]
 
 
-def follow_advice(problem: str, node: str, done: set[str], *options: str) -> None:
+def follow_advice(problem: str, node: str, finished_tasks: set[str], *options: str) -> None:
     """Run the commands that a problem names: those for a node, and the task unless it is ``done``."""
     commands = _NODE_COMMAND_PATTERN.findall(problem.partition(", or ")[0]) or _NODE_COMMAND_PATTERN.findall(problem)
     tasks = _TASK_PATTERN.findall(problem)[:1]
@@ -146,12 +146,12 @@ def follow_advice(problem: str, node: str, done: set[str], *options: str) -> Non
     print(f"{problem}\n    -> {commands or tasks}")
     for command in commands:
         nodes.on(node, command)
-    if (not commands or ", then run" in problem) and tasks[0] not in done:
+    if (not commands or ", then run" in problem) and tasks[0] not in finished_tasks:
         nodes.converge(*shlex.split(tasks[0]), *options)
-        done.add(tasks[0])
+        finished_tasks.add(tasks[0])
 
 
-def wait_until_healthy(file: Path, *options: str) -> None:
+def wait_until_status_is_healthy(file: Path, *options: str) -> None:
     try:
         nodes.eventually(lambda: not list_problems(file, *options), 60, "the status is healthy")
     finally:
@@ -160,15 +160,15 @@ def wait_until_healthy(file: Path, *options: str) -> None:
 
 @pytest.mark.parametrize("group", GROUPS)
 def test_repair_command_suggested_by_status_fixes_the_reported_problem(group: str, tmp_path: Path) -> None:
-    file, done = tmp_path / "report.json", set[str]()
+    file, finished_tasks = tmp_path / "report.json", set[str]()
     for fault in GROUPS[group]:
         nodes.on(fault.node, fault.command)
     problems = list_problems(file)
     for fault in GROUPS[group]:
         problem = next((problem for problem in problems if fault.words in problem), None)
         assert problem, f"{fault.words!r} is not among {problems}"
-        follow_advice(problem, fault.node, done)
-    wait_until_healthy(file)
+        follow_advice(problem, fault.node, finished_tasks)
+    wait_until_status_is_healthy(file)
 
 
 @pytest.mark.parametrize("daemon", STOPPED_DAEMONS)
@@ -178,7 +178,7 @@ def test_command_suggested_by_status_starts_a_stopped_daemon(daemon: str, tmp_pa
     diagnosis = read_report(file)["diagnosis"]
     assert fault.words in diagnosis["cause"]
     follow_advice(diagnosis["step"], fault.node, set())
-    wait_until_healthy(file)
+    wait_until_status_is_healthy(file)
 
 
 @pytest.mark.parametrize("setting", ["firewall=False", "galera_tls=False", "gluster_tls=False"])
@@ -186,21 +186,21 @@ def test_command_suggested_by_status_applies_a_changed_setting_and_its_reversal(
     file = tmp_path / "report.json"
     for options in (("--data", setting), ()):
         follow_advice(read_report(file, *options)["diagnosis"]["step"], "nodoha", set(), *options)
-        wait_until_healthy(file, *options)
+        wait_until_status_is_healthy(file, *options)
 
 
 def test_command_suggested_by_status_brings_a_node_back_from_maintenance(tmp_path: Path) -> None:
     file = tmp_path / "report.json"
     nodes.converge("tasks/maintenance.py", "--data", "node=nodoha2")
     follow_advice(read_report(file)["diagnosis"]["step"], "nodoha2", set())
-    wait_until_healthy(file)
+    wait_until_status_is_healthy(file)
 
 
 def test_commands_suggested_by_status_lead_from_an_empty_backup_target_to_a_tested_backup(tmp_path: Path) -> None:
-    file, done = tmp_path / "report.json", set[str]()
+    file, finished_tasks = tmp_path / "report.json", set[str]()
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     while diagnosis := read_report(file, *WITH)["diagnosis"]:
-        before = len(done)
-        follow_advice(diagnosis["step"], "nodoha", done, *WITH)
-        assert len(done) > before, f"the advice did not help: {diagnosis}"
-    assert "tasks/backup.py" in done
+        before = len(finished_tasks)
+        follow_advice(diagnosis["step"], "nodoha", finished_tasks, *WITH)
+        assert len(finished_tasks) > before, f"the advice did not help: {diagnosis}"
+    assert "tasks/backup.py" in finished_tasks

@@ -1,6 +1,4 @@
-"""What comes of everything that a stranger tries: nothing (tests/attack; with the document's settings: script/bench
-attack).
-"""
+"""Every attack in tests/attack fails. ``script/bench attack`` also runs them against the how-to's settings."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -21,21 +19,23 @@ def stranger() -> Iterator[None]:
         yield
 
 
-# Half a minute each, alike on both Debians, or one like the other.
-ONCE = ("every TCP port of a node and of the virtual IP", "join it with a forged certificate")
-SELDOM = ("join the database's cluster, by its name", "join the database's cluster, by another name")
-MARKS = dict.fromkeys(ONCE, pytest.mark.any_release) | dict.fromkeys(SELDOM, pytest.mark.long)
+# These take half a minute each, and either do not depend on the Debian release or resemble each other.
+RELEASE_INDEPENDENT_ATTACKS = ("every TCP port of a node and of the virtual IP", "join it with a forged certificate")
+LONG_ATTACKS = ("join the database's cluster, by its name", "join the database's cluster, by another name")
+MARKS = dict.fromkeys(RELEASE_INDEPENDENT_ATTACKS, pytest.mark.any_release) | dict.fromkeys(
+    LONG_ATTACKS, pytest.mark.long
+)
 
 
-@pytest.mark.parametrize("what", [pytest.param(one, marks=MARKS.get(one, ())) for one in ATTACKS])
-def test_attack_from_an_untrusted_machine_on_the_cluster_network_fails(what: str) -> None:
-    assert ATTACKS[what]() == ""
+@pytest.mark.parametrize("name", [pytest.param(name, marks=MARKS.get(name, ())) for name in ATTACKS])
+def test_attack_from_an_untrusted_machine_on_the_cluster_network_fails(name: str) -> None:
+    assert ATTACKS[name]() == ""
 
 
 def find_web_leaks() -> dict[str, str]:
-    attacks = {what: attack for what, attack in ATTACKS.items() if attack.__module__ == web.__name__}
+    attacks = {name: attack for name, attack in ATTACKS.items() if attack.__module__ == web.__name__}
     assert attacks
-    return {what: leak for what, attack in attacks.items() if (leak := attack())}
+    return {name: leak for name, attack in attacks.items() if (leak := attack())}
 
 
 def test_custom_apache_rule_granting_all_access_exposes_no_protected_files(tmp_path: Path) -> None:

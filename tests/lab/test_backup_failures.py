@@ -1,6 +1,4 @@
-"""What goes wrong while a restore point is made, or comes back: said in a sentence, nothing lost, and the next one
-succeeds.
-"""
+"""Faults during a backup or restore: each is reported in one sentence, loses nothing, and the next attempt succeeds."""
 
 import re
 from collections.abc import Iterator
@@ -11,48 +9,52 @@ import pytest
 from tests.faults.mishaps import BALLAST, MISHAPS, tried
 from tests.faults.points import TARGET, WITH
 from tests.lab.nodes import converge, on
-from tests.lab.restorepoints import share
+from tests.lab.restorepoints import provide_backup_target
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
-MADE = r"restore point [0-9a-f]{8,}, made on \w+"
-SAID = {
+SUCCESS_PATTERN = r"restore point [0-9a-f]{8,}, made on \w+"
+EXPECTED_OUTPUT = {
     "target full": rf"^nodoha\d?: {TARGET} is full: make room there, or keep fewer points \(backup_keep\)",
     "target read-only": rf"^nodoha, nodoha2, nodoha3: cannot write to {TARGET}",
     "target gone": rf"{TARGET} has no repository: is the disk or share mounted\?",
-    "a full copy under way": MADE,
-    "files to heal": MADE,
-    "target slow": MADE,
-    "a clock that was ahead": MADE,
+    "a full copy under way": SUCCESS_PATTERN,
+    "files to heal": SUCCESS_PATTERN,
+    "target slow": SUCCESS_PATTERN,
+    "a clock that was ahead": SUCCESS_PATTERN,
     "a deploy at the same time": r"^a run of .*deploy\.py.* holds the cluster's lock",
-    "power cut while it is saved": MADE,
+    "power cut while it is saved": SUCCESS_PATTERN,
     "power cut while it comes back": "the connection ended",
 }
 
 
-_a_share = pytest.fixture(scope="module")(share)
+_backup_target = pytest.fixture(scope="module")(provide_backup_target)
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _a_point(_a_share: None) -> Iterator[None]:
+def _restore_point(_backup_target: None) -> Iterator[None]:
     converge("tasks/backup.py", *WITH)
     yield
     on("nodoha", f"rm -rf {BALLAST}")
 
 
-def right(name: str, found: dict[str, Any]) -> bool:
-    """Return whether what came after it is as it should be."""
+def has_recovered(name: str, result: dict[str, Any]) -> bool:
+    """Return True if the state after the fault is as expected."""
     if name == "power cut while it comes back":
-        return found["code"] != 0 and found["again"] == 0 and found["as it was"] and found["users"].isdigit()
-    if name == "target slow" and found["seconds"] < 4e6 / 200e3:
+        return result["code"] != 0 and result["again"] == 0 and result["as it was"] and result["users"].isdigit()
+    if name == "target slow" and result["seconds"] < 4e6 / 200e3:
         return False
-    if name == "power cut while it is saved" and f"made on {found['node']}" in found["said"]:
+    if name == "power cut while it is saved" and f"made on {result['node']}" in result["said"]:
         return False
-    return re.search(MADE, found["again"]) is not None and found.get("right", True) and not found.get("deploy", 0)
+    return (
+        re.search(SUCCESS_PATTERN, result["again"]) is not None
+        and result.get("right", True)
+        and not result.get("deploy", 0)
+    )
 
 
 @pytest.mark.parametrize("name", MISHAPS)
 def test_fault_during_backup_or_restore_loses_no_data_and_the_next_attempt_succeeds(name: str) -> None:
-    found = tried(name)
-    assert re.search(SAID[name], found["said"]), found
-    assert right(name, found), found
-    assert found["lost"] == 0, found
+    result = tried(name)
+    assert re.search(EXPECTED_OUTPUT[name], result["said"]), result
+    assert has_recovered(name, result), result
+    assert result["lost"] == 0, result

@@ -10,7 +10,7 @@ import pytest
 from lab.layout import run_command
 from tests.lab.nodes import VIP, converge, lab, on
 from tests.lab.states import Machines
-from tests.lab.tenant import FLOATING_IP, ON
+from tests.lab.tenant import CLOUD_OPTIONS, FLOATING_IP
 
 pytestmark = [
     pytest.mark.needs("deployed"),
@@ -21,7 +21,7 @@ pytestmark = [
 
 
 def test_site_is_served_at_the_openstack_floating_ip_after_a_deploy() -> None:
-    converge("deploy.py", *ON)
+    converge("deploy.py", *CLOUD_OPTIONS)
     lab("forward")
     fetched = subprocess.run(
         ["ip", "netns", "exec", "client", "curl", "-s", "-m", "20", f"http://{FLOATING_IP}/"],
@@ -35,7 +35,7 @@ def test_site_is_served_at_the_openstack_floating_ip_after_a_deploy() -> None:
 def test_lab_reset_also_replaces_the_openstack_container(machines: Machines) -> None:
     read_boot_id = "cat /proc/sys/kernel/random/boot_id"
     boot_id = on("cloud", read_boot_id)
-    machines.now = None
+    machines.state = None
     lab("reset")
     assert on("cloud", read_boot_id) != boot_id
     assert run_command("pgrep", "-fc", "lab[.]keeper cloud$").strip() == "1"

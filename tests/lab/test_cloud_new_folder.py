@@ -19,7 +19,7 @@ require "$site_path/settings.php"; echo implode(" ", $settings["trusted_host_pat
 
 
 def run_pyinfra(folder: Path, *arguments: str) -> str:
-    command = network.build_hub_command("pyinfra", "inventory.py", *arguments, "-y", *tenant.ON)
+    command = network.build_hub_command("pyinfra", "inventory.py", *arguments, "-y", *tenant.CLOUD_OPTIONS)
     result = subprocess.run(
         command,
         cwd=folder,
@@ -37,12 +37,12 @@ def test_deploy_from_a_new_project_folder_allocates_a_floating_ip_that_serves_th
     machines: Machines, tmp_path: Path
 ) -> None:
     nodes.lab("up", "--cloud", timeout=900)
-    tenant.ask("[n.delete_ip(ip.id) for ip in n.ips()]")
+    tenant.query_neutron("[n.delete_ip(ip.id) for ip in n.ips()]")
     create_project_folder(tmp_path)
     try:
         output = run_pyinfra(tmp_path, "deploy.py")
         assert output.endswith("exit code 0"), output[-3000:]
-        (address,) = tenant.floating()
+        (address,) = tenant.list_floating_ips()
         assert f"The floating IP is {address}" in output
         nodes.lab("forward")
         curl = ("ip", "netns", "exec", network.CLIENT_NAMESPACE, "curl", "-s", "-m", "60", f"http://{address}/")
@@ -52,6 +52,6 @@ def test_deploy_from_a_new_project_folder_allocates_a_floating_ip_that_serves_th
         assert '"success": 0' in run_pyinfra(tmp_path, "deploy.py", "--json").partition('"totals"')[2]
         refusal = run_pyinfra(tmp_path, "tasks/cloud.py", "--data", f"floating_ip={tenant.FLOATING_IP}")
         assert "set floating_ip = None" in refusal, refusal[-2000:]
-        assert tenant.floating() == {address: nodes.VIP}
+        assert tenant.list_floating_ips() == {address: nodes.VIP}
     finally:
         machines.spoil(failed=True)

@@ -1,11 +1,11 @@
-"""What is relied on of Pacemaker, Corosync and systemd-networkd, on real nodes."""
+"""Behaviour of Pacemaker, Corosync and systemd-networkd that the deploy relies on, tested on real nodes."""
 
 from collections.abc import Iterator
 
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, holder, lab, on, refused, whole
+from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, expect_refusal, holder, lab, on, whole
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -14,8 +14,8 @@ NETWORKD = "systemd-networkd.service systemd-networkd.socket"
 
 
 @pytest.fixture
-def managed() -> Iterator[str]:
-    """The virtual IP's holder, with its link managed by systemd-networkd, as a cloud image has it."""
+def networkd_node() -> Iterator[str]:
+    """The active node, with its interface managed by systemd-networkd as on a cloud image."""
     name = holder()
     settings = f"[Match]\\nName=eth0\\n[Network]\\nLinkLocalAddressing=no\\nAddress={ADDRESSES[name]}/24\\n"
     on(name, f"printf '{settings}' > {NETWORK}; systemctl unmask {NETWORKD}; systemctl start systemd-networkd")
@@ -24,47 +24,51 @@ def managed() -> Iterator[str]:
     whole()
 
 
-def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(managed: str) -> None:
-    """As each update of systemd does it.
+def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(networkd_node: str) -> None:
+    """Every systemd upgrade restarts networkd.
 
-    Debian 13 takes the address off without what the deploy places; 12 does not in a container.
+    Without the deploy's drop-in, Debian 13 removes the address. Debian 12 does not do so in a container.
     """
     assert "VIP: readiness, guard and handover files" in converge("tasks/vip.py").changed
-    assert on(managed, f"grep -c KeepConfiguration=yes {NETWORK}.d/webha.conf") == "1"
+    assert on(networkd_node, f"grep -c KeepConfiguration=yes {NETWORK}.d/webha.conf") == "1"
     with Client() as client:
-        on(managed, "for i in 1 2 3; do systemctl restart systemd-networkd; sleep 2; done")
-    assert client.asked >= 20
+        on(networkd_node, "for i in 1 2 3; do systemctl restart systemd-networkd; sleep 2; done")
+    assert client.sent >= 20
     assert client.failed == 0
-    assert holder() == managed
+    assert holder() == networkd_node
     assert converge("tasks/vip.py").converged
 
 
 def test_virtual_ip_does_not_become_the_source_address_when_the_node_address_is_readded() -> None:
     name = holder()
-    own = f"{ADDRESSES[name]}/24 dev eth0"
-    other = next(address for one, address in ADDRESSES.items() if one != name)
-    was = on(name, "sysctl -n net.ipv4.conf.eth0.promote_secondaries")
-    on(name, f"sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1; ip address del {own}; ip address add {own}")
-    said = on(name, f"ip -4 route get {other}; ip -4 -o address show to {VIP}")
-    on(name, f"sysctl -qw net.ipv4.conf.eth0.promote_secondaries={was}")
-    assert f" src {ADDRESSES[name]} " in said
-    assert f" {VIP}/32 " in said
+    own_address = f"{ADDRESSES[name]}/24 dev eth0"
+    other = next(address for node, address in ADDRESSES.items() if node != name)
+    old_value = on(name, "sysctl -n net.ipv4.conf.eth0.promote_secondaries")
+    on(
+        name,
+        f"sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1; "
+        f"ip address del {own_address}; ip address add {own_address}",
+    )
+    output = on(name, f"ip -4 route get {other}; ip -4 -o address show to {VIP}")
+    on(name, f"sysctl -qw net.ipv4.conf.eth0.promote_secondaries={old_value}")
+    assert f" src {ADDRESSES[name]} " in output
+    assert f" {VIP}/32 " in output
     whole()
 
 
 def test_apache_keeps_running_when_its_node_leaves_the_cluster() -> None:
-    """One end of a broken link does; which one, their corosyncs decide."""
+    """One end of a broken link leaves the cluster. Corosync decides which."""
     apache, ends = "pgrep -o -x apache2", ("nodoha2", "nodoha3")
     before = everywhere(apache)
 
-    def aside() -> list[str]:
-        gone = "[ -e /run/webha/stepped-aside ] && ! pgrep -x corosync > /dev/null && echo yes || :"
-        return [name for name in ends if on(name, gone) == "yes"]
+    def list_isolated_nodes() -> list[str]:
+        is_isolated = "[ -e /run/webha/stepped-aside ] && ! pgrep -x corosync > /dev/null && echo yes || :"
+        return [name for name in ends if on(name, is_isolated) == "yes"]
 
     try:
         lab("drop", *ends)
         lab("drop", *reversed(ends))
-        eventually(lambda: bool(aside()), 60, "one has stepped aside")
+        eventually(lambda: bool(list_isolated_nodes()), 60, "one has stepped aside")
         assert everywhere(apache) == before
     finally:
         for name in ends:
@@ -91,28 +95,32 @@ def test_pacemaker_property_change_succeeds_while_node_attributes_change_constan
 
 
 def test_mixed_debian_releases_are_refused_unless_an_upgrade_is_in_progress() -> None:
-    release, note = "/etc/os-release", "/var/lib/webha/upgrade"
-    other = "s/VERSION_ID=.*/VERSION_ID=\"'$((25 - $(. /etc/os-release; echo $VERSION_ID)))'\"/"
-    on("nodoha2", f"cp {release} /run/os-release; sed -i '{other}' /run/os-release; ln -sf /run/os-release {release}")
+    release, upgrade_marker = "/etc/os-release", "/var/lib/webha/upgrade"
+    switch_version = "s/VERSION_ID=.*/VERSION_ID=\"'$((25 - $(. /etc/os-release; echo $VERSION_ID)))'\"/"
+    on(
+        "nodoha2",
+        f"cp {release} /run/os-release; sed -i '{switch_version}' /run/os-release; ln -sf /run/os-release {release}",
+    )
     try:
-        assert "do not work together" in refused("tasks/cluster.py")
-        on("nodoha3", f"echo '# Written by pyinfra-webha' > {note}")
+        assert "do not work together" in expect_refusal("tasks/cluster.py")
+        on("nodoha3", f"echo '# Written by pyinfra-webha' > {upgrade_marker}")
         assert converge("tasks/cluster.py").converged
     finally:
         on("nodoha2", f"ln -sf ../usr/lib/os-release {release}; rm /run/os-release")
-        on("nodoha3", f"rm -f {note}")
+        on("nodoha3", f"rm -f {upgrade_marker}")
 
 
 @pytest.mark.needs("bare")
 @pytest.mark.spoils
 def test_deploy_refuses_a_node_whose_existing_pacemaker_has_unmanaged_resources() -> None:
-    """However its attributes are ordered: Pacemaker keeps them as they came."""
+    """The order of the resource's XML attributes must not matter: Pacemaker keeps them as given."""
     install = "apt-get -q update && apt-get -q -y install --no-install-recommends pacemaker pacemaker-cli-utils"
     on("nodoha2", install)
     resource = '<primitive class="ocf" id="ClusterIP" provider="pacemaker" type="Dummy"/>'
-    created = f"cibadmin --create --scope resources --xml-text '{resource}' && echo yes || :"
-    eventually(lambda: on("nodoha2", created) == "yes", 90, "Pacemaker takes a resource")
-    assert "nodoha2: this node has a cluster with resources that pyinfra-webha did not make (ClusterIP)" in refused(
-        "deploy.py"
+    create_resource = f"cibadmin --create --scope resources --xml-text '{resource}' && echo yes || :"
+    eventually(lambda: on("nodoha2", create_resource) == "yes", 90, "Pacemaker takes a resource")
+    assert (
+        "nodoha2: this node has a cluster with resources that pyinfra-webha did not make (ClusterIP)"
+        in expect_refusal("deploy.py")
     )
     assert "ClusterIP" in on("nodoha2", "cibadmin --query --scope resources")

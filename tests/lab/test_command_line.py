@@ -60,7 +60,7 @@ def install_package(source: str, directory: Path) -> Installation:
 def test_installed_webha_command_can_init_deploy_update_back_up_and_restore(
     source: str, tmp_path: Path, machines: Machines
 ) -> None:
-    machines.now = None  # this cluster has other secrets than the tests' own
+    machines.state = None  # this cluster has other secrets than the tests' own
     webha = install_package(source, tmp_path)
     nodes = [word for name, address in ADDRESSES.items() for word in ("--node", f"{name}={address}")]
     webha.run("init", ".", *nodes, "--vip", VIP, "--server-name", "www.example.org")

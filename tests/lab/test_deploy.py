@@ -1,6 +1,4 @@
-"""The deployed cluster: what stands on every node, that a second run changes nothing, that one datum changes one
-thing.
-"""
+"""The deployed cluster: each node's state, idempotent reruns, and settings that change only what depends on them."""
 
 import shlex
 
@@ -64,9 +62,9 @@ class TestEveryNode:
         assert "Number of Bricks: 1 x 3 = 3" in node.check_output("gluster volume info fs_ha")
 
     def test_docroot_mount_point_is_not_writable_while_the_volume_is_unmounted(self, node: Host) -> None:
-        tried = node.run(f"unshare -m sh -c 'mount --make-rprivate / && umount {DOCROOT} && touch {DOCROOT}/stray'")
-        assert tried.rc != 0
-        assert "not permitted" in tried.stderr
+        result = node.run(f"unshare -m sh -c 'mount --make-rprivate / && umount {DOCROOT} && touch {DOCROOT}/stray'")
+        assert result.rc != 0
+        assert "not permitted" in result.stderr
 
     def test_every_node_name_resolves_to_its_cluster_address(self, node: Host) -> None:
         for name, address in ADDRESSES.items():
@@ -93,33 +91,33 @@ class TestEveryNode:
         assert node.check_output("curl -s http://127.0.0.1:8081/") == "ready"
         assert "Apache Server Status" in node.check_output("curl -s http://127.0.0.1:8081/server-status")
         assert node.run(f"curl -s -m 3 http://{VIP}:8081/").rc != 0
-        # After the boot of a kept cluster a brick may still owe files for a while.
+        # After a saved cluster boots, a brick may have pending heals for a while.
         ready = "attrd_updater -n webha-ready -Q"
         eventually(lambda: node.check_output(ready).endswith('value="1000"'), 90, "fully ready")
 
     def test_all_three_gluster_bricks_have_no_pending_heals(self, node: Host) -> None:
-        healed = "gluster volume heal fs_ha info | grep -c 'Number of entries: 0' || true"
-        eventually(lambda: node.check_output(healed) == "3", 90, "three bricks with nothing to heal")
+        count_healed_bricks = "gluster volume heal fs_ha info | grep -c 'Number of entries: 0' || true"
+        eventually(lambda: node.check_output(count_healed_bricks) == "3", 90, "three bricks with nothing to heal")
 
 
 @pytest.mark.core
-class TestTheCluster:
+class TestCluster:
     def test_site_is_served_at_the_virtual_ip(self) -> None:
         assert "<title>" in page()
         assert "Servidor Web HA" in page()
 
-    def test_apache_serves_neither_settings_nor_hidden_files(self, first: Host) -> None:
+    def test_apache_serves_neither_settings_nor_hidden_files(self, first_node: Host) -> None:
         for path in (
             "sites/default/settings.php",
             ".webha-release",
             "vendor/autoload.php",
             "sites/default/files/x.php",
         ):
-            status = first.check_output(f"curl -s -o /dev/null -w '%{{http_code}}' http://{VIP}/{path}")
+            status = first_node.check_output(f"curl -s -o /dev/null -w '%{{http_code}}' http://{VIP}/{path}")
             assert status in ("403", "404"), f"{path}: {status}"
 
-    def test_database_row_is_replicated_to_another_node(self, first: Host) -> None:
-        first.check_output(
+    def test_database_row_is_replicated_to_another_node(self, first_node: Host) -> None:
+        first_node.check_output(
             "mariadb -e 'CREATE TABLE drupal.webha_probe (n INT PRIMARY KEY); "
             "INSERT INTO drupal.webha_probe VALUES (42)'"
         )
@@ -128,59 +126,61 @@ class TestTheCluster:
                 on("nodoha3", "mariadb -NBe 'SET SESSION wsrep_sync_wait=1; SELECT n FROM drupal.webha_probe'") == "42"
             )
         finally:
-            first.check_output("mariadb -e 'DROP TABLE drupal.webha_probe'")
+            first_node.check_output("mariadb -e 'DROP TABLE drupal.webha_probe'")
 
-    def test_uploaded_file_is_replicated_to_the_other_nodes(self, first: Host) -> None:
-        first.check_output(f"echo written > {DOCROOT}/sites/default/files/probe.txt")
+    def test_uploaded_file_is_replicated_to_the_other_nodes(self, first_node: Host) -> None:
+        first_node.check_output(f"echo written > {DOCROOT}/sites/default/files/probe.txt")
         try:
             assert on("nodoha2", f"cat {DOCROOT}/sites/default/files/probe.txt") == "written"
             assert on("nodoha3", "cat /gluster/sites/default/files/probe.txt") == "written"
         finally:
-            first.check_output(f"rm {DOCROOT}/sites/default/files/probe.txt")
+            first_node.check_output(f"rm {DOCROOT}/sites/default/files/probe.txt")
 
-    def test_new_file_on_gluster_is_readable_after_the_kernel_drops_its_dentry_cache(self, first: Host) -> None:
+    def test_new_file_on_gluster_is_readable_after_the_kernel_drops_its_dentry_cache(self, first_node: Host) -> None:
         """A remount makes the kernel forget the names of one file system, as it does when memory is short."""
         folder = f"{DOCROOT}/sites/default/files/forgotten"
         write = f"mkdir {folder} && cd {folder} && echo written > photo.jpg"
         forget = f"sleep 2 && mount -i --options-mode ignore -o remount {DOCROOT} && sleep 1"
         try:
-            assert first.check_output(f"{write} && {forget} && cat photo.jpg") == "written"
+            assert first_node.check_output(f"{write} && {forget} && cat photo.jpg") == "written"
         finally:
             on("nodoha2", f"rm -rf {folder}")
 
     def test_site_cron_runs_only_on_the_node_with_the_virtual_ip(self) -> None:
-        holder = {name: bool(text) for name, text in everywhere(f"ip -4 -o a | grep -F ' {VIP}/' || true").items()}
-        assert sorted(holder.values()) == [False, False, True]
-        for name, holds in holder.items():
+        has_vip = {name: bool(text) for name, text in everywhere(f"ip -4 -o a | grep -F ' {VIP}/' || true").items()}
+        assert sorted(has_vip.values()) == [False, False, True]
+        for name, is_active in has_vip.items():
             on(name, "systemctl start webha-cron.service", check=False)
             result = on(name, "systemctl show -p Result --value webha-cron.service")
-            assert result == ("success" if holds else "exec-condition"), name
+            assert result == ("success" if is_active else "exec-condition"), name
 
     @pytest.mark.any_release
     def test_secrets_appear_in_no_world_readable_file_journal_or_debug_output(self) -> None:
         folder = nodes.ROOT / "secrets"
         assert folder.stat().st_mode & 0o777 == 0o700
-        words = {}
+        secrets = {}
         for secret in folder.iterdir():
             assert secret.stat().st_mode & 0o777 == 0o600
             text = secret.read_text().strip()
-            # Of a key in PEM one line tells it; a certificate is nobody's secret.
-            words[secret.name] = text.splitlines()[1] if "PRIVATE KEY" in text else text
-        assert "PRIVATE" not in words.pop("ca.crt")
-        # Over its standard input: runuser writes its command line into the journal.
-        given = f"printf '%s\\n' {' '.join(map(shlex.quote, words.values()))}"
-        readable = f"runuser -u nobody -- grep -rlsFf - /etc /tmp /var/tmp /usr/local /run /var/log {DOCROOT}/sites"
-        assert set(everywhere(f"{given} | {readable} || true").values()) == {""}
-        logged = f"journalctl -q --no-pager > /run/all.log; {given} | grep -cFf - /run/all.log; rm /run/all.log"
-        assert set(everywhere(logged).values()) == {"0"}
-        assert on("nodoha", "cat /etc/apache2/webha-site.pem").count(words["site.pem"]) == 1
-        landed = on("nodoha3", "base64 -w 0 /etc/apache2/webha-site.pem; rm /etc/apache2/webha-site.pem")
-        said = "".join(pyinfra(f"tasks/{step}.py", "-y", "--debug").text for step in ("drupal", "apache"))
-        assert on("nodoha3", "base64 -w 0 /etc/apache2/webha-site.pem") == landed
-        assert not [one for one in (*words.values(), landed[200:300]) if one in said]
+            # One line identifies a PEM key. Certificates are not secret.
+            secrets[secret.name] = text.splitlines()[1] if "PRIVATE KEY" in text else text
+        assert "PRIVATE" not in secrets.pop("ca.crt")
+        # Pass the secrets on standard input, because runuser logs its command line to the journal.
+        print_secrets = f"printf '%s\\n' {' '.join(map(shlex.quote, secrets.values()))}"
+        search_files = f"runuser -u nobody -- grep -rlsFf - /etc /tmp /var/tmp /usr/local /run /var/log {DOCROOT}/sites"
+        assert set(everywhere(f"{print_secrets} | {search_files} || true").values()) == {""}
+        search_journal = (
+            f"journalctl -q --no-pager > /run/all.log; {print_secrets} | grep -cFf - /run/all.log; rm /run/all.log"
+        )
+        assert set(everywhere(search_journal).values()) == {"0"}
+        assert on("nodoha", "cat /etc/apache2/webha-site.pem").count(secrets["site.pem"]) == 1
+        encoded_pem = on("nodoha3", "base64 -w 0 /etc/apache2/webha-site.pem; rm /etc/apache2/webha-site.pem")
+        output = "".join(pyinfra(f"tasks/{step}.py", "-y", "--debug").text for step in ("drupal", "apache"))
+        assert on("nodoha3", "base64 -w 0 /etc/apache2/webha-site.pem") == encoded_pem
+        assert not [value for value in (*secrets.values(), encoded_pem[200:300]) if value in output]
 
 
-class TestAnotherRun:
+class TestRerun:
     @pytest.mark.core
     def test_second_full_deploy_changes_nothing(self) -> None:
         run = converge("deploy.py")
@@ -194,27 +194,29 @@ class TestAnotherRun:
 
     @pytest.mark.long
     def test_dry_run_shows_planned_changes_but_writes_nothing_to_the_nodes(self) -> None:
-        look = (
+        read_state = (
             "cibadmin -Q -A //configuration; cat /var/lib/mysql/grastate.dat; gluster volume info; gluster peer "
             "status; find /etc /usr/local /var/spool /gluster/index.php /gluster/sites/default -xdev -printf '%p %T@ "
             "%C@ %m %U\\n' | sort"
         )
-        before = everywhere(look)
-        changed = [
+        before = everywhere(read_state)
+        options = [
             word
             for pair in ("corosync_token=4000", "vip_monitor_interval=33s", "wsrep_slave_threads=6")
             for word in ("--data", pair)
         ]
-        run = pyinfra("deploy.py", "--dry", *changed)
+        run = pyinfra("deploy.py", "--dry", *options)
         assert run.code == 0, run.text
         assert run.json is not None
-        assert any(one["hosts_with_change"] for one in run.json["plan"]), "a dry run must show what would change"
-        assert everywhere(look) == before
+        assert any(operation["hosts_with_change"] for operation in run.json["plan"]), (
+            "a dry run must show what would change"
+        )
+        assert everywhere(read_state) == before
 
 
 @pytest.mark.any_release
-class TestOneDatum:
-    """Each is set, seen in force, and set back; nothing but what depends on it changes."""
+class TestSettingChange:
+    """Each setting is changed, checked and reverted. Only what depends on it may change."""
 
     @pytest.mark.long
     def test_changing_the_corosync_token_timeout_reloads_corosync_without_a_restart(self) -> None:
@@ -225,7 +227,7 @@ class TestOneDatum:
             "Cluster: Corosync accepts its configuration",
             "Cluster: configuration",
             "Cluster: current configuration is active",
-            # This knows how long a node may be silent, too: its values come with the first step that brings a program.
+            # This service uses the timeout too. Its values are written by the first step that installs a node program.
             "Cluster: self-isolation files",
             "Cluster: self-isolation service",
         }, run.changed
@@ -248,8 +250,8 @@ class TestOneDatum:
             "Apache: current configuration is active",
         }
         assert run.changed["Apache: current configuration is active"] == sorted(ADDRESSES)
-        again = converge("tasks/apache.py", *setting)
-        assert again.converged, again.changed
+        rerun = converge("tasks/apache.py", *setting)
+        assert rerun.converged, rerun.changed
         converge("tasks/apache.py")
         assert converge("tasks/apache.py").converged
 
@@ -276,16 +278,18 @@ class TestOneDatum:
         converge("tasks/galera.py")
         assert converge("tasks/galera.py").converged
 
-    def test_deploy_keeps_manually_added_pacemaker_resources_and_attributes(self, first: Host) -> None:
-        first.check_output("crm_resource -r WebServer --meta -p target-role -v Started")
-        first.check_output("crm configure primitive theirs ocf:pacemaker:Dummy op monitor interval=30s timeout=20s")
+    def test_deploy_keeps_manually_added_pacemaker_resources_and_attributes(self, first_node: Host) -> None:
+        first_node.check_output("crm_resource -r WebServer --meta -p target-role -v Started")
+        first_node.check_output(
+            "crm configure primitive theirs ocf:pacemaker:Dummy op monitor interval=30s timeout=20s"
+        )
         try:
             assert converge("tasks/vip.py").converged
-            live = first.check_output("crm configure show")
-            assert "target-role=Started" in live
-            assert "primitive theirs" in live
+            configuration = first_node.check_output("crm configure show")
+            assert "target-role=Started" in configuration
+            assert "primitive theirs" in configuration
         finally:
-            first.check_output(
+            first_node.check_output(
                 "crm_resource -r WebServer --meta -d target-role; crm resource stop theirs; sleep 2; "
                 "crm configure delete theirs"
             )

@@ -1,4 +1,4 @@
-"""Pacemaker's detach: its daemons taken away under the services in maintenance mode. A crash is none."""
+"""Detaching Pacemaker: in maintenance mode its daemons stop while the services keep running. A crash is no detach."""
 
 import time
 
@@ -9,11 +9,11 @@ from tests.lab.test_protection import Client
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
 
-HELD = f"ip -4 -o address show | grep -cF ' {VIP}/' || :"
+COUNT_VIP = f"ip -4 -o address show | grep -cF ' {VIP}/' || :"
 
 
-def maintenance(here: str, value: str) -> None:
-    on(here, f"crm_attribute -q -n maintenance-mode -v {value}")
+def set_maintenance_mode(node: str, value: str) -> None:
+    on(node, f"crm_attribute -q -n maintenance-mode -v {value}")
     eventually(
         lambda: set(everywhere(
 f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :"
@@ -23,7 +23,7 @@ f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :
 
 
 @pytest.fixture(autouse=True)
-def in_the_end_all_is_whole() -> None:
+def healthy_cluster_afterwards() -> None:
     yield
     everywhere("systemctl start corosync pacemaker")
     eventually(
@@ -35,44 +35,44 @@ def in_the_end_all_is_whole() -> None:
 
 
 def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_maintenance_mode() -> None:
-    here = holder()
-    maintenance(here, "true")
+    node = holder()
+    set_maintenance_mode(node, "true")
     with Client() as client:
         for name in ADDRESSES:
             on(name, "systemctl stop pacemaker corosync")
         time.sleep(10)
-        assert on(here, HELD) == "1"
+        assert on(node, COUNT_VIP) == "1"
         for name in ADDRESSES:
             on(name, "systemctl start corosync pacemaker")
         eventually(lambda: unhealthy() == "", 120, "all online again")
-        maintenance(here, "false")
+        set_maintenance_mode(node, "false")
         time.sleep(5)
-    assert client.asked > 100
+    assert client.sent > 100
     assert client.failed == 0
-    assert holder() == here
-    told = everywhere("journalctl -u webha-guard --since -3min -o cat --no-pager")
-    assert "connections to it destroyed" not in "".join(told.values()), told
+    assert holder() == node
+    journals = everywhere("journalctl -u webha-guard --since -3min -o cat --no-pager")
+    assert "connections to it destroyed" not in "".join(journals.values()), journals
 
 
 def test_node_releases_the_virtual_ip_if_corosync_is_killed_in_maintenance_mode() -> None:
-    here = holder()
-    maintenance(here, "true")
-    on(here, "systemctl mask -q --runtime corosync; systemctl kill -s KILL pacemaker; pkill -9 -x corosync")
+    node = holder()
+    set_maintenance_mode(node, "true")
+    on(node, "systemctl mask -q --runtime corosync; systemctl kill -s KILL pacemaker; pkill -9 -x corosync")
     try:
-        assert eventually(lambda: on(here, HELD) == "0", 15, "the address is let go of") < 12
+        assert eventually(lambda: on(node, COUNT_VIP) == "0", 15, "the address is let go of") < 12
     finally:
-        on(here, "systemctl unmask -q --runtime corosync; systemctl stop pacemaker; systemctl start corosync pacemaker")
+        on(node, "systemctl unmask -q --runtime corosync; systemctl stop pacemaker; systemctl start corosync pacemaker")
 
 
 def test_node_with_pacemaker_stopped_releases_the_virtual_ip_when_another_node_takes_it() -> None:
-    here = holder()
-    other = next(name for name in ADDRESSES if name != here)
-    maintenance(other, "true")
-    on(here, "systemctl stop pacemaker corosync")
+    active = holder()
+    other = next(name for name in ADDRESSES if name != active)
+    set_maintenance_mode(other, "true")
+    on(active, "systemctl stop pacemaker corosync")
     time.sleep(9)
-    assert on(here, HELD) == "1"
+    assert on(active, COUNT_VIP) == "1"
     on(other, "crm_attribute -q -n maintenance-mode -v false")
-    # A detached node releases the address only after the new holder has answered for it, so both have it briefly.
-    eventually(lambda: on(here, HELD) == "0", 30, "the detached node releases the address")
-    assert holder() != here
+    # A detached node releases the address only after the new active node answers for it, so both have it briefly.
+    eventually(lambda: on(active, COUNT_VIP) == "0", 30, "the detached node releases the address")
+    assert holder() != active
     assert lab("run", "curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", f"http://{VIP}/") == "200"

@@ -1,4 +1,4 @@
-"""The worst day on machines of other names and addresses, up to a given second. The lab's cluster ends with it."""
+"""Point-in-time disaster recovery onto machines with other names and addresses. This destroys the lab's cluster."""
 
 import os
 from pathlib import Path
@@ -6,22 +6,37 @@ from pathlib import Path
 import pytest
 
 from tests.lab.nodes import converge, everywhere, lab, on, whole
-from tests.lab.restorepoints import DRUPAL, LOGGED, begin, hashes, only_the_password
+from tests.lab.restorepoints import (
+    BINLOG_OPTIONS,
+    DRUPAL_SQL,
+    hash_site_files,
+    keep_only_backup_password,
+    prepare_backup_target,
+)
 from tests.lab.standin import write
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.any_release, pytest.mark.long]
 INVENTORY = "tests/lab/elsewhere.py"
-# What each node is called then, and its address (tests/lab/elsewhere.py); and what else the new cluster has of its own.
-MOVED = {"nodoha": ("web-a", "10.0.0.143"), "nodoha2": ("web-b", "10.0.0.144"), "nodoha3": ("web-c", "10.0.0.145")}
+# Each node's new name and address (see tests/lab/elsewhere.py), and the new cluster's other settings.
+NEW_IDENTITIES = {
+    "nodoha": ("web-a", "10.0.0.143"),
+    "nodoha2": ("web-b", "10.0.0.144"),
+    "nodoha3": ("web-c", "10.0.0.145"),
+}
 VIP = "10.0.0.251"
-NEW = ("--data", f"vip={VIP}", "--data", "cluster_name=elsewhere", "--data", "galera_cluster_name=others")
+NEW_CLUSTER_OPTIONS = (
+    "--data",
+    f"vip={VIP}",
+    "--data",
+    "cluster_name=elsewhere",
+    "--data",
+    "galera_cluster_name=others",
+)
 
 
-def moved() -> None:
-    """Have the lab's bare nodes be others; the old addresses stay, as the way by which this test looks at them, and
-    nothing is sent from them.
-    """
-    for node, (name, address) in MOVED.items():
+def readdress_nodes() -> None:
+    """Give the bare nodes new names and source addresses. The old addresses remain only for this test's SSH access."""
+    for node, (name, address) in NEW_IDENTITIES.items():
         on(
             node,
             (
@@ -38,30 +53,30 @@ def test_point_in_time_restore_works_on_new_machines_with_different_names_and_ad
     lab("reset")
     os.environ["WEBHA_DRUPAL_ARCHIVE"] = str(archive)
     converge("deploy.py")
-    begin()
-    on("nodoha", f"{DRUPAL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
-    converge("deploy.py", *LOGGED)
-    converge("tasks/site.py", "--data", f"drupal_archive={write(tmp_path / 'new.tar', '7.7.7')}", *LOGGED)
-    converge("tasks/backup.py", *LOGGED)
-    before = hashes()
-    on("nodoha2", f"{DRUPAL} 'INSERT INTO kept VALUES (\"later\")'")
+    prepare_backup_target()
+    on("nodoha", f"{DRUPAL_SQL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
+    converge("deploy.py", *BINLOG_OPTIONS)
+    converge("tasks/site.py", "--data", f"drupal_archive={write(tmp_path / 'new.tar', '7.7.7')}", *BINLOG_OPTIONS)
+    converge("tasks/backup.py", *BINLOG_OPTIONS)
+    before = hash_site_files()
+    on("nodoha2", f"{DRUPAL_SQL} 'INSERT INTO kept VALUES (\"later\")'")
     wait = "sleep 2; t=$(($(date +%s) + 2)); while [ $(date +%s) -lt $t ]; do sleep 0.02; done"
-    second = on("nodoha3", f"{wait}; {DRUPAL} 'DROP TABLE kept'; date -d @$t '+%F %T'")
+    drop_time = on("nodoha3", f"{wait}; {DRUPAL_SQL} 'DROP TABLE kept'; date -d @$t '+%F %T'")
     whole()
     everywhere("systemctl start webha-logs.service")
     lab("reset")
-    only_the_password()
+    keep_only_backup_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
-    moved()
-    more = (*LOGGED, *NEW)
-    run = converge("tasks/restore.py", *more, "--data", f"until={second}", inventory=INVENTORY)
+    readdress_nodes()
+    options = (*BINLOG_OPTIONS, *NEW_CLUSTER_OPTIONS)
+    run = converge("tasks/restore.py", *options, "--data", f"until={drop_time}", inventory=INVENTORY)
     assert "is back" in run.text
     assert "7.7.7" in lab("run", "curl", "-s", "-m", "30", f"http://{VIP}/")
-    assert hashes() == before
-    assert set(everywhere(f"{DRUPAL} 'SELECT GROUP_CONCAT(word ORDER BY 1) FROM kept'").values()) == {
+    assert hash_site_files() == before
+    assert set(everywhere(f"{DRUPAL_SQL} 'SELECT GROUP_CONCAT(word ORDER BY 1) FROM kept'").values()) == {
         "acknowledged,later"
     }
-    again = converge("deploy.py", *more, inventory=INVENTORY)
-    assert again.converged, again.changed
+    rerun = converge("deploy.py", *options, inventory=INVENTORY)
+    assert rerun.converged, rerun.changed
     on("nodoha", "rm -rf /srv/share/points")
-    only_the_password()
+    keep_only_backup_password()

@@ -30,7 +30,7 @@ def count_power_requests() -> int:
     return sum((bmc.DIRECTORY / "log").read_text().count(f" {verb} nodoha") for verb in ("cut", "boot"))
 
 
-def find_active_node(names: list[str]) -> str | None:
+def find_node_with_vip(names: list[str]) -> str | None:
     return next((name for name in names if nodes.on(name, f"ip -o address show to {nodes.VIP}/32")), None)
 
 
@@ -77,7 +77,7 @@ def test_hung_node_is_fenced_once_and_status_reports_the_fencing() -> None:
     active = nodes.holder()
     others = [name for name in nodes.ADDRESSES if name != active]
     nodes.on(active, "pkill -STOP -x corosync")
-    nodes.eventually(lambda: find_active_node(others) is not None, 60, "another node has the address")
+    nodes.eventually(lambda: find_node_with_vip(others) is not None, 60, "another node has the address")
     nodes.eventually(lambda: f"{active} was fenced" in nodes.on(others[0], WATCH_STATE), 60, "the report")
     nodes.whole(240)
     assert count_power_requests() == 2
@@ -111,7 +111,7 @@ def test_failover_still_completes_with_a_slow_fence_device() -> None:
     others = [name for name in nodes.ADDRESSES if name != active]
     (bmc.DIRECTORY / f"{active}.delay").write_text("3")
     nodes.on(active, "pkill -STOP -x corosync")
-    print(f"moved after {nodes.eventually(lambda: find_active_node(others) is not None, 180, 'the failover'):.0f} s")
+    print(f"moved after {nodes.eventually(lambda: find_node_with_vip(others) is not None, 180, 'the failover'):.0f} s")
     (bmc.DIRECTORY / f"{active}.delay").unlink()
     nodes.whole(240)
 
@@ -123,9 +123,9 @@ def test_failover_waits_for_manual_confirmation_if_a_node_and_its_fence_device_b
     nodes.lab("cut", active)
     nodes.eventually(lambda: "could not be fenced" in nodes.on(others[0], WATCH_STATE), 120, "the report")
     assert f"stonith_admin --confirm {active}" in nodes.pyinfra("tasks/status.py").text
-    assert find_active_node(others) is None
+    assert find_node_with_vip(others) is None
     nodes.on(others[0], f"stonith_admin --confirm {active}")
-    nodes.eventually(lambda: find_active_node(others) is not None, 120, "another node has the address")
+    nodes.eventually(lambda: find_node_with_vip(others) is not None, 120, "another node has the address")
     (bmc.DIRECTORY / f"{active}.dead").unlink()
     nodes.lab("boot", active)
     nodes.whole(240)
@@ -134,7 +134,7 @@ def test_failover_waits_for_manual_confirmation_if_a_node_and_its_fence_device_b
 def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() -> None:
     read_scripts = "cd /etc/webha/fencing; sha256sum $(ls -A)"
     before = nodes.everywhere(read_scripts)
-    assert "cannot be used from this node" in nodes.refused("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
+    assert "cannot be used from this node" in nodes.expect_refusal("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
     assert nodes.everywhere(read_scripts) == before
     assert nodes.converge("tasks/fencing.py").converged
 
@@ -143,7 +143,7 @@ def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None
     nodes.converge("tasks/fencing.py", "--data", "fencing={}")
     assert nodes.on("nodoha", f"{IS_ENABLED}; cibadmin -Q -o resources | grep -c webha-fence || :") == "false\n0"
     assert set(nodes.everywhere("ls /etc/webha | grep fencing || :").values()) == {""}
-    message = nodes.refused("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
+    message = nodes.expect_refusal("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
     print(message[-700:])
     assert "cannot be used from this node: check the setting fencing and secrets/fence_password" in message
     assert nodes.on("nodoha", IS_ENABLED) == "false"
@@ -165,7 +165,7 @@ def test_recover_powers_off_the_lost_nodes_and_adding_new_nodes_reenables_fencin
     nodes.eventually(lambda: nodes.on("nodoha", "crm_node -q", check=False) == "0", 60, "the loss of quorum")
     nodes.eventually(lambda: "non-Primary" in nodes.on("nodoha", 'mariadb -e "SHOW STATUS"'), 60, "Galera notices")
     (bmc.DIRECTORY / "nodoha2.dead").unlink()
-    assert "nodoha3 could not be fenced. Make sure that it is off" in nodes.refused("tasks/recover.py", *CONFIRM)
+    assert "nodoha3 could not be fenced. Make sure that it is off" in nodes.expect_refusal("tasks/recover.py", *CONFIRM)
     nodes.converge("tasks/recover.py", *CONFIRM, "--data", "off=nodoha3")
     (bmc.DIRECTORY / "nodoha3.dead").unlink()
     assert [(bmc.DIRECTORY / f"{name}.power").read_text() for name in nodes.ADDRESSES] == ["1", "0", "0"]

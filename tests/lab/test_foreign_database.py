@@ -1,37 +1,37 @@
-"""A database of somebody's on a bare machine: refused in a sentence before anything changes, and still there after.
+"""An existing database on a bare machine: the deploy refuses before any change, and the data stays intact.
 
-What a sentence says of it needs no lab (tests/unit/refusals); here is where it lies, as real programs and file systems
-have it.
+tests/unit/refusals checks the messages. These tests cover where the data is stored, with real programs and file
+systems.
 """
 
 from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.nodes import everywhere, on, refused
+from tests.lab.nodes import everywhere, expect_refusal, on
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.any_release]
 
-# What people do who moved their databases to a larger disk: one machine with a shop on it.
-SHOP = """
+# One machine has a shop's database. The tests move it as administrators do when they add a larger disk.
+INSTALL_SHOP = """
 export DEBIAN_FRONTEND=noninteractive
 apt-get -q update && apt-get -q -y install --no-install-recommends mariadb-server
 systemctl start mariadb
 mariadb -e 'CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1), (2), (3)'
 systemctl stop mariadb
 """  # noqa: E501
-ORDERS = "systemctl start mariadb; mariadb -NBe 'SELECT COUNT(*) FROM shop.orders'; systemctl stop mariadb"
+COUNT_ORDERS = "systemctl start mariadb; mariadb -NBe 'SELECT COUNT(*) FROM shop.orders'; systemctl stop mariadb"
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _shop() -> None:
-    """MariaDB of somebody's on nodoha2, stopped."""
-    on("nodoha2", SHOP)
+    """An unmanaged, stopped MariaDB on nodoha2."""
+    on("nodoha2", INSTALL_SHOP)
 
 
 @pytest.fixture(autouse=True)
-def _untouched(_shop: None) -> Iterator[None]:
-    """Nothing on any node may differ after the test: no package, no file, no unit."""
+def _unchanged_nodes(_shop: None) -> Iterator[None]:
+    """Assert that the test changed no package, file or unit on any node."""
     command = (
         "dpkg-query -W | sha256sum; find /etc /usr/local /srv /gluster /data /var/www -type f -exec sha256sum {} + "
         "2>/dev/null | sort; ls /; systemctl is-active mariadb || true"
@@ -44,48 +44,48 @@ def _untouched(_shop: None) -> Iterator[None]:
     }
 
 
-class TestSomebodysDatabase:
-    def orders(self) -> None:
-        assert on("nodoha2", ORDERS) == "3", "the shop has lost its orders"
+class TestForeignDatabase:
+    def assert_orders_are_intact(self) -> None:
+        assert on("nodoha2", COUNT_ORDERS) == "3", "the shop has lost its orders"
 
     def test_deploy_refuses_to_overwrite_an_existing_database_on_a_new_node(self) -> None:
-        said = refused("deploy.py")
-        assert "nodoha2: has databases of its own (shop) and was never in the cluster" in said
-        assert "nothing was changed on any node" in said
-        self.orders()
+        output = expect_refusal("deploy.py")
+        assert "nodoha2: has databases of its own (shop) and was never in the cluster" in output
+        assert "nothing was changed on any node" in output
+        self.assert_orders_are_intact()
 
     def test_existing_database_is_detected_behind_a_symlinked_data_directory(self) -> None:
         on("nodoha2", "mv /var/lib/mysql /srv/mysql; ln -s /srv/mysql /var/lib/mysql")
         try:
-            assert "nodoha2: has databases of its own (shop)" in refused("tasks/galera.py")
-            self.orders()
+            assert "nodoha2: has databases of its own (shop)" in expect_refusal("tasks/galera.py")
+            self.assert_orders_are_intact()
         finally:
             on("nodoha2", "rm /var/lib/mysql; mv /srv/mysql /var/lib/mysql")
 
     @pytest.mark.parametrize(
-        ("file", "runs"), [("/etc/mysql/my.cnf", False), ("/etc/mysql/conf.d/zz-theirs.cnf", True)]
+        ("file", "is_running"), [("/etc/mysql/my.cnf", False), ("/etc/mysql/conf.d/zz-theirs.cnf", True)]
     )
-    def test_existing_database_is_detected_in_a_custom_mariadb_datadir(self, file: str, runs: bool) -> None:
-        real = on("nodoha2", f"readlink -m {file}")  # my.cnf is a link of Debian's alternatives
+    def test_existing_database_is_detected_in_a_custom_mariadb_datadir(self, file: str, is_running: bool) -> None:
+        real_path = on("nodoha2", f"readlink -m {file}")  # my.cnf is a link of Debian's alternatives
         on(
             "nodoha2",
             (
-                f"[ ! -e {real} ] || cp -a {real} /root/kept; mv /var/lib/mysql /srv/db; "
-                f"printf '[mysqld]\\ndatadir = /srv/db\\n' >> {real}"
+                f"[ ! -e {real_path} ] || cp -a {real_path} /root/kept; mv /var/lib/mysql /srv/db; "
+                f"printf '[mysqld]\\ndatadir = /srv/db\\n' >> {real_path}"
             ),
         )
-        if runs:
+        if is_running:
             on("nodoha2", "systemctl start mariadb")
         try:
-            said = refused("tasks/galera.py")
-            assert "nodoha2: mariadbd keeps its data in /srv/db" in said
-            self.orders()
+            output = expect_refusal("tasks/galera.py")
+            assert "nodoha2: mariadbd keeps its data in /srv/db" in output
+            self.assert_orders_are_intact()
         finally:
             on(
                 "nodoha2",
                 (
-                    f"systemctl stop mariadb; mv /srv/db /var/lib/mysql; rm {real}; [ ! -e /root/kept ] || "
-                    f"mv /root/kept {real}"
+                    f"systemctl stop mariadb; mv /srv/db /var/lib/mysql; rm {real_path}; [ ! -e /root/kept ] || "
+                    f"mv /root/kept {real_path}"
                 ),
             )
 
@@ -98,7 +98,7 @@ class TestSomebodysDatabase:
             ),
         )
         try:
-            assert "nodoha2: has databases of its own (shop)" in refused("tasks/galera.py")
-            self.orders()
+            assert "nodoha2: has databases of its own (shop)" in expect_refusal("tasks/galera.py")
+            self.assert_orders_are_intact()
         finally:
             on("nodoha2", "umount /var/lib/mysql; rmdir /var/lib/mysql; mv /srv/kept /var/lib/mysql")

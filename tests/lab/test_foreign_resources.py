@@ -1,4 +1,4 @@
-"""On the deployed cluster: a site's own settings and somebody's data stay, whatever is run."""
+"""A deploy never overwrites a site's own settings or other unmanaged files."""
 
 from collections.abc import Iterator
 
@@ -14,8 +14,8 @@ RESET = ("tasks/reset.py", "--data", "confirm=hacloud")
 
 
 @pytest.fixture
-def own_settings() -> Iterator[str]:
-    """A settings.php as somebody's own site has it: it works, and does not say that it is ours."""
+def unmanaged_settings() -> Iterator[str]:
+    """A working settings.php without the marker of a managed file."""
     on(
         "nodoha",
         f"cp -a {SETTINGS} /root/settings.php; sed -i '2s/.*/\\/\\/ The settings of our own site./' {SETTINGS}",
@@ -26,9 +26,9 @@ def own_settings() -> Iterator[str]:
 
 
 @pytest.mark.parametrize("data", [(), ("--data", "drupal_install=False")], ids=["install", "no install"])
-def test_deploy_keeps_a_user_written_drupal_settings_php(own_settings: str, data: tuple[str, ...]) -> None:
+def test_deploy_keeps_a_user_written_drupal_settings_php(unmanaged_settings: str, data: tuple[str, ...]) -> None:
     run = converge("tasks/drupal.py", *data)
-    assert on("nodoha", f"cat {SETTINGS}") == own_settings
+    assert on("nodoha", f"cat {SETTINGS}") == unmanaged_settings
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in run.text
     assert on("nodoha", f"stat -c '%a %U:%G' {VALUES}") == "440 root:www-data"
     assert converge("tasks/drupal.py", *data).converged

@@ -1,4 +1,4 @@
-"""Keys made anew, and TLS between the nodes turned off and on, while a visitor asks for the page."""
+"""Key rotation, and turning TLS between the nodes off and on, while a client requests the page."""
 
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,18 +13,18 @@ from tests.lab.nodes import ADDRESSES, ROOT, converge, eventually, everywhere, o
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 SECRETS = ROOT / "secrets"
-KEYS = "cat /etc/mysql/webha-node.pem /etc/ssl/glusterfs.pem /etc/apache2/webha-site.pem | sha256sum"
-GALERA = (
+HASH_KEYS = "cat /etc/mysql/webha-node.pem /etc/ssl/glusterfs.pem /etc/apache2/webha-site.pem | sha256sum"
+READ_GALERA_TLS = (
     "mariadb -NBe \"SHOW VARIABLES LIKE 'wsrep_provider_options'\" | tr ';' '\\n' | grep -c 'socket.ssl = YES' || :"
 )
-CLEAR = (
+READ_GLUSTER_TLS = (
     "grep -h 'ssl-enabled' /var/lib/glusterd/vols/fs_ha/trusted-fs_ha.tcp-fuse.vol | sort -u; "
     "cat /run/webha/glusterd.management"
 )
 
 
-# Sees each process that begins within a minute, as anybody on the node does, until it is told to end; prints the
-# command lines.
+# Records the command line of each new process, as any local user could, until its marker file is removed or 90 s have
+# passed. Then prints them.
 _WATCH = """
 import os, time
 from pathlib import Path
@@ -45,39 +45,39 @@ while os.path.exists("/run/webha-lab.watched") and time.monotonic() < end:
 print("\\n".join(seen))
 """
 DECOY = "SELECT 'a-decoy-that-is-to-be-seen'"
-# As long as a statement with a secret in it would be; one of five has to be seen, or the watcher shows nothing.
+# These run as briefly as a statement with a secret would. The watcher must see one of the five to prove that it works.
 _DECOYS = f'for i in 1 2 3 4 5; do mariadb -e "{DECOY}" > /dev/null; done'
 
 
-def rotated(part: str, *more: str) -> str:
-    """Make a part anew under a client; return what the run said."""
+def rotate_under_load(part: str, *options: str) -> str:
+    """Rotate a secret while a client sends requests, and return the run's output."""
     with Client() as client:
-        run = converge("tasks/rotate.py", "--data", f"part={part}", *more)
-    assert client.asked >= 20
+        run = converge("tasks/rotate.py", "--data", f"part={part}", *options)
+    assert client.sent >= 20
     assert client.failed == 0
     assert not Path(SECRETS / "rotation").exists()
     return run.text
 
 
 @contextmanager
-def command_lines() -> Iterator[dict[str, str]]:
-    """Watch the nodes' command lines; by node, once it is over."""
-    seen: dict[str, str] = {}
+def record_command_lines() -> Iterator[dict[str, str]]:
+    """Record the command lines on every node. The dictionary is filled when the block ends."""
+    recorded: dict[str, str] = {}
     everywhere("rm -f /run/webha-lab.watched")
     with ThreadPoolExecutor(len(ADDRESSES)) as pool:
-        watching = {name: pool.submit(on, name, f"python3 -c {quote(_WATCH)}") for name in ADDRESSES}
+        futures = {name: pool.submit(on, name, f"python3 -c {quote(_WATCH)}") for name in ADDRESSES}
         try:
             eventually(lambda: all(everywhere("ls /run/webha-lab.watched 2>/dev/null || :").values()), 20, "all watch")
             everywhere(_DECOYS)
-            yield seen
+            yield recorded
         finally:
             everywhere("rm -f /run/webha-lab.watched")
-            seen.update({name: one.result() for name, one in watching.items()})
+            recorded.update({name: future.result() for name, future in futures.items()})
 
 
 def test_corosync_key_is_rotated_on_all_nodes_without_a_failed_request() -> None:
     before = everywhere("sha256sum < /etc/corosync/authkey")
-    rotated("corosync")
+    rotate_under_load("corosync")
     after = everywhere("sha256sum < /etc/corosync/authkey")
     assert len(set(after.values())) == 1
     assert not set(before.values()) & set(after.values())
@@ -87,15 +87,17 @@ def test_corosync_key_is_rotated_on_all_nodes_without_a_failed_request() -> None
 
 def test_database_password_rotation_fails_no_request_and_leaks_to_no_log_or_command_line() -> None:
     before = (SECRETS / "drupal_db_password").read_text().strip()
-    with command_lines() as lines:
-        said = rotated("database", "-vvv", "--debug")
+    with record_command_lines() as lines:
+        output = rotate_under_load("database", "-vvv", "--debug")
     after = (SECRETS / "drupal_db_password").read_text().strip()
     assert after != before
     for secret in (before, after):
-        assert secret not in said
+        assert secret not in output
         assert not [name for name, text in lines.items() if secret in text]
-        kept = f"journalctl -q --no-pager | grep -F -- '{secret}'; grep -rlsF -- '{secret}' /var/log /var/tmp /tmp || :"
-        assert set(everywhere(kept).values()) == {""}
+        search_logs = (
+            f"journalctl -q --no-pager | grep -F -- '{secret}'; grep -rlsF -- '{secret}' /var/log /var/tmp /tmp || :"
+        )
+        assert set(everywhere(search_logs).values()) == {""}
     assert all(DECOY in text for text in lines.values())
     assert converge("tasks/drupal.py").converged
 
@@ -103,11 +105,11 @@ def test_database_password_rotation_fails_no_request_and_leaks_to_no_log_or_comm
 @pytest.mark.long
 @pytest.mark.parametrize("part", ["certificates", "ca"])
 def test_certificate_or_ca_rotation_installs_new_certificates_on_every_node(part: str) -> None:
-    before, authority = everywhere(KEYS), (SECRETS / "ca.pem").read_text()
-    rotated(part)
-    after = everywhere(KEYS)
+    before, old_ca = everywhere(HASH_KEYS), (SECRETS / "ca.pem").read_text()
+    rotate_under_load(part)
+    after = everywhere(HASH_KEYS)
     assert all(after[name] != before[name] for name in after)
-    assert ((SECRETS / "ca.pem").read_text() != authority) == (part == "ca")
+    assert ((SECRETS / "ca.pem").read_text() != old_ca) == (part == "ca")
     assert converge("deploy.py").converged
     assert pyinfra("tasks/status.py").code == 0
 
@@ -119,18 +121,18 @@ def test_galera_and_gluster_tls_can_be_turned_off_and_on_while_the_site_is_serve
         for task in ("tasks/galera.py", "tasks/gluster.py"):
             converge(task, *off)
             assert converge(task, *off).converged
-        assert set(everywhere(GALERA).values()) == {"0"}
-        assert set(everywhere(CLEAR).values()) == {"option transport.socket.ssl-enabled off\noff"}
+        assert set(everywhere(READ_GALERA_TLS).values()) == {"0"}
+        assert set(everywhere(READ_GLUSTER_TLS).values()) == {"option transport.socket.ssl-enabled off\noff"}
         assert set(everywhere("ls /etc/mysql/webha-*.pem /etc/ssl/glusterfs.* 2>/dev/null || :").values()) == {""}
-    for name in ADDRESSES:  # it starts without keys, too
+    for name in ADDRESSES:  # MariaDB must also start without keys
         on(name, "systemctl restart mariadb")
         whole()
-    with Client() as back:
+    with Client() as second_client:
         for task in ("tasks/galera.py", "tasks/gluster.py"):
             converge(task)
             assert converge(task).converged
-    assert set(everywhere(GALERA).values()) == {"1"}
-    assert set(everywhere(CLEAR).values()) == {"option transport.socket.ssl-enabled on\non"}
-    assert client.failed + back.failed <= (client.asked + back.asked) / 100
+    assert set(everywhere(READ_GALERA_TLS).values()) == {"1"}
+    assert set(everywhere(READ_GLUSTER_TLS).values()) == {"option transport.socket.ssl-enabled on\non"}
+    assert client.failed + second_client.failed <= (client.sent + second_client.sent) / 100
     whole()
     assert pyinfra("tasks/status.py").code == 0

@@ -1,4 +1,4 @@
-"""What the verbs of script/lab promise. The lab is the machine's: these tests take it down and up."""
+"""The commands of script/lab. These tests take the machine's lab down and up."""
 
 import signal
 import subprocess
@@ -18,35 +18,35 @@ LAB = ROOT / "script" / "lab"
 NODES = {"nodoha": "10.0.0.133", "nodoha2": "10.0.0.134", "nodoha3": "10.0.0.135"}
 
 
-def lab(*words: str, check: bool = True, timeout: float = 180) -> subprocess.CompletedProcess[str]:
-    done = subprocess.run(
-        [str(LAB), *words],
+def lab(*arguments: str, check: bool = True, timeout: float = 180) -> subprocess.CompletedProcess[str]:
+    result = subprocess.run(
+        [str(LAB), *arguments],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
         timeout=scale_timeout(timeout),
         check=False,
     )
-    assert not check or done.returncode == 0, f"script/lab {' '.join(words)}: {done.stdout}{done.stderr}"
-    return done
+    assert not check or result.returncode == 0, f"script/lab {' '.join(arguments)}: {result.stdout}{result.stderr}"
+    return result
 
 
 def on(node: str, command: str) -> str:
     return lab("ssh", node, command).stdout.strip()
 
 
-def pings(node: str, address: str, tries: int = 1) -> bool:
+def can_ping(node: str, address: str, tries: int = 1) -> bool:
     return lab("ssh", node, f"ping -c {tries} -W 1 {address}", check=False).returncode == 0
 
 
-def boot_id(node: str) -> str:
+def read_boot_id(node: str) -> str:
     return lab("ssh", node, "cat /proc/sys/kernel/random/boot_id", check=False).stdout.strip()
 
 
-def leftovers() -> dict[str, list[str]]:
-    """Everything of a lab that a machine could still hold."""
+def list_leftovers() -> dict[str, list[str]]:
+    """Return all lab resources that still exist on the host."""
     mounts = Path("/proc/self/mounts").read_text().splitlines()
-    found = {
+    resources = {
         "namespaces": [str(path) for name in ("webha-lab", *NODES) if (path := Path("/run/netns", name)).exists()],
         "mounts": [line for line in mounts if "webha-lab" in line or "nspawn" in line],
         "loops": [
@@ -59,12 +59,12 @@ def leftovers() -> dict[str, list[str]]:
             line for line in subprocess.check_output(["ip", "-o", "link"], text=True).split() if "nodoha" in line
         ],
     }
-    return {kind: what for kind, what in found.items() if what}
+    return {kind: items for kind, items in resources.items() if items}
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _ready() -> Iterator[None]:
-    """The first `up` on a machine builds the base image; no test is to be charged for it."""
+    """The first `up` on a machine builds the base image, which must not count against a test's timeout."""
     lab("up", "--variant", "plain", timeout=600)
     lab("reset")
     yield
@@ -72,11 +72,11 @@ def _ready() -> Iterator[None]:
 
 
 def test_lab_up_prints_the_site_url_and_does_not_hold_its_output_pipe_open():
-    done = subprocess.run(
+    result = subprocess.run(
         ["sh", "-c", f"{LAB} up | cat"], capture_output=True, text=True, timeout=scale_timeout(30), check=True
     )
-    assert "http://localhost:" in done.stdout
-    assert lab("status").stdout == done.stdout
+    assert "http://localhost:" in result.stdout
+    assert lab("status").stdout == result.stdout
 
 
 @pytest.mark.parametrize("node", NODES)
@@ -95,15 +95,15 @@ def test_lab_nodes_have_distinct_machine_ids():
 
 def test_lab_nodes_have_no_route_out_of_the_lab_network():
     assert on("nodoha", "ip route show default; ip -6 route show default") == ""
-    assert not pings("nodoha", "192.0.2.1")
+    assert not can_ping("nodoha", "192.0.2.1")
     assert "10.0.0." not in subprocess.check_output(["ip", "-br", "address"], text=True)
 
 
 def test_lab_proxy_allows_debian_packages_and_forbids_other_hosts():
     on("nodoha", "apt-get update -qq && apt-get install -qq --download-only --reinstall hostname")
-    ask = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-x", "http://10.0.0.1:3142"]
-    assert lab("run", *ask, "http://deb.debian.org/debian/dists/trixie/Release").stdout == "200"
-    assert lab("run", *ask, "http://localhost/").stdout == "403"
+    curl = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-x", "http://10.0.0.1:3142"]
+    assert lab("run", *curl, "http://deb.debian.org/debian/dists/trixie/Release").stdout == "200"
+    assert lab("run", *curl, "http://localhost/").stdout == "403"
 
 
 def test_debian_user_on_a_lab_node_has_sudo_and_cannot_log_in_without_an_ssh_key():
@@ -117,10 +117,10 @@ def test_debian_user_on_a_lab_node_has_sudo_and_cannot_log_in_without_an_ssh_key
 
 def test_lab_run_sets_up_the_project_environment_and_returns_the_commands_exit_code(tmp_path):
     script = 'pwd; command -v python; echo "$WEBHA_LAB $PYINFRA_PROGRESS"; getent hosts nodoha3; exit 7'
-    done = subprocess.run([LAB, "run", "sh", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert done.returncode == 7
-    here, python, variables, hosts = done.stdout.splitlines()
-    assert (here, python, variables) == (str(tmp_path), str(ROOT / ".venv/bin/python"), "1 off")
+    result = subprocess.run([LAB, "run", "sh", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode == 7
+    directory, python, variables, hosts = result.stdout.splitlines()
+    assert (directory, python, variables) == (str(tmp_path), str(ROOT / ".venv/bin/python"), "1 off")
     assert hosts.split()[0] == NODES["nodoha3"]
 
 
@@ -128,16 +128,16 @@ def test_lab_node_cannot_use_sysrq_or_set_the_host_clock():
     script = (
         "test ! -w /proc/sysrq-trigger; test -c /dev/fuse; sysctl -qw net.ipv4.ip_nonlocal_bind=1; date -s 2001-01-01"
     )
-    refused = lab("ssh", "nodoha", f"set -e; {script}", check=False)
-    assert "cannot set date" in refused.stderr
+    result = lab("ssh", "nodoha", f"set -e; {script}", check=False)
+    assert "cannot set date" in result.stderr
 
 
 def test_lab_isolate_disconnects_a_node_until_lab_rejoin():
     lab("isolate", "nodoha2")
-    assert not pings("nodoha", NODES["nodoha2"])
+    assert not can_ping("nodoha", NODES["nodoha2"])
     assert "unplugged" in lab("status").stdout
     lab("rejoin", "nodoha2")
-    assert pings("nodoha", NODES["nodoha2"], tries=4), "the peer may still be waiting for its last ARP question"
+    assert can_ping("nodoha", NODES["nodoha2"], tries=4), "the peer may still be waiting for its last ARP question"
 
 
 def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
@@ -148,7 +148,7 @@ def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
     before = disk.stat().st_size
     time.sleep(0.5)
     assert disk.stat().st_size == before > 0
-    assert pings("nodoha", NODES["nodoha2"]), "its kernel's network lives on, as under a hypervisor it would not"
+    assert can_ping("nodoha", NODES["nodoha2"]), "its kernel's network lives on, as under a hypervisor it would not"
     assert "paused" in lab("status").stdout
     lab("resume", "nodoha2")
     time.sleep(0.5)
@@ -160,58 +160,58 @@ def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
 
 
 def test_lab_drop_discards_packets_in_one_direction_until_undrop():
-    """An echo that is asked for arrives; its answer does not."""
-    seen = "awk '/^Icmp: [0-9]/ {print $10}' /proc/net/snmp"  # InEchos
-    assert pings("nodoha2", NODES["nodoha"], tries=4)
+    """The echo request arrives, but its reply does not."""
+    count_echoes = "awk '/^Icmp: [0-9]/ {print $10}' /proc/net/snmp"  # InEchos
+    assert can_ping("nodoha2", NODES["nodoha"], tries=4)
     lab("drop", "nodoha", "nodoha2")
-    before = int(on("nodoha", seen))
-    assert not pings("nodoha2", NODES["nodoha"])
-    assert int(on("nodoha", seen)) == before + 1
-    assert pings("nodoha3", NODES["nodoha"])
+    before = int(on("nodoha", count_echoes))
+    assert not can_ping("nodoha2", NODES["nodoha"])
+    assert int(on("nodoha", count_echoes)) == before + 1
+    assert can_ping("nodoha3", NODES["nodoha"])
     assert "loses packets" in lab("status").stdout
     lab("undrop", "nodoha")
-    assert pings("nodoha2", NODES["nodoha"], tries=4)
+    assert can_ping("nodoha2", NODES["nodoha"], tries=4)
     lab("drop", "all", "nodoha3")
-    assert not pings("nodoha", NODES["nodoha3"])
+    assert not can_ping("nodoha", NODES["nodoha3"])
     lab("cut", "nodoha3")
     lab("boot", "nodoha3")
-    assert pings("nodoha", NODES["nodoha3"], tries=4)
+    assert can_ping("nodoha", NODES["nodoha3"], tries=4)
 
 
 def test_lab_power_cut_closes_no_tcp_connection_and_preserves_only_the_disk():
-    """The peer's connection must stay open: a kernel that lives on would have closed it."""
+    """The peer's connection must stay open. A kernel that kept running would have closed it."""
     on("nodoha3", "echo kept > /root/kept; ip address add 10.0.0.250/24 dev eth0")
-    before = boot_id("nodoha3")
-    held = subprocess.Popen(
+    before = read_boot_id("nodoha3")
+    connection = subprocess.Popen(
         [LAB, "run", "bash", "-c", "exec 3<>/dev/tcp/10.0.0.135/22; read -ru3; sleep 4; ss -Htn dst 10.0.0.135"],
         stdout=subprocess.PIPE,
         text=True,
     )
     time.sleep(1.5)
     lab("cut", "nodoha3")
-    assert "ESTAB" in held.communicate()[0]
-    assert not pings("nodoha", NODES["nodoha3"])
+    assert "ESTAB" in connection.communicate()[0]
+    assert not can_ping("nodoha", NODES["nodoha3"])
     assert lab("status").stdout.count(" off") == 1
     lab("cut", "nodoha3")
     lab("boot", "nodoha3")
-    assert boot_id("nodoha3") not in ("", before)
+    assert read_boot_id("nodoha3") not in ("", before)
     assert on("nodoha3", "cat /root/kept") == "kept"
     assert "10.0.0.250" not in on("nodoha3", "ip -br address")
-    assert pings("nodoha", NODES["nodoha3"])
+    assert can_ping("nodoha", NODES["nodoha3"])
 
 
 def test_lab_node_can_reboot_and_power_off_by_itself():
-    before = boot_id("nodoha")
+    before = read_boot_id("nodoha")
     on("nodoha", "ip address add 10.0.0.250/24 dev eth0")
     lab("ssh", "nodoha", "systemctl reboot", check=False)
-    wait_for_condition(lambda: boot_id("nodoha") not in ("", before), 20, "it does not reboot")
+    wait_for_condition(lambda: read_boot_id("nodoha") not in ("", before), 20, "it does not reboot")
     addresses = on("nodoha", "ip -br address")
     assert "10.0.0.133/24" in addresses
     assert "10.0.0.250" not in addresses
     lab("ssh", "nodoha", "systemctl poweroff", check=False)
     wait_for_condition(lambda: "off" in lab("status").stdout, 20, "it does not power off")
     lab("boot", "nodoha")
-    assert pings("nodoha2", NODES["nodoha"])
+    assert can_ping("nodoha2", NODES["nodoha"])
 
 
 def test_isolated_lab_node_stays_disconnected_after_a_power_cycle():
@@ -219,9 +219,9 @@ def test_isolated_lab_node_stays_disconnected_after_a_power_cycle():
     lab("cut", "nodoha2")
     lab("boot", "nodoha2")
     time.sleep(2)
-    assert not pings("nodoha", NODES["nodoha2"])
+    assert not can_ping("nodoha", NODES["nodoha2"])
     lab("up")
-    assert pings("nodoha", NODES["nodoha2"], tries=4)
+    assert can_ping("nodoha", NODES["nodoha2"], tries=4)
 
 
 def test_lab_reset_quickly_restores_bare_nodes_and_keeps_ssh_host_keys():
@@ -239,10 +239,10 @@ def test_simulated_full_or_failed_disk_affects_one_lab_node_and_can_be_repaired(
     lab("cut", "nodoha2")
     disk.limit_disk_size(node, 60)
     lab("boot", "nodoha2")
-    filled = on(
+    output = on(
         "nodoha2", "LC_ALL=C cat /dev/zero 2>&1 > /root/full; LC_ALL=C cp /etc/passwd /root/more 2>&1; rm /root/full"
     )
-    assert "No space left on device" in filled
+    assert "No space left on device" in output
     assert on("nodoha2", "cat /root/kept; echo room > /root/room; sync /root/room") == "kept"
     disk.simulate_disk_failure(node)
     assert "Read-only" in on("nodoha2", "LC_ALL=C touch /root/x 2>&1 || :")
@@ -255,26 +255,26 @@ def test_simulated_full_or_failed_disk_affects_one_lab_node_and_can_be_repaired(
 
 def test_lab_down_leaves_nothing_on_the_host_and_the_next_lab_up_is_fast():
     lab("down")
-    assert leftovers() == {}
+    assert list_leftovers() == {}
     lab("down")
     assert lab("status", check=False).returncode == 1
     for verb in (["reset"], ["run", "true"], ["ssh", "nodoha"], ["cut", "nodoha"], ["boot", "nodoha"]):
-        refused = lab(*verb, check=False)
-        assert (refused.returncode, refused.stderr) == (1, "lab: the lab is down: script/lab up\n")
-    assert leftovers() == {}
+        result = lab(*verb, check=False)
+        assert (result.returncode, result.stderr) == (1, "lab: the lab is down: script/lab up\n")
+    assert list_leftovers() == {}
     lab("up", timeout=30)
 
 
-@pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM])
-@pytest.mark.parametrize("moment", [0.6, 1.2])
-def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(end, moment):
+@pytest.mark.parametrize("stop_signal", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.parametrize("delay", [0.6, 1.2])
+def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(stop_signal, delay):
     lab("down")
-    first = subprocess.Popen([LAB, "up"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    time.sleep(moment)
-    first.send_signal(end)
-    first.wait(30)
-    if end is signal.SIGTERM:
-        assert leftovers() == {}
+    first_up = subprocess.Popen([LAB, "up"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    time.sleep(delay)
+    first_up.send_signal(stop_signal)
+    first_up.wait(30)
+    if stop_signal is signal.SIGTERM:
+        assert list_leftovers() == {}
     lab("up")
     assert on("nodoha3", "systemctl is-system-running") == "running"
 
@@ -282,23 +282,23 @@ def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(end, moment):
 def test_lab_up_switches_the_debian_release_and_prints_a_notice():
     suites = {"trixie": "bookworm", "bookworm": "trixie"}
     before = lab("status").stdout.split()[3]
-    done = lab("up", "--suite", suites[before], timeout=600)
-    assert "switching" in done.stderr
+    result = lab("up", "--suite", suites[before], timeout=600)
+    assert "switching" in result.stderr
     assert f"VERSION_CODENAME={suites[before]}" in on("nodoha", "cat /etc/os-release")
     assert "Debian " + suites[before] in lab("up").stdout
     lab("up", "--suite", before)
 
 
 def test_lab_up_without_root_fails_with_a_one_line_error():
-    refused = subprocess.run(
+    result = subprocess.run(
         ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", LAB, "up"],
         capture_output=True,
         text=True,
         check=False,
     )
-    assert refused.returncode == 1
-    assert refused.stderr.count("\n") == 1
-    assert "root" in refused.stderr
+    assert result.returncode == 1
+    assert result.stderr.count("\n") == 1
+    assert "root" in result.stderr
 
 
 def test_a_process_that_joins_a_cgroup_during_the_kill_is_killed_too(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""What `script/lab up --variant` promises: machines of another kind, until the lab is down."""
+"""`script/lab up --variant` provides another kind of machine until the lab is taken down."""
 
 import shlex
 import subprocess
@@ -8,12 +8,12 @@ import pytest
 
 from .test_lab import lab, on
 
-# As pyinfra comes: without the word by which the lab's own hands are known.
-AS_ANYBODY = (
+# Log in as pyinfra does, without the environment variable that identifies the lab's own connections.
+PLAIN_SSH = (
     'ssh -F none -i "$WEBHA_SSH_KEY" -o UserKnownHostsFile="$WEBHA_SSH_KNOWN_HOSTS" -o BatchMode=yes {}@nodoha2 {}'
 )
-UMASKS = {"root": "0027", "debian": "0007"}  # pam_umask lets a user's own group do what the user may
-HARDENED = {
+UMASKS = {"root": "0027", "debian": "0007"}  # pam_umask gives a user's private group the user's permissions
+HARDENING_CHECKS = {
     "cat /proc/sys/net/ipv4/ip_nonlocal_bind": "1",
     "findmnt -n -o OPTIONS /tmp | grep -o noexec": "noexec",
     "f=$(mktemp /tmp/XXXXXX) && chmod 755 $f && ! $f 2>/dev/null && echo refused": "refused",
@@ -21,8 +21,8 @@ HARDENED = {
 }
 
 
-def as_anybody(user: str, command: str) -> list[str]:
-    return lab("run", "sh", "-c", AS_ANYBODY.format(user, shlex.quote(command)), check=False).stdout.splitlines()
+def run_over_plain_ssh(user: str, command: str) -> list[str]:
+    return lab("run", "sh", "-c", PLAIN_SSH.format(user, shlex.quote(command)), check=False).stdout.splitlines()
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -32,42 +32,42 @@ def _hardened() -> Iterator[None]:
     lab("up", "--variant", "plain")
 
 
-def looks() -> None:
+def assert_hardened() -> None:
     assert "hardened" in lab("status").stdout.splitlines()[0]
     for user in ("root", "debian"):
-        for command, said in HARDENED.items():
-            banner, answer = as_anybody(user, command)
+        for command, expected in HARDENING_CHECKS.items():
+            banner, answer = run_over_plain_ssh(user, command)
             assert banner.startswith("Authorised")
-            assert answer == said, command
-        assert as_anybody(user, "umask")[-1] == UMASKS[user]
-    assert as_anybody("debian", "sudo -n id -u")[-1] == "0"
+            assert answer == expected, command
+        assert run_over_plain_ssh(user, "umask")[-1] == UMASKS[user]
+    assert run_over_plain_ssh("debian", "sudo -n id -u")[-1] == "0"
 
 
 def test_hardened_lab_variant_applies_its_restrictions_and_lab_commands_still_work():
-    looks()
+    assert_hardened()
     assert on("nodoha2", "umask") == "0022"
 
 
 def test_sftp_is_disabled_on_hardened_lab_nodes():
-    words = AS_ANYBODY.replace("ssh -F", "sftp -b /dev/null -F").format("root", "")
-    assert lab("run", "sh", "-c", words, check=False).returncode != 0
+    command = PLAIN_SSH.replace("ssh -F", "sftp -b /dev/null -F").format("root", "")
+    assert lab("run", "sh", "-c", command, check=False).returncode != 0
 
 
 def test_hardened_lab_defaults_to_the_debian_ssh_user_unless_overridden():
-    told = "${WEBHA_SSH_USER-nobody}"
-    assert lab("run", "sh", "-c", f"echo {told}").stdout == "debian\n"
-    assert lab("run", "env", "WEBHA_SSH_USER=root", "sh", "-c", f"echo {told}").stdout == "root\n"
+    variable = "${WEBHA_SSH_USER-nobody}"
+    assert lab("run", "sh", "-c", f"echo {variable}").stdout == "debian\n"
+    assert lab("run", "env", "WEBHA_SSH_USER=root", "sh", "-c", f"echo {variable}").stdout == "root\n"
 
 
 def test_lab_nodes_stay_hardened_after_lab_reset_and_a_plain_lab_up():
     lab("reset")
     lab("up")
-    looks()
+    assert_hardened()
 
 
 def test_lab_up_rejects_an_unknown_variant_and_lists_the_valid_ones():
-    done = subprocess.run(
+    result = subprocess.run(
         ["script/lab", "up", "--variant", "haunted"], capture_output=True, text=True, check=False, timeout=60
     )
-    assert done.returncode == 2
-    assert "hardened" in done.stderr
+    assert result.returncode == 2
+    assert "hardened" in result.stderr

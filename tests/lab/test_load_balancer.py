@@ -53,7 +53,7 @@ def test_cron_runs_only_on_the_active_node_behind_a_load_balancer() -> None:
 
 
 def test_virtual_ip_on_a_routed_network_is_refused_with_advice_to_use_a_load_balancer() -> None:
-    message = nodes.refused("tasks/guards.py", "--data", "vip=10.0.0.240")
+    message = nodes.expect_refusal("tasks/guards.py", "--data", "vip=10.0.0.240")
     assert "so ARP cannot move 10.0.0.240: set vip = None and use a load balancer" in message
 
 

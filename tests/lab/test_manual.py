@@ -1,7 +1,7 @@
-"""The manual's commands, typed on real nodes as a reader types them: tests/manual.py has the order, what he fills in
-and what is left out.
+"""The manual's commands, run on real nodes as a reader would type them.
 
-`-rP` shows all that he saw. While it runs: tail -f /tmp/pytest-of-root/pytest-current/manual*/typed
+tests/manual.py has their order, the values to fill in, and the skipped commands. `-rP` shows all output. To follow a
+run: tail -f /tmp/pytest-of-root/pytest-current/manual*/typed
 """
 
 import os
@@ -19,8 +19,8 @@ from tests.lab.nodes import DOCROOT, everywhere, on, whole
 from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
-PATIENCE = 1800  # seconds for the commands of one block
-# The control machine is in the nodes' network, and on the internet: here those are two.
+BLOCK_TIMEOUT = 1800  # seconds for the commands of one block
+# A real control machine reaches both the nodes and the internet. In the lab, these are separate namespaces.
 SHELL = f"""
 pyinfra() {{ ip netns exec {HUB_NAMESPACE} pyinfra "$@"; }}
 webha() {{ ip netns exec {HUB_NAMESPACE} webha "$@"; }}
@@ -32,19 +32,21 @@ nano() {{ ls "$@"; }}  # the folder's own addresses are the lab's
 
 @pytest.fixture(scope="module")
 def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
-    """He has the clone, and the folder that `webha init` made."""
-    found = manual.Reader(tmp_path_factory.mktemp("manual"), SHELL, access.build_environment, scale_timeout(PATIENCE))
-    manual.clones(found)
+    """A reader with a clone of the repository and a folder from `webha init`."""
+    new_reader = manual.Reader(
+        tmp_path_factory.mktemp("manual"), SHELL, access.build_environment, scale_timeout(BLOCK_TIMEOUT)
+    )
+    manual.clones(new_reader)
     SECRETS_DIR.mkdir(mode=0o700, exist_ok=True)
-    (found.folder / "secrets").symlink_to(SECRETS_DIR)  # of the cluster that the tests have
-    return found
+    (new_reader.folder / "secrets").symlink_to(SECRETS_DIR)  # the test cluster's secrets
+    return new_reader
 
 
 @pytest.mark.needs("bare")
 def test_readme_commands_turn_three_machines_into_a_healthy_cluster(reader: manual.Reader, machines: Machines) -> None:
     reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
     whole()
-    machines.now = CLUSTER
+    machines.state = CLUSTER
 
 
 @pytest.mark.needs("cluster")
@@ -75,9 +77,9 @@ def test_commands_in_the_guide_to_deploying_your_own_site_succeed(reader: manual
 
 
 def test_readme_commands_for_the_single_machine_demo_succeed(tmp_path: Path, machines: Machines) -> None:
-    """From another clone, which puts nodes of its own in place of these, and switches them off."""
-    machines.now = None
-    visitor = manual.Reader(tmp_path, "", lambda: os.environ, scale_timeout(PATIENCE))
+    """Runs from another clone, which replaces the lab's nodes with its own and then shuts them down."""
+    machines.state = None
+    visitor = manual.Reader(tmp_path, "", lambda: os.environ, scale_timeout(BLOCK_TIMEOUT))
     visitor.types("README.md", "Try it on one machine", tmp_path, only="git")
     visitor.types("README.md", "Try it on one machine", visitor.clone, only="script")
     shutil.rmtree(visitor.clone)

@@ -1,4 +1,4 @@
-"""Debian's exporters on real nodes: who reads them, what they say, and what is left when they are turned off."""
+"""Debian's exporters on real nodes: who may scrape them, which metrics they provide, and how they are turned off."""
 
 import json
 import re
@@ -11,25 +11,25 @@ from tests.lab.prometheus import ON, PORTS, UNITS
 from webha.ground.package_data import MONITORING_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
-NAME = re.compile(r"\b(?:webha|node|mysql|apache|ha_cluster)_\w+")
+METRIC_PATTERN = re.compile(r"\b(?:webha|node|mysql|apache|ha_cluster)_\w+")
 PROCESSES = ("prometheus-node", "prometheus-mysq", "prometheus-apac", "ha_cluster_expo")  # as the kernel calls them
-# Only where restore points are made, or something is wrong.
-SOMETIMES = {"webha_restore_point_timestamp_seconds", "webha_drill_timestamp_seconds", "webha_problem"}
+# These exist only if backups are enabled or there is a problem.
+OPTIONAL_METRICS = {"webha_restore_point_timestamp_seconds", "webha_drill_timestamp_seconds", "webha_problem"}
 
 
-def scraped(address: str) -> str:
+def scrape_exporters(address: str) -> str:
     return "".join(lab("run", "curl", "-sf", "-m", "30", f"http://{address}:{port}/metrics") for port in PORTS)
 
 
 def has_metric(address: str, prefix: str) -> bool:
-    return f"\n{prefix}" in scraped(address)
+    return f"\n{prefix}" in scrape_exporters(address)
 
 
-def asked_for() -> set[str]:
-    """Return the metrics that alerts and dashboard name."""
+def list_required_metrics() -> set[str]:
+    """Return the metrics that the alert rules and the dashboard use."""
     panels = json.loads((MONITORING_DIR / "dashboard.json").read_text())["panels"]
     exprs = [target["expr"] for panel in panels for target in panel["targets"]]
-    return set(NAME.findall((MONITORING_DIR / "rules.yml").read_text() + " ".join(exprs)))
+    return set(METRIC_PATTERN.findall((MONITORING_DIR / "rules.yml").read_text() + " ".join(exprs)))
 
 
 def test_exporters_answer_only_allowed_sources_and_provide_the_metrics_that_alerts_use() -> None:
@@ -37,12 +37,12 @@ def test_exporters_answer_only_allowed_sources_and_provide_the_metrics_that_aler
         converge(f"tasks/{task}.py", *ON)
     try:
         assert converge("tasks/metrics.py", *ON).converged
-        eventually(lambda: "webha_ready 1" in scraped(ADDRESSES["nodoha"]), 60, "the node's state is a metric")
+        eventually(lambda: "webha_ready 1" in scrape_exporters(ADDRESSES["nodoha"]), 60, "the node's state is a metric")
         for name, address in ADDRESSES.items():
             # After a boot, the first check of the certificate fails because Apache is not running yet.
             eventually(partial(has_metric, address, "webha_certificate_"), 90, f"{name} reports its certificate")
-            found = set(re.findall(r"^(\w+)", scraped(address), re.MULTILINE))
-            assert asked_for() - found - SOMETIMES == set(), name
+            metrics = set(re.findall(r"^(\w+)", scrape_exporters(address), re.MULTILINE))
+            assert list_required_metrics() - metrics - OPTIONAL_METRICS == set(), name
         assert "refused" in on("nodoha2", f"curl -sv -m 5 http://{ADDRESSES['nodoha']}:9100/ 2>&1", check=False).lower()
         assert set(everywhere(f"ps -o user= -C {','.join(PROCESSES)} | sort -u").values()) == {"prometheus"}
     finally:

@@ -6,23 +6,23 @@ import pytest
 
 from tests.faults.points import WITH
 from tests.lab import nodes
-from tests.lab.restorepoints import CONFIRM, point, share
-from tests.lab.test_site import archive, running, runs, schema
+from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target
+from tests.lab.test_site import assert_serves_version, build_release_options, read_running_release, read_schema_version
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 UPLOAD = "sites/default/files/kept.txt"
 
-_a_share = pytest.fixture(scope="module", autouse=True)(share)
+_backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_target)
 
 
 def test_backup_refuses_to_skip_a_node_that_is_still_a_corosync_member() -> None:
-    message = nodes.refused("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
+    message = nodes.expect_refusal("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
     assert "this run does not reach nodoha, but it is running (nodoha2 sees it in Corosync" in message
 
 
 def test_backup_file_restore_and_rollback_work_with_one_node_down_and_it_catches_up_later(tmp_path: Path) -> None:
-    version, _ = running()
-    nodes.converge("tasks/site.py", *archive(tmp_path, "9.0.0", schema()))
+    version, _ = read_running_release()
+    nodes.converge("tasks/site.py", *build_release_options(tmp_path, "9.0.0", read_schema_version()))
     nodes.on("nodoha2", f"echo before > {nodes.DOCROOT}/{UPLOAD}")
     nodes.lab("cut", "nodoha")
     try:
@@ -32,12 +32,12 @@ def test_backup_file_restore_and_rollback_work_with_one_node_down_and_it_catches
         backup = nodes.converge("tasks/backup.py", *WITH)
         assert "This run left out nodoha" in backup.text
         nodes.on("nodoha2", f"echo after > {nodes.DOCROOT}/{UPLOAD}")
-        selection = ("--data", f"point={point(backup)}", "--data", f"path={UPLOAD}")
+        selection = ("--data", f"point={parse_restore_point_id(backup)}", "--data", f"path={UPLOAD}")
         nodes.converge("tasks/restore.py", *WITH, *CONFIRM, *selection)
         nodes.converge("tasks/rollback.py", *WITH)
-        assert "A run needs every node" in nodes.refused("tasks/restore.py", *WITH, *CONFIRM)
+        assert "A run needs every node" in nodes.expect_refusal("tasks/restore.py", *WITH, *CONFIRM)
     finally:
         nodes.lab("boot", "nodoha")
     nodes.whole(240)
     assert set(nodes.everywhere(f"cat {nodes.DOCROOT}/{UPLOAD}").values()) == {"before"}
-    runs(version)
+    assert_serves_version(version)

@@ -18,9 +18,9 @@ pytestmark = pytest.mark.needs("deployed")
 
 def run_webha(command: str, *arguments: str, **environment: str) -> tuple[int, str]:
     """Return the exit code and the last line of a ``webha`` command."""
-    words = (sys.executable, "-P", "-m", "webha", command, *topology.list_data_arguments(), *arguments)
+    command_line = (sys.executable, "-P", "-m", "webha", command, *topology.list_data_arguments(), *arguments)
     result = subprocess.run(
-        network.build_hub_command(*words),
+        network.build_hub_command(*command_line),
         cwd=nodes.ROOT,
         env=access.build_environment() | environment,
         stdin=subprocess.DEVNULL,
@@ -41,7 +41,7 @@ def test_webha_exits_with_code_3_when_a_program_on_a_node_refuses_the_request() 
     assert (output[0].startswith("refused: the site has no drush"), output[-1]) == (True, "3"), output
     exit_code, last_line = run_webha("drush", "status")
     assert (exit_code, last_line.endswith("then run webha update")) == (3, True), last_line
-    assert "then run tasks/site.py" in nodes.refused("tasks/drush.py", "--data", "run=status")
+    assert "then run tasks/site.py" in nodes.expect_refusal("tasks/drush.py", "--data", "run=status")
 
 
 def test_webha_backup_exits_with_code_1_when_the_ssh_key_is_rejected(tmp_path: Path) -> None:

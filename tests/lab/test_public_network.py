@@ -120,11 +120,11 @@ def test_power_cut_of_the_active_node_moves_the_ipv4_and_ipv6_virtual_ips() -> N
     [("vip_interface=eth7", "has no interface eth7"), ("vip_gateway=null", "eth1 has no address of its own")],
 )
 def test_preflight_checks_refuse_a_missing_or_unusable_virtual_ip_interface(setting: str, message: str) -> None:
-    assert message in nodes.refused("tasks/guards.py", "--data", setting)
+    assert message in nodes.expect_refusal("tasks/guards.py", "--data", setting)
 
 
 def test_unreachable_virtual_ip_gateway_is_refused_and_the_site_stays_up() -> None:
-    message = nodes.refused("tasks/vip.py", "--data", "vip_gateway=203.0.113.99")
+    message = nodes.expect_refusal("tasks/vip.py", "--data", "vip_gateway=203.0.113.99")
     assert "the gateway 203.0.113.99 does not answer ARP on eth1" in message
     assert is_served(PUBLIC_VIP)
 

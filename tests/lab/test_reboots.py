@@ -1,4 +1,4 @@
-"""The cluster's life: reboots, a late glusterd, one layer's reset."""
+"""Reboots, crashed or late daemons, and the reset of a single layer."""
 
 import time
 
@@ -6,21 +6,21 @@ import pytest
 
 from tests.lab.nodes import DOCROOT, VIP, converge, eventually, everywhere, lab, on, page, whole
 
-HELD = f"ip -4 -o address show to {VIP}/32"
+SHOW_VIP = f"ip -4 -o address show to {VIP}/32"
 
 
 @pytest.mark.needs("deployed")
 class TestReboot:
     @pytest.mark.parametrize(
-        "name", ["nodoha", *(pytest.param(one, marks=pytest.mark.long) for one in ("nodoha2", "nodoha3"))]
+        "name", ["nodoha", *(pytest.param(node, marks=pytest.mark.long) for node in ("nodoha2", "nodoha3"))]
     )
     def test_rebooted_node_rejoins_the_cluster_automatically_with_its_firewall(self, name: str) -> None:
         whole()
-        boot = on(name, "cat /proc/sys/kernel/random/boot_id")
+        boot_id = on(name, "cat /proc/sys/kernel/random/boot_id")
         lab("ssh", name, "systemctl reboot", check=False)
         time.sleep(3)
         seconds = whole()
-        assert on(name, "cat /proc/sys/kernel/random/boot_id") != boot
+        assert on(name, "cat /proc/sys/kernel/random/boot_id") != boot_id
         assert "table inet webha" in on(name, "nft list tables")
         print(f"{name}: whole {seconds:.0f} s after its reboot")
 
@@ -57,17 +57,15 @@ class TestReboot:
 @pytest.mark.long
 class TestOneLayer:
     def test_virtual_ip_layer_alone_can_be_reset_and_deployed_again(self) -> None:
-        """After a corosync that was killed on the holder, too: Pacemaker then stops a resource that it did not
-        start.
-        """
-        holder = next(name for name, said in everywhere(HELD).items() if said)
-        on(holder, "pkill -KILL -x corosync")
+        """Corosync is first killed on the active node, so that Pacemaker stops a resource that it did not start."""
+        active = next(name for name, output in everywhere(SHOW_VIP).items() if output)
+        on(active, "pkill -KILL -x corosync")
         whole(60)
         assert "<title>" in page()
         converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip")
         assert "HA_VIP" not in on("nodoha", "crm configure show")
         assert "<title>" not in page()
-        assert set(everywhere(HELD).values()) == {""}
+        assert set(everywhere(SHOW_VIP).values()) == {""}
         assert converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip").converged
         converge("tasks/vip.py")
         whole(30)

@@ -64,21 +64,21 @@ def kill_run_at(step: str, *arguments: str) -> None:
     """Start a run, and kill it just after it has begun the operation ``step``."""
     process = nodes.start(*arguments, "--data", "takeover=True", "-y")
     assert process.stderr is not None
-    seen = []
+    lines = []
     for line in process.stderr:
-        seen.append(line)
+        lines.append(line)
         if "Starting operation: " in line and step in line:
             break
     else:
-        pytest.fail("".join(seen[-60:]))
+        pytest.fail("".join(lines[-60:]))
     time.sleep(0.3)
     process.kill()
     assert process.wait() == -signal.SIGKILL
 
 
 def test_single_node_recovery_is_refused_while_other_nodes_are_running() -> None:
-    assert "this task is for a single surviving node" in nodes.refused(*RECOVER, *CONFIRM)
-    assert "run this without --limit" in nodes.refused(*RECOVER, *CONFIRM, "--limit", "nodoha3")
+    assert "this task is for a single surviving node" in nodes.expect_refusal(*RECOVER, *CONFIRM)
+    assert "run this without --limit" in nodes.expect_refusal(*RECOVER, *CONFIRM, "--limit", "nodoha3")
 
 
 def test_recovery_after_losing_two_nodes_serves_the_site_with_every_acknowledged_write(site: Site) -> None:
@@ -90,18 +90,20 @@ def test_recovery_after_losing_two_nodes_serves_the_site_with_every_acknowledged
     assert nodes.holder() != "nodoha3"
     with site.client() as requests:
         confirmation = destroy_all_but_one("nodoha3")
-        report = nodes.refused(*RECOVER, *CONFIRM)
+        report = nodes.expect_refusal(*RECOVER, *CONFIRM)
         print(report[-1100:])
         assert "database: in sync until 20" in report
         assert "last change received from nodoha at 20" in report
         assert "verified: the other nodes had no file left to send" in report
         assert "--data off=nodoha,nodoha2" in report
-        begun = time.monotonic()
+        start_time = time.monotonic()
         run = nodes.converge(*RECOVER, *confirmation)
-        ended = time.monotonic()
+        end_time = time.monotonic()
         time.sleep(5)
-    first_write = min(one.end for one in requests if one.kind == "write" and one.good and one.end > begun)
-    print(f"writes worked after {first_write - begun:.0f} s, and the run took {ended - begun:.0f} s")
+    first_write = min(
+        request.end for request in requests if request.kind == "write" and request.good and request.end > start_time
+    )
+    print(f"writes worked after {first_write - start_time:.0f} s, and the run took {end_time - start_time:.0f} s")
     assert "restore point " in run.text
     assert find_missing_writes("nodoha3", site) == set()
     cause, step, *_ = read_status_screen()
@@ -128,7 +130,7 @@ def test_lost_nodes_cannot_rejoin_after_a_single_node_recovery(site: Site) -> No
     assert nodes.on("nodoha3", "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"").split()[1] == "1"
     assert nodes.on("nodoha3", "gluster pool list | grep -c Disconnected") == "2"
     assert find_missing_writes("nodoha3", site) == set()
-    assert "nothing was changed" in nodes.refused("tasks/nodes.py", *WITH)
+    assert "nothing was changed" in nodes.expect_refusal("tasks/nodes.py", *WITH)
 
 
 def test_surviving_node_serves_after_a_power_cut_while_replacement_nodes_are_being_added(site: Site) -> None:
@@ -168,10 +170,10 @@ def test_new_nodes_with_unsynced_gluster_bricks_do_not_serve_while_the_only_full
 
 def test_adding_new_nodes_after_a_recovery_restores_the_three_node_quorum(site: Site) -> None:
     with site.client() as requests:
-        begun = time.monotonic()
+        start_time = time.monotonic()
         nodes.converge("tasks/nodes.py", "--data", "takeover=True")
-        ended = time.monotonic()
-    print(f"three nodes after {ended - begun:.0f} s: {measure.summary(requests, begun, ended)}")
+        end_time = time.monotonic()
+    print(f"three nodes after {end_time - start_time:.0f} s: {measure.summary(requests, start_time, end_time)}")
     nodes.whole()
     assert audit(site.acknowledged).sentences == []
     assert nodes.on("nodoha3", "find /etc /var/lib/webha -xdev -name '*recovered*'") == ""
@@ -197,10 +199,10 @@ def test_nodes_with_new_names_can_join_after_a_single_node_recovery(site: Site) 
     listed = " ".join([f"nodoha={nodes.ADDRESSES['nodoha']}", *(f"{spare.name}={spare.address}" for spare in SPARES)])
     inventory = {"inventory": "tests/lab/more.py", "WEBHA_LAB_NODES": listed}
     with site.client() as requests:
-        begun = time.monotonic()
+        start_time = time.monotonic()
         nodes.converge("tasks/nodes.py", **inventory)
-        ended = time.monotonic()
-    print(f"three nodes after {ended - begun:.0f} s: {measure.summary(requests, begun, ended)}")
+        end_time = time.monotonic()
+    print(f"three nodes after {end_time - start_time:.0f} s: {measure.summary(requests, start_time, end_time)}")
     status = nodes.pyinfra("tasks/status.py", **inventory)
     assert status.code == 0, status.text
     assert find_missing_writes(SPARES[0].name, site) == set()

@@ -42,18 +42,20 @@ def test_recovery_on_an_out_of_date_node_warns_of_missing_files_and_a_backup_res
     query = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_local_state_comment'\""
     nodes.eventually(lambda: "Synced" in nodes.on("nodoha3", query, check=False), 120, "its database is in sync")
     confirmation = destroy_all_but_one("nodoha3")
-    (good,) = list_restore_points()
+    (complete_point,) = list_restore_points()
     nodes.on("nodoha3", "truncate -c -s 0 /gluster/.webha-backup/state.json")  # as a heal that has only begun leaves it
 
-    refusal = nodes.refused(*RECOVER, *confirmation)
+    refusal = nodes.expect_refusal(*RECOVER, *confirmation)
     print(refusal[-1400:])
     assert re.search(r"UNVERIFIED: it was still catching up, and lacks at least 15\d\d files", refusal)
     assert "--data accept_missing_files=True" in refusal
-    assert "not a majority" in nodes.refused("tasks/backup.py", *WITH)
+    assert "not a majority" in nodes.expect_refusal("tasks/backup.py", *WITH)
     assert nodes.on("nodoha3", f"ip -o address show to {nodes.VIP}/32") == ""
 
     nodes.converge(*RECOVER, *confirmation, "--data", "accept_missing_files=True")
     assert count_uploads() < UPLOAD_COUNT
     assert ["unverified" in point["tags"] for point in list_restore_points()] == [False, True]
-    nodes.converge("tasks/restore.py", *WITH, *CONFIRM, "--data", f"path={UPLOADS}", "--data", f"point={good['id']}")
+    nodes.converge(
+        "tasks/restore.py", *WITH, *CONFIRM, "--data", f"path={UPLOADS}", "--data", f"point={complete_point['id']}"
+    )
     assert count_uploads() == UPLOAD_COUNT

@@ -1,6 +1,6 @@
-"""From Debian 12 to 13: node by node while the site serves, or new machines and a restore point.
+"""From Debian 12 to 13: node by node while the site serves, or with new machines and a restore point.
 
-The lab's cluster ends with it.
+These tests destroy the lab's cluster.
 """
 
 import os
@@ -25,18 +25,25 @@ from tests.lab.nodes import (
     start,
     whole,
 )
-from tests.lab.restorepoints import CONFIRM, DRUPAL, WITH, begin, hashes, only_the_password
-from tests.lab.test_upkeep import visited
+from tests.lab.restorepoints import (
+    CONFIRM,
+    DRUPAL_SQL,
+    WITH,
+    hash_site_files,
+    keep_only_backup_password,
+    prepare_backup_target,
+)
+from tests.lab.test_upkeep import under_client_load
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 
-LONG = 7200.0  # seconds: three times all packages of a Debian
-TO_13 = ("tasks/upgrade.py", "--data", "release=trixie", "--data", "confirm=hacloud")
-VERSIONS = "cut -d. -f1 /etc/debian_version"
-DATABASES = "mariadb -N -e \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2"
-MIRROR_GONE = "/etc/apt/apt.conf.d/99gone"
-INSTALLED = "grep -c ' upgrade ' /var/log/dpkg.log || :"
-LEFT = (
+UPGRADE_TIMEOUT = 7200.0  # seconds to upgrade all packages on three nodes
+UPGRADE_TO_13 = ("tasks/upgrade.py", "--data", "release=trixie", "--data", "confirm=hacloud")
+READ_DEBIAN_VERSION = "cut -d. -f1 /etc/debian_version"
+READ_GALERA_SIZE = "mariadb -N -e \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2"
+BROKEN_PROXY_FILE = "/etc/apt/apt.conf.d/99gone"
+COUNT_UPGRADED_PACKAGES = "grep -c ' upgrade ' /var/log/dpkg.log || :"
+CHECK_UPGRADE_LEFTOVERS = (
     "ls /var/lib/webha/upgrade /etc/systemd/system/mariadb.service.d/00-webha-upgrade.conf /usr/sbin/policy-rc.d "
     "2>/dev/null || :; mariadb-upgrade --check-if-upgrade-is-needed > /dev/null && echo 'tables of before' || :; "
     "gluster --mode=script volume get all cluster.op-version | grep -c 110000"
@@ -44,8 +51,8 @@ LEFT = (
 
 
 @pytest.fixture
-def old(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Have a site on Debian 12."""
+def debian_12_cluster(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Deploy a site on Debian 12."""
     boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
@@ -53,105 +60,109 @@ def old(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     converge("tasks/upgrade.py")
 
 
-def upgraded(*more: str) -> Run:
-    run = pyinfra(*TO_13, "-y", *more, timeout=LONG)
+def run_upgrade(*options: str) -> Run:
+    run = pyinfra(*UPGRADE_TO_13, "-y", *options, timeout=UPGRADE_TIMEOUT)
     assert run.code == 0, run.text[-6000:]
     return run
 
 
-def all_is_of_13(*data: str) -> None:
-    """Look at what had to wait for the last node, and that a deploy has little to do, and then nothing."""
-    assert set(everywhere(VERSIONS).values()) == {"13"}
-    assert set(everywhere(LEFT).values()) == {"1"}
-    rerun = pyinfra(*TO_13, "-y", *data)
+def assert_upgrade_is_complete(*data: str) -> None:
+    """Assert that the upgrade's final steps have run, and that a second deploy changes nothing."""
+    assert set(everywhere(READ_DEBIAN_VERSION).values()) == {"13"}
+    assert set(everywhere(CHECK_UPGRADE_LEFTOVERS).values()) == {"1"}
+    rerun = pyinfra(*UPGRADE_TO_13, "-y", *data)
     assert rerun.converged, rerun.changed
     converge("deploy.py", *data)
-    again = pyinfra("deploy.py", "-y", *data)
-    assert again.converged, again.changed
+    second_deploy = pyinfra("deploy.py", "-y", *data)
+    assert second_deploy.converged, second_deploy.changed
     whole()
 
 
-@pytest.mark.usefixtures("old")
+@pytest.mark.usefixtures("debian_12_cluster")
 def test_cluster_is_upgraded_from_debian_12_to_13_while_serving_the_site() -> None:
-    with visited(0.01):  # writes wait while a node catches up that was away for long
-        run = upgraded()
+    with under_client_load(0.01):  # writes stall while a node catches up after a long absence
+        run = run_upgrade()
         whole(30)
     print(run.text)
-    all_is_of_13()
+    assert_upgrade_is_complete()
 
 
-@pytest.mark.usefixtures("old")
+@pytest.mark.usefixtures("debian_12_cluster")
 def test_upgrade_to_debian_13_resumes_after_a_power_cut_and_after_a_killed_run() -> None:
-    begin()
+    prepare_backup_target()
     converge("tasks/backups.py", *WITH)
-    run = start(*TO_13, "-y", *WITH)
-    cut = at_it([*ADDRESSES])
-    lab("cut", cut)
-    said = run.communicate(timeout=LONG)
-    assert run.returncode != 0, said
-    lab("boot", cut)
-    run = start(*TO_13, "-y", *WITH, "--data", "takeover=True")
-    at_it([name for name in ADDRESSES if name != cut])
-    assert on(cut, VERSIONS) == "13"
+    run = start(*UPGRADE_TO_13, "-y", *WITH)
+    victim = wait_for_upgrading_node([*ADDRESSES])
+    lab("cut", victim)
+    output = run.communicate(timeout=UPGRADE_TIMEOUT)
+    assert run.returncode != 0, output
+    lab("boot", victim)
+    run = start(*UPGRADE_TO_13, "-y", *WITH, "--data", "takeover=True")
+    wait_for_upgrading_node([name for name in ADDRESSES if name != victim])
+    assert on(victim, READ_DEBIAN_VERSION) == "13"
     os.killpg(run.pid, signal.SIGKILL)
     run.communicate()
     assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *WITH).text
     converge("tasks/backup.py", *WITH, "--data", "takeover=True")
-    upgraded(*WITH)
-    all_is_of_13(*WITH)
+    run_upgrade(*WITH)
+    assert_upgrade_is_complete(*WITH)
 
 
-@pytest.mark.usefixtures("old")
+@pytest.mark.usefixtures("debian_12_cluster")
 def test_mixed_debian_12_and_13_cluster_survives_a_power_cut_of_either_kind_of_node() -> None:
-    begin()
+    prepare_backup_target()
     converge("tasks/backups.py", *WITH)
-    old = [*ADDRESSES]
-    while len(old) > 1:
-        new = one_goes(old)
-        old.remove(new)
+    old_nodes = [*ADDRESSES]
+    while len(old_nodes) > 1:
+        upgraded_node = upgrade_one_node(old_nodes)
+        old_nodes.remove(upgraded_node)
         assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *WITH).text
         converge("tasks/backup.py", *WITH)
         converge("tasks/restore.py", *WITH, *CONFIRM)
-        for cut in (new, old[0]):
-            with visited(1, scale_timeout(60)):  # it is no planned work
-                lab("cut", cut)
+        for victim in (upgraded_node, old_nodes[0]):
+            with under_client_load(1, scale_timeout(60)):  # an unplanned outage, so requests may fail
+                lab("cut", victim)
                 time.sleep(20)
-                lab("boot", cut)
-                if len(old) > 1 or cut == new:
+                lab("boot", victim)
+                if len(old_nodes) > 1 or victim == upgraded_node:
                     whole(300)
-                else:  # Pacemaker lets it in again with its upgrade
-                    eventually(lambda new=new: on(new, DATABASES) == "3", 300, "its database is back")
-    upgraded(*WITH)
-    all_is_of_13(*WITH)
+                else:  # Pacemaker readmits the last old node only after its upgrade
+                    eventually(
+                        lambda upgraded_node=upgraded_node: on(upgraded_node, READ_GALERA_SIZE) == "3",
+                        300,
+                        "its database is back",
+                    )
+    run_upgrade(*WITH)
+    assert_upgrade_is_complete(*WITH)
 
 
-def one_goes(old: list[str]) -> str:
-    """Upgrade until one more node has Debian 13, and the mirror is gone for the others; return that one."""
-    run = start(*TO_13, "-y", *WITH)
-    new = at_it(old)
-    left = [name for name in old if name != new]
-    for name in left:
-        on(name, f"echo 'Acquire::http::Proxy \"http://127.0.0.1:9\";' > {MIRROR_GONE}")
-    said = "".join(run.communicate(timeout=LONG))
-    assert run.returncode != 0, said[-6000:]
-    everywhere(f"rm -f {MIRROR_GONE}")
+def upgrade_one_node(old_nodes: list[str]) -> str:
+    """Upgrade one more node and return it. The run then fails, because the other nodes' mirror is made unreachable."""
+    run = start(*UPGRADE_TO_13, "-y", *WITH)
+    upgraded_node = wait_for_upgrading_node(old_nodes)
+    remaining = [name for name in old_nodes if name != upgraded_node]
+    for name in remaining:
+        on(name, f"echo 'Acquire::http::Proxy \"http://127.0.0.1:9\";' > {BROKEN_PROXY_FILE}")
+    output = "".join(run.communicate(timeout=UPGRADE_TIMEOUT))
+    assert run.returncode != 0, output[-6000:]
+    everywhere(f"rm -f {BROKEN_PROXY_FILE}")
     whole(30)
-    assert {name for name, version in everywhere(VERSIONS).items() if version == "12"} == {*left}
-    return new
+    assert {name for name, version in everywhere(READ_DEBIAN_VERSION).items() if version == "12"} == {*remaining}
+    return upgraded_node
 
 
-def at_it(names: list[str]) -> str:
-    """Wait until one of the nodes is in the middle of its upgrade; return that one."""
-    before = {name: int(on(name, INSTALLED)) for name in names}
-    found: list[str] = []
+def wait_for_upgrading_node(names: list[str]) -> str:
+    """Wait until one of the nodes is in the middle of its upgrade, and return it."""
+    before = {name: int(on(name, COUNT_UPGRADED_PACKAGES)) for name in names}
+    upgrading: list[str] = []
 
-    def look() -> bool:
-        now = {name: on(name, INSTALLED, check=False) for name in names}
-        found.extend(name for name, said in now.items() if said.isdigit() and int(said) > before[name] + 40)
-        return bool(found)
+    def is_any_upgrading() -> bool:
+        counts = {name: on(name, COUNT_UPGRADED_PACKAGES, check=False) for name in names}
+        upgrading.extend(name for name, count in counts.items() if count.isdigit() and int(count) > before[name] + 40)
+        return bool(upgrading)
 
-    eventually(look, LONG, "a node is upgraded", 2)
-    return found[0]
+    eventually(is_any_upgrading, UPGRADE_TIMEOUT, "a node is upgraded", 2)
+    return upgrading[0]
 
 
 def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
@@ -161,19 +172,19 @@ def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
     whole()
-    begin()
-    on("nodoha", f"{DRUPAL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
+    prepare_backup_target()
+    on("nodoha", f"{DRUPAL_SQL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
     title = page().split("served by")[0]
     converge("tasks/backup.py", *WITH)
-    before = hashes()
+    before = hash_site_files()
     boot_packaged_nodes("trixie")
-    only_the_password()
+    keep_only_backup_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     assert "is back" in converge("tasks/restore.py", *WITH).text
     whole()
-    assert set(everywhere(VERSIONS).values()) == {"13"}
+    assert set(everywhere(READ_DEBIAN_VERSION).values()) == {"13"}
     assert page().split("served by")[0] == title
-    assert hashes() == before
-    assert set(everywhere(f"{DRUPAL} 'SELECT word FROM kept'").values()) == {"acknowledged"}
-    again = converge("deploy.py", *WITH)
-    assert again.converged, again.changed
+    assert hash_site_files() == before
+    assert set(everywhere(f"{DRUPAL_SQL} 'SELECT word FROM kept'").values()) == {"acknowledged"}
+    rerun = converge("deploy.py", *WITH)
+    assert rerun.converged, rerun.changed

@@ -1,6 +1,4 @@
-"""What people may write goes through the programs that read it in earnest: a datum that is taken is a value there
-and nothing else.
-"""
+"""Settings with special characters, read by the real daemons: a valid setting is only ever treated as a value."""
 
 import json
 import shutil
@@ -23,16 +21,16 @@ from webha.settings.schema import VALIDATORS, find_invalid_value_problems
 pytestmark = pytest.mark.needs("deployed")
 CASES = 8
 FOLDER = PurePosixPath("/root/webha-parsers")
-# What only chooses among files, machines and clouds, or what they must have, stands in no file that a program reads.
-LEFT = {
+# These settings select files, machines or clouds, or set requirements. They are not varied here.
+EXCLUDED_SETTINGS = {
     *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew", "nodes_group", "control_group"),
     *("failover", "failovers", "https", "https_certificate", "https_key", "vip", "vip_netmask", "domain"),
     *("drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
     *("site_keep", "site_source", "site_code", "site_mail_relay", "site_mail_user"),
     *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
 }
-BROKEN = "broken"  # the case in which every file has a line that is none, by which it is seen that it is read
-READ = {
+BROKEN = "broken"  # every file in this case has a syntax error, which proves that the file is parsed
+PARSED_FILES = {
     *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "cib.xml"),
     *("webha.conf", "webha-health.conf", "webha-protection.conf"),
     *("cron.php", "health.php", "install.php", "settings.php", "settings.webha.php"),
@@ -42,11 +40,9 @@ READ = {
 }
 
 
-def drawn() -> list[dict[str, Any]]:
-    """The same data each time: as much as validation takes of defaults with something put in that a format could
-    take for its own.
-    """
-    found: list[dict[str, Any]] = [DEFAULTS | HOSTILE]
+def generate_settings() -> list[dict[str, Any]]:
+    """Return reproducible valid settings: the defaults, with characters inserted that are special in some format."""
+    examples: list[dict[str, Any]] = [DEFAULTS | HOSTILE]
 
     @settings(
         max_examples=CASES,
@@ -56,16 +52,16 @@ def drawn() -> list[dict[str, Any]]:
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),
     )
-    @given(taken(tuple(sorted(set(VALIDATORS) - LEFT))))
+    @given(taken(tuple(sorted(set(VALIDATORS) - EXCLUDED_SETTINGS))))
     def collect(data: dict[str, Any]) -> None:
-        found.append(DEFAULTS | data)
+        examples.append(DEFAULTS | data)
 
     collect()
-    return found
+    return examples
 
 
-def rendered(data: dict[str, Any]) -> dict[str, str]:
-    """The files of the first node, by the name that they have there as far as a program asks for it."""
+def render_files(data: dict[str, Any]) -> dict[str, str]:
+    """Return the first node's rendered files, under the names that their programs expect."""
     texts = {}
     for name, template, _, text in prepare("deploy.py", **data).rendered:
         if name == NODES[0].name:
@@ -81,50 +77,52 @@ def rendered(data: dict[str, Any]) -> dict[str, str]:
 
 
 @pytest.fixture(scope="module")
-def seen() -> dict[str, Any]:
-    """What the programs of a node said of each case, and the case's data."""
-    here = NODES[0].root / FOLDER.relative_to("/")
-    shutil.rmtree(here, ignore_errors=True)
+def parser_results() -> dict[str, Any]:
+    """The errors and values that a node's programs report for each case, and each case's settings."""
+    directory = NODES[0].root / FOLDER.relative_to("/")
+    shutil.rmtree(directory, ignore_errors=True)
     cases = {}
-    for number, data in enumerate(drawn()):
+    for number, data in enumerate(generate_settings()):
         assert find_invalid_value_problems(data) == []
-        texts = rendered(data)
+        texts = render_files(data)
         case = f"case-{number:02}"
         cases[case] = data
-        (here / case).mkdir(parents=True)
+        (directory / case).mkdir(parents=True)
         for name, text in texts.items():
-            (here / case / name).write_text(text)
-    (here / BROKEN).mkdir()
-    for name, text in rendered(DEFAULTS).items():
-        begin, end = ("[mysqld]\nnone = 'none\n", "") if name == "galera.cnf" else ("", "\n<({[ 'none\n")
-        (here / BROKEN / name).write_text(f"{begin}{text}{end}")
-    shutil.copy(Path(__file__).with_name("parsers.py"), here / "parsers.py")
-    said = json.loads(on(NODES[0].name, f"python3 -I {FOLDER}/parsers.py {FOLDER}"))
-    shutil.rmtree(here)
-    return {**said, "data": cases}
+            (directory / case / name).write_text(text)
+    (directory / BROKEN).mkdir()
+    for name, text in render_files(DEFAULTS).items():
+        prefix, suffix = ("[mysqld]\nnone = 'none\n", "") if name == "galera.cnf" else ("", "\n<({[ 'none\n")
+        (directory / BROKEN / name).write_text(f"{prefix}{text}{suffix}")
+    shutil.copy(Path(__file__).with_name("parsers.py"), directory / "parsers.py")
+    report = json.loads(on(NODES[0].name, f"python3 -I {FOLDER}/parsers.py {FOLDER}"))
+    shutil.rmtree(directory)
+    return {**report, "data": cases}
 
 
 @pytest.mark.any_release
-def test_daemons_accept_config_files_rendered_from_settings_with_special_characters(seen: dict[str, Any]) -> None:
-    assert len(seen["data"]) > CASES
-    assert {case: said for case, said in seen["problems"].items() if said and case != BROKEN} == {}
+def test_daemons_accept_config_files_rendered_from_settings_with_special_characters(
+    parser_results: dict[str, Any],
+) -> None:
+    assert len(parser_results["data"]) > CASES
+    assert {case: errors for case, errors in parser_results["problems"].items() if errors and case != BROKEN} == {}
 
 
 @pytest.mark.any_release
-def test_syntax_error_in_any_rendered_config_file_is_detected_by_its_daemon(seen: dict[str, Any]) -> None:
-    assert READ - set(seen["problems"][BROKEN]) == set()
+def test_syntax_error_in_any_rendered_config_file_is_detected_by_its_daemon(parser_results: dict[str, Any]) -> None:
+    assert PARSED_FILES - set(parser_results["problems"][BROKEN]) == set()
 
 
 @pytest.mark.any_release
-def test_php_and_mariadb_read_setting_values_exactly_as_configured(seen: dict[str, Any]) -> None:
-    for case, data in seen["data"].items():
-        read = seen["values"][case]
+def test_php_and_mariadb_read_setting_values_exactly_as_configured(parser_results: dict[str, Any]) -> None:
+    for case, data in parser_results["data"].items():
+        values = parser_results["values"][case]
         for key, value in data["php_settings"].items():
             if isinstance(value, str) and not value.isupper():
-                assert read["php.ini"][key] == value, case
-        assert set(data["drupal_trusted_hosts"]) <= set(read["trusted_hosts"]), case
-        assert read["galera"][0] == data["galera_cluster_name"], case
-        options = dict(pair.partition("=")[::2] for pair in read["galera"][1].split(";"))
+                assert values["php.ini"][key] == value, case
+        assert set(data["drupal_trusted_hosts"]) <= set(values["trusted_hosts"]), case
+        assert values["galera"][0] == data["galera_cluster_name"], case
+        options = dict(pair.partition("=")[::2] for pair in values["galera"][1].split(";"))
         assert {key: str(value) for key, value in data["wsrep_provider_options"].items()}.items() <= options.items(), (
             case
         )
@@ -136,7 +134,7 @@ PAYLOAD = f"'\"`touch {MARK}`$(touch {MARK});touch {MARK}&&touch {MARK}|touch {M
 
 @pytest.mark.long
 def test_shell_metacharacters_in_setting_values_are_never_executed() -> None:
-    """Through every shell on the way: pyinfra's, sudo's, the nodes', crm's, gluster's."""
+    """The value passes through pyinfra, sudo, the nodes' shells, crm and gluster."""
     hostile = {
         "cluster_properties": DEFAULTS["cluster_properties"] | {"webha-test": PAYLOAD},
         "gluster_options": DEFAULTS["gluster_options"] | {"user.webha-test": PAYLOAD},
@@ -145,17 +143,17 @@ def test_shell_metacharacters_in_setting_values_are_never_executed() -> None:
         "drupal_site_name": PAYLOAD,
     }
     assert find_invalid_value_problems(DEFAULTS | hostile) == []
-    words = [word for key, value in hostile.items() for word in ("--data", f"{key}={json.dumps(value)}")]
+    options = [word for key, value in hostile.items() for word in ("--data", f"{key}={json.dumps(value)}")]
     try:
-        converge("deploy.py", *words)
-        assert converge("deploy.py", *words).converged
+        converge("deploy.py", *options)
+        assert converge("deploy.py", *options).converged
         assert on(NODES[0].name, "crm_attribute -t crm_config -n webha-test -G -q") == PAYLOAD
         assert PAYLOAD in on(NODES[0].name, "gluster volume get fs_ha user.webha-test")
-        kept = on(
+        php_value = on(
             NODES[0].name,
             'php -n -r \'echo parse_ini_file(glob("/etc/php/*/fpm/conf.d/90-webha.ini")[0])["webha.test"];\'',
         )
-        assert kept == hostile["php_settings"]["webha.test"]
+        assert php_value == hostile["php_settings"]["webha.test"]
         assert set(everywhere(f"ls {MARK} 2>/dev/null || :").values()) == {""}
         assert not Path(MARK).exists()
     finally:

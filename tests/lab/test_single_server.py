@@ -83,7 +83,7 @@ def run_sql(statements: str) -> str:
 def _discard_cluster(machines: Machines) -> Iterator[None]:
     """Keep later tests from reusing these nodes, whose extra PHP packages a reset with other settings leaves alone."""
     yield
-    machines.now = None
+    machines.state = None
 
 
 @pytest.fixture(scope="class")

@@ -1,6 +1,4 @@
-"""The site's code is updated and goes back, under a visitor: with and without updates of the database, and where
-they fail.
-"""
+"""Site updates and rollbacks under load: with database updates, without them, and with failing ones."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,17 +7,17 @@ from shlex import quote
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, on, page, refused, whole
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, expect_refusal, on, page, whole
 from tests.lab.standin import write
 from webha.ground.manifest import NODE_ARCHIVE
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
-STATE = "mariadb -N -B -e \"SELECT value FROM drupal.state WHERE name='schema'\""
+READ_SCHEMA_VERSION = "mariadb -N -B -e \"SELECT value FROM drupal.state WHERE name='schema'\""
 
 
 @pytest.fixture(autouse=True)
-def _a_whole_site() -> Iterator[None]:
+def _healthy_stand_in_site() -> Iterator[None]:
     whole()
     if "Stand-in" not in page():
         pytest.skip("the releases here are the stand-in's, and the site is a real one")
@@ -27,31 +25,31 @@ def _a_whole_site() -> Iterator[None]:
     assert "<title>" in page()
 
 
-def archive(tmp_path: Path, version: str, updates: int, fails: bool = False) -> tuple[str, str]:
+def build_release_options(tmp_path: Path, version: str, updates: int, fails: bool = False) -> tuple[str, str]:
     return "--data", f"drupal_archive={write(tmp_path / f'{version}.tar', version, updates, fails)}"
 
 
-def runs(version: str) -> None:
+def assert_serves_version(version: str) -> None:
     assert f"Stand-in for Drupal {version}, served by" in page()
     ids = set(everywhere(f"readlink {DOCROOT}/.webha-current; cat /run/webha/site.release").values())
     assert len(ids) == 1, ids
     assert version in ids.pop()
 
 
-def running() -> tuple[str, str]:
+def read_running_release() -> tuple[str, str]:
     """Return the version that the site runs, and the name of its release."""
     release = on("nodoha", "cat /run/webha/site.release")
     return release.partition("-")[0], release
 
 
-def schema() -> int:
-    """Return how many updates the database has had: a test goes on from whatever release it finds."""
-    return int(on("nodoha", STATE))
+def read_schema_version() -> int:
+    """Return the number of database updates applied so far. Each test starts from the release that it finds."""
+    return int(on("nodoha", READ_SCHEMA_VERSION))
 
 
 @pytest.mark.core
 def test_site_update_under_load_serves_the_new_release_and_keeps_user_added_files(tmp_path: Path) -> None:
-    """Its code lies at the volume's top, which is nobody's to change while it is served; what else lies there stays."""
+    """The first release is at the volume's top level and must not change while it is served. Other files there stay."""
     on(
         "nodoha",
         (
@@ -59,81 +57,83 @@ def test_site_update_under_load_serves_the_new_release_and_keeps_user_added_file
             f"echo '<?php' > {DOCROOT}/modules/mine/mine.module"
         ),
     )
-    second = archive(tmp_path, "2.0.0", schema())
+    release_options = build_release_options(tmp_path, "2.0.0", read_schema_version())
     with Client() as client:
-        converge("tasks/site.py", *second)
-    print(f"{client.failed} of {client.asked} requests failed")
-    assert client.asked >= 20
-    assert client.failed <= client.asked // 50
-    runs("2.0.0")
+        converge("tasks/site.py", *release_options)
+    print(f"{client.failed} of {client.sent} requests failed")
+    assert client.sent >= 20
+    assert client.failed <= client.sent // 50
+    assert_serves_version("2.0.0")
     assert on("nodoha2", f"cat {DOCROOT}/google1.html; ls {DOCROOT}/modules/mine") == "proof\nmine.module"
-    assert converge("tasks/site.py", *second).converged
+    assert converge("tasks/site.py", *release_options).converged
 
 
 def test_site_update_applies_the_database_updates_of_the_new_release(tmp_path: Path) -> None:
-    wanted = schema() + 2
+    new_schema = read_schema_version() + 2
     with Client() as client:
-        converge("tasks/site.py", *archive(tmp_path, "3.0.0", wanted))
-    print(f"{client.failed} of {client.asked} requests failed, closed for the updates")
-    runs("3.0.0")
-    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, str(wanted))
+        converge("tasks/site.py", *build_release_options(tmp_path, "3.0.0", new_schema))
+    print(f"{client.failed} of {client.sent} requests failed, closed for the updates")
+    assert_serves_version("3.0.0")
+    assert everywhere(READ_SCHEMA_VERSION) == dict.fromkeys(ADDRESSES, str(new_schema))
 
 
 def test_failed_database_update_leaves_the_site_code_and_database_unchanged(tmp_path: Path) -> None:
-    version, release = running()
+    version, release = read_running_release()
     before = everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'")
-    said = refused("tasks/site.py", *archive(tmp_path, "4.0.0", schema() + 1, fails=True))
-    assert f"the site is unchanged and runs the release {release}" in said
-    assert "it fails on purpose" in said
-    runs(version)
+    output = expect_refusal(
+        "tasks/site.py", *build_release_options(tmp_path, "4.0.0", read_schema_version() + 1, fails=True)
+    )
+    assert f"the site is unchanged and runs the release {release}" in output
+    assert "it fails on purpose" in output
+    assert_serves_version(version)
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users; SHOW TABLES FROM drupal'") == before
 
 
 def test_site_rollback_restores_both_the_code_and_the_database(tmp_path: Path) -> None:
-    (version, release), before = running(), schema()
-    converge("tasks/site.py", *archive(tmp_path, "5.0.0", before + 2))
-    named = ("--data", f"release={release}")
-    converge("tasks/rollback.py", *named, "--data", "confirm=hacloud")
-    runs(version)
-    assert everywhere(STATE) == dict.fromkeys(ADDRESSES, str(before))
-    assert converge("tasks/rollback.py", *named).converged
+    (version, release), before = read_running_release(), read_schema_version()
+    converge("tasks/site.py", *build_release_options(tmp_path, "5.0.0", before + 2))
+    release_option = ("--data", f"release={release}")
+    converge("tasks/rollback.py", *release_option, "--data", "confirm=hacloud")
+    assert_serves_version(version)
+    assert everywhere(READ_SCHEMA_VERSION) == dict.fromkeys(ADDRESSES, str(before))
+    assert converge("tasks/rollback.py", *release_option).converged
 
 
 def test_site_returns_503_only_while_a_database_restore_is_running() -> None:
-    note, asked = (
+    marker_file, request = (
         "/run/webha/site.restoring",
         f"curl -s -o /dev/null -w '%{{http_code}} %header{{retry-after}}' http://{VIP}/",
     )
-    holder = next(
-        one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "1"
+    active = next(
+        node for node, count in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if count == "1"
     )
     restoring = (
         "import os\nfrom webha_node.site.application import block_pages_during_restore\n"
-        f"with block_pages_during_restore(): os.system({asked!r})"
+        f"with block_pages_during_restore(): os.system({request!r})"
     )
-    assert on(holder, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
-    assert on(holder, f"printf 4194304 > {note}; {asked}; rm {note}") == "200"  # no process has that number
+    assert on(active, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
+    assert (
+        on(active, f"printf 4194304 > {marker_file}; {request}; rm {marker_file}") == "200"
+    )  # no process has this PID
 
 
 def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_path: Path) -> None:
-    """By the same one link, and back as fast; a node whose disk has lost it fetches it from the volume before it is
-    ready again.
-    """
-    release = archive(tmp_path, "6.0.0", schema())
+    """One symlink switches in either direction. A node that loses its local copy fetches it from the volume again."""
+    release = build_release_options(tmp_path, "6.0.0", read_schema_version())
     converge("tasks/site.py", *release, "--data", "site_code=volume")
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
     local = (*release, "--data", "site_code=local")
     with Client() as client:
         converge("tasks/site.py", *local)
-    assert client.failed <= client.asked // 50, (client.failed, client.asked)
-    runs("6.0.0")
+    assert client.failed <= client.sent // 50, (client.failed, client.sent)
+    assert_serves_version("6.0.0")
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(f"{LOCAL_RELEASES_DIR}/6.0.0-")
     assert (
         len(set(everywhere(f"cd {LOCAL_RELEASES_DIR} && find 6.* -type f -exec sha256sum {{}} + | sort").values())) == 1
     )
     assert converge("tasks/site.py", *local).converged
     passive = next(
-        one for one, there in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if there == "0"
+        node for node, count in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if count == "0"
     )
     on(passive, f"rm -rf {LOCAL_RELEASES_DIR}")
     eventually(
@@ -142,10 +142,10 @@ def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_p
     whole()
     with Client() as client:
         converge("tasks/rollback.py")
-    assert client.failed <= client.asked // 50, (client.failed, client.asked)
+    assert client.failed <= client.sent // 50, (client.failed, client.sent)
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
 
 
 def test_drupal_deploy_changes_nothing_on_an_updated_site() -> None:
-    again = converge("tasks/drupal.py")
-    assert again.converged, again.changed
+    rerun = converge("tasks/drupal.py")
+    assert rerun.converged, rerun.changed

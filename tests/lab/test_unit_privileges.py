@@ -1,4 +1,4 @@
-"""What our daemons may do of all that root may, by what the kernel and systemd say of those that run."""
+"""The privileges of the cluster's own daemons, as the kernel and systemd report them for the running processes."""
 
 import shlex
 
@@ -12,7 +12,7 @@ from webha.programs import rights
 from webha.vip.manifest import GUARD_UNIT, READY_UNIT
 
 pytestmark = pytest.mark.needs("deployed")
-MOST = 3.0  # systemd-analyze(1): 0 is nothing, 10 everything
+MAX_EXPOSURE = 3.0  # systemd-analyze(1): 0 is fully sandboxed, 10 is fully exposed
 DAEMONS = {
     SELF_ISOLATION_UNIT: "aside",
     KEEPER_UNIT: "galera-keeper",
@@ -25,7 +25,7 @@ _STATUS = (
     " echo etc: $(findmnt -n -o OPTIONS --target /etc --task $pid | cut -d, -f1);"
     " systemd-analyze security --no-pager {unit} | sed -n 's/.*exposure level.*: \\([0-9.]*\\) .*/exposure: \\1/p'"
 )
-BITS = {
+CAPABILITY_BITS = {
     "CAP_CHOWN": 0, "CAP_DAC_OVERRIDE": 1, "CAP_DAC_READ_SEARCH": 2, "CAP_FOWNER": 3, "CAP_KILL": 5, "CAP_SETGID": 6,
     "CAP_SETUID": 7, "CAP_NET_ADMIN": 12, "CAP_NET_RAW": 13, "CAP_SYS_ADMIN": 21,
 }  # fmt: skip  # linux/capability.h
@@ -33,16 +33,18 @@ BITS = {
 
 @pytest.mark.parametrize("unit", DAEMONS)
 def test_daemon_runs_sandboxed_with_only_its_declared_linux_capabilities(unit: str) -> None:
-    wanted = sum(1 << BITS[one] for one in rights.get_program_rights(DAEMONS[unit]).capabilities)
-    for name, said in everywhere(_STATUS.format(unit=unit)).items():
-        found = dict(line.split(":", 1) for line in said.splitlines())
-        assert {int(found[key], 16) for key in ("CapBnd", "CapEff")} == {wanted}, name
-        assert (found["NoNewPrivs"].strip(), found["Seccomp"].strip()) == ("1", "2"), name
-        assert found["etc"].strip() == "ro", name
-        assert float(found["exposure"]) <= MOST, name
+    expected = sum(
+        1 << CAPABILITY_BITS[capability] for capability in rights.get_program_rights(DAEMONS[unit]).capabilities
+    )
+    for name, output in everywhere(_STATUS.format(unit=unit)).items():
+        fields = dict(line.split(":", 1) for line in output.splitlines())
+        assert {int(fields[key], 16) for key in ("CapBnd", "CapEff")} == {expected}, name
+        assert (fields["NoNewPrivs"].strip(), fields["Seccomp"].strip()) == ("1", "2"), name
+        assert fields["etc"].strip() == "ro", name
+        assert float(fields["exposure"]) <= MAX_EXPOSURE, name
 
 
-# What the programs do in earnest, the rare ways too; each must pass with the unit's own settings.
+# What the programs really do, including rare code paths. Each command must succeed with the unit's own settings.
 _NEEDED = {
     GUARD_UNIT: (
         "attrd_updater -n webha-test -U 1 -d 0 && ip address add 192.0.2.9/32 dev lo && "

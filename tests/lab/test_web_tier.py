@@ -52,8 +52,8 @@ def publish_script(name: str, text: str) -> Iterator[None]:
 
 def test_php_session_is_shared_by_all_nodes() -> None:
     with publish_script("visits.php", "<?php session_start(); echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;"):
-        ask = "curl -s -b PHPSESSID=labvisits http://127.0.0.1/visits.php"
-        first, *later = (int(on(name, ask)) for name in ADDRESSES)
+        request = "curl -s -b PHPSESSID=labvisits http://127.0.0.1/visits.php"
+        first, *later = (int(on(name, request)) for name in ADDRESSES)
     assert later == [first + 1, first + 2]
 
 
@@ -126,9 +126,9 @@ def test_hung_php_fpm_is_restarted_automatically() -> None:
 
 def test_switching_between_mod_php_and_fpm_fails_no_request_and_later_deploys_keep_the_choice() -> None:
     whole()
-    for handler, mpm, more in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
+    for handler, mpm, options in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
         with Client() as client:
-            converge("tasks/apache.py", "--data", f"php_handler={handler}", *more)
+            converge("tasks/apache.py", "--data", f"php_handler={handler}", *options)
         assert client.failed == 0
         assert set(everywhere(MPM).values()) == {mpm}
         assert converge("tasks/apache.py").converged

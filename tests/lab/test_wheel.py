@@ -1,4 +1,4 @@
-"""From a wheel, in a folder of one's own: the cluster that the repository deployed is the one that the folder wants."""
+"""A wheel installed in a new folder: its deploy produces the same cluster as the repository's."""
 
 import json
 import subprocess
@@ -14,58 +14,65 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
 
 @pytest.fixture(scope="module")
-def own(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A clean environment with the wheel in it, and the folder that its command made, with the lab's secrets."""
-    place = tmp_path_factory.mktemp("wheel")
-    run(sys.executable, "-m", "pip", "wheel", "-q", "--no-deps", "-w", str(place), str(ROOT))
-    run(sys.executable, "-m", "venv", str(place / "venv"))
-    run(str(place / "venv/bin/pip"), "install", "-q", *map(str, place.glob("*.whl")))
-    run(str(place / "venv/bin/webha"), "init", str(place / "own"))
-    with (place / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
+def project_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder from ``webha init``, with the lab's secrets, next to a clean environment with the wheel."""
+    directory = tmp_path_factory.mktemp("wheel")
+    run_command(sys.executable, "-m", "pip", "wheel", "-q", "--no-deps", "-w", str(directory), str(ROOT))
+    run_command(sys.executable, "-m", "venv", str(directory / "venv"))
+    run_command(str(directory / "venv/bin/pip"), "install", "-q", *map(str, directory.glob("*.whl")))
+    run_command(str(directory / "venv/bin/webha"), "init", str(directory / "own"))
+    with (directory / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
         settings.writelines(
             f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip", "failover")
         )
-    (place / "own/secrets").symlink_to(ROOT / "secrets")
-    return place / "own"
+    (directory / "own/secrets").symlink_to(ROOT / "secrets")
+    return directory / "own"
 
 
-def run(*words: str, cwd: Path = ROOT, check: bool = True) -> subprocess.CompletedProcess[str]:
-    done = subprocess.run(words, cwd=cwd, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    assert not check or done.returncode == 0, done.stdout + done.stderr
-    return done
+def run_command(*arguments: str, cwd: Path = ROOT, check: bool = True) -> subprocess.CompletedProcess[str]:
+    result = subprocess.run(arguments, cwd=cwd, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert not check or result.returncode == 0, result.stdout + result.stderr
+    return result
 
 
-def pyinfra(own: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    return run(str(ROOT / "script/lab"), "run", str(own.parent / "venv/bin/pyinfra"), "inventory.py", *words, cwd=own)
+def run_pyinfra(project_folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    return run_command(
+        str(ROOT / "script/lab"),
+        "run",
+        str(project_folder.parent / "venv/bin/pyinfra"),
+        "inventory.py",
+        *arguments,
+        cwd=project_folder,
+    )
 
 
 @pytest.mark.parametrize("file", [pytest.param("deploy.py", marks=pytest.mark.long), "tasks/galera.py"])
-def test_deploy_from_an_installed_wheel_changes_nothing_on_an_existing_cluster(own: Path, file: str) -> None:
-    totals = json.loads(pyinfra(own, file, "-y", "--json").stdout)["results"]["totals"]
+def test_deploy_from_an_installed_wheel_changes_nothing_on_an_existing_cluster(project_folder: Path, file: str) -> None:
+    totals = json.loads(run_pyinfra(project_folder, file, "-y", "--json").stdout)["results"]["totals"]
     assert (totals["success"], totals["error"]) == (0, 0)
     assert totals["no_change"] > 0
 
 
-def test_status_run_from_an_installed_wheel_reports_a_healthy_cluster(own: Path) -> None:
-    assert "vip      healthy" in pyinfra(own, "tasks/status.py").stdout
+def test_status_run_from_an_installed_wheel_reports_a_healthy_cluster(project_folder: Path) -> None:
+    assert "vip      healthy" in run_pyinfra(project_folder, "tasks/status.py").stdout
 
 
-def test_setting_in_a_webha_init_folder_is_applied_to_the_cluster(own: Path) -> None:
-    """Set for one run, seen in force, and set back by the folder without it."""
-    data = own / "group_data/all.py"
+def test_setting_in_a_webha_init_folder_is_applied_to_the_cluster(project_folder: Path) -> None:
+    """The setting is applied, checked, and reverted by a run without it."""
+    data = project_folder / "group_data/all.py"
     before = data.read_text()
     data.write_text(f"{before}vip_monitor_interval = '33s'\n")
     try:
-        pyinfra(own, "tasks/vip.py", "-y")
+        run_pyinfra(project_folder, "tasks/vip.py", "-y")
         assert "monitor interval=33s" in lab("ssh", "nodoha", "crm configure show HA_VIP").replace("\\\n", " ")
     finally:
         data.write_text(before)
-        pyinfra(own, "tasks/vip.py", "-y")
+        run_pyinfra(project_folder, "tasks/vip.py", "-y")
     assert "<title>" in lab("run", "curl", "-s", "-m", "30", f"http://{VIP}/")
 
 
-# Somebody's own deploy: a group of another name, a login that is not root's, privileges given to the operations alone.
-THEIRS = {
+# A user's own deploy: another group name, a non-root login, and sudo given only to the operations.
+CUSTOM_DEPLOY_FILES = {
     "inventory.py": """
 web = [(name, {"ssh_hostname": address, "ssh_user": "debian", "ssh_key": KEY, "ssh_known_hosts_file": HOSTS,
         "nodes_group": "web", "domain": "lan", "vip": "10.0.0.250", "vip_netmask": 24})
@@ -91,37 +98,47 @@ server.shell(name="The others go on", commands=["touch /tmp/webha-went-on"])
 
 
 @pytest.fixture
-def theirs(own: Path) -> Path:
-    folder = own.parent / "theirs"
+def custom_folder(project_folder: Path) -> Path:
+    folder = project_folder.parent / "theirs"
     folder.mkdir(exist_ok=True)
-    values = run(
+    values = run_command(
         str(ROOT / "script/lab"), "run", "sh", "-c", "echo $WEBHA_SSH_KEY $WEBHA_SSH_KNOWN_HOSTS"
     ).stdout.split()
-    for name, text in THEIRS.items():
+    for name, text in CUSTOM_DEPLOY_FILES.items():
         filled = text.replace("KEY", repr(values[0])).replace("HOSTS", repr(values[1]))
         (folder / name).write_text(filled if name == "inventory.py" else text)
     return folder
 
 
-def in_theirs(own: Path, theirs: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    command = str(ROOT / "script/lab"), "run", str(own.parent / "venv/bin/pyinfra"), "inventory.py", *words
-    return run(*command, cwd=theirs, check=False)
+def run_custom_deploy(project_folder: Path, custom_folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    command = (
+        str(ROOT / "script/lab"),
+        "run",
+        str(project_folder.parent / "venv/bin/pyinfra"),
+        "inventory.py",
+        *arguments,
+    )
+    return run_command(*command, cwd=custom_folder, check=False)
 
 
-def test_operation_in_a_custom_deploy_passes_its_sudo_option_to_all_nodes(own: Path, theirs: Path) -> None:
-    done = in_theirs(own, theirs, "volume.py", "-y", "--json")
-    totals = json.loads(done.stdout)["results"]["totals"]
-    assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, 3), done.stdout + done.stderr
+def test_operation_in_a_custom_deploy_passes_its_sudo_option_to_all_nodes(
+    project_folder: Path, custom_folder: Path
+) -> None:
+    result = run_custom_deploy(project_folder, custom_folder, "volume.py", "-y", "--json")
+    totals = json.loads(result.stdout)["results"]["totals"]
+    assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, 3), result.stdout + result.stderr
 
 
-def test_failure_on_one_node_stops_a_custom_deploy_that_has_no_config_py(own: Path, theirs: Path) -> None:
-    assert not (theirs / "config.py").exists()
-    done = in_theirs(own, theirs, "fails.py", "-y")
-    assert done.returncode == 1, done.stdout + done.stderr
+def test_failure_on_one_node_stops_a_custom_deploy_that_has_no_config_py(
+    project_folder: Path, custom_folder: Path
+) -> None:
+    assert not (custom_folder / "config.py").exists()
+    result = run_custom_deploy(project_folder, custom_folder, "fails.py", "-y")
+    assert result.returncode == 1, result.stdout + result.stderr
     assert lab("ssh", "nodoha", "ls /tmp/webha-went-on 2>/dev/null || true") == ""
 
 
-def test_installing_the_wheel_does_not_install_the_optional_openstacksdk(own: Path) -> None:
-    listed = run(str(own.parent / "venv/bin/pip"), "list", "--format=freeze").stdout
+def test_installing_the_wheel_does_not_install_the_optional_openstacksdk(project_folder: Path) -> None:
+    listed = run_command(str(project_folder.parent / "venv/bin/pip"), "list", "--format=freeze").stdout
     assert "pyinfra-webha" in listed
     assert "openstacksdk" not in listed, "the cloud step alone needs it: an extra"

@@ -1,4 +1,4 @@
-"""Another application: Debian's own WordPress, which needs no archive at hand; used by a person, and updated."""
+"""Debian's WordPress package, which needs no archive: deployed, used, updated, exported and imported."""
 
 import gzip
 import json
@@ -22,23 +22,23 @@ APP = ("--data", "app=wordpress", "--data", "site_code=local")
 SHARED = f"{DOCROOT}/.webha-site"
 
 
-def each(*more: str) -> list[Run]:
-    return [converge(f"tasks/{step}.py", *APP, *more) for step in ("apache", "drupal", "vip")]
+def run_site_steps(*options: str) -> list[Run]:
+    return [converge(f"tasks/{step}.py", *APP, *options) for step in ("apache", "drupal", "vip")]
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _installed() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
-    each()
+    run_site_steps()
 
 
-class Person:
-    """Somebody with a browser, who keeps cookies."""
+class Visitor:
+    """A visitor who keeps cookies, as a browser does."""
 
     def __init__(self, folder: Path) -> None:
         self._jar = folder / "cookies"
 
-    def ask(self, path: str, *words: str) -> str:
+    def fetch(self, path: str, *arguments: str) -> str:
         return lab(
             "run",
             "curl",
@@ -50,27 +50,27 @@ class Person:
             str(self._jar),
             "-c",
             str(self._jar),
-            *words,
+            *arguments,
             f"http://{VIP}/{path}",
         )
 
     def log_in(self) -> None:
-        """As the administrator."""
+        """Log in as the administrator."""
         secret = Path("secrets/drupal_admin_password").read_text().strip()
-        self.ask("wp-login.php")
+        self.fetch("wp-login.php")
         form = urllib.parse.urlencode({"log": "admin", "pwd": secret, "wp-submit": "x", "testcookie": "1"})
-        assert "wpadminbar" in self.ask("wp-login.php", "--data", form)
-        self.nonce = self.ask("wp-admin/admin-ajax.php?action=rest-nonce").strip()
+        assert "wpadminbar" in self.fetch("wp-login.php", "--data", form)
+        self.nonce = self.fetch("wp-admin/admin-ajax.php?action=rest-nonce").strip()
 
-    def rest(self, path: str, *words: str) -> dict[str, object]:
-        """Ask the interface that WordPress' editor uses."""
-        found = json.loads(self.ask(f"wp-json/wp/v2/{path}", "-H", f"X-WP-Nonce: {self.nonce}", *words))
-        assert isinstance(found, dict)
-        assert "code" not in found, found
-        return found
+    def call_rest_api(self, path: str, *arguments: str) -> dict[str, object]:
+        """Call the REST API that WordPress's editor uses."""
+        response = json.loads(self.fetch(f"wp-json/wp/v2/{path}", "-H", f"X-WP-Nonce: {self.nonce}", *arguments))
+        assert isinstance(response, dict)
+        assert "code" not in response, response
+        return response
 
 
-def status_of(path: str) -> str:
+def fetch_status(path: str) -> str:
     return lab("run", "curl", "-s", "-o", "/dev/null", "-m", "20", "-w", "%{http_code}", f"http://{VIP}/{path}")
 
 
@@ -78,18 +78,18 @@ def test_wordpress_front_page_is_served_and_a_second_deploy_changes_nothing() ->
     whole()
     assert "<title>Servidor Web HA</title>" in page()
     assert "generator" not in page()
-    for again in each():
-        assert again.converged, again.changed
-    asked = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='drupal' AND engine<>'InnoDB'"
-    assert set(everywhere(f'mariadb -N -B -e "{asked}"').values()) == {"0"}
+    for rerun in run_site_steps():
+        assert rerun.converged, rerun.changed
+    query = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='drupal' AND engine<>'InnoDB'"
+    assert set(everywhere(f'mariadb -N -B -e "{query}"').values()) == {"0"}
 
 
 @pytest.fixture(scope="module")
-def written(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """Somebody has logged in, written a post and uploaded an image: its address."""
+def uploaded_image_url(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """Log in, publish a post and upload an image, and return the image's URL."""
     folder = tmp_path_factory.mktemp("person")
-    person = Person(folder)
-    person.log_in()
+    visitor = Visitor(folder)
+    visitor.log_in()
     image = folder / "image.png"
     image.write_bytes(
         bytes.fromhex(
@@ -97,7 +97,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> str:
             "0d0a2db40000000049454e44ae426082"
         )
     )
-    media = person.rest(
+    media = visitor.call_rest_api(
         "media",
         "-H",
         "Content-Disposition: attachment; filename=image.png",
@@ -106,16 +106,16 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> str:
         "--data-binary",
         f"@{image}",
     )
-    person.rest("posts", "--data", "title=Written through the VIP&content=words&status=publish")
+    visitor.call_rest_api("posts", "--data", "title=Written through the VIP&content=words&status=publish")
     return str(media["source_url"])
 
 
-def test_wordpress_user_can_log_in_publish_a_post_and_upload_an_image(written: str) -> None:
-    assert written.startswith(f"http://{VIP}/wp-content/uploads/")
-    assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
+def test_wordpress_user_can_log_in_publish_a_post_and_upload_an_image(uploaded_image_url: str) -> None:
+    assert uploaded_image_url.startswith(f"http://{VIP}/wp-content/uploads/")
+    assert fetch_status(uploaded_image_url.removeprefix(f"http://{VIP}/")) == "200"
     assert "Written through the VIP" in page()
-    found = "SELECT COUNT(*) FROM drupal.wp_posts WHERE post_title='Written through the VIP' AND post_status='publish'"
-    assert set(everywhere(f'mariadb -N -B -e "SET SESSION wsrep_sync_wait=1; {found}"').values()) == {"1"}
+    query = "SELECT COUNT(*) FROM drupal.wp_posts WHERE post_title='Written through the VIP' AND post_status='publish'"
+    assert set(everywhere(f'mariadb -N -B -e "SET SESSION wsrep_sync_wait=1; {query}"').values()) == {"1"}
 
 
 @needs_chromium
@@ -138,7 +138,7 @@ def test_page_cache_never_shows_a_wordpress_users_pages_to_other_visitors() -> N
 )
 def test_private_wordpress_files_return_403(path: str) -> None:
     on("nodoha", f"echo '<?php echo 1;' > {SHARED}/uploads/x.php")
-    assert status_of(path) == "403"
+    assert fetch_status(path) == "403"
 
 
 def test_htaccess_deny_rule_in_a_wordpress_uploads_subfolder_is_enforced() -> None:
@@ -149,13 +149,13 @@ def test_htaccess_deny_rule_in_a_wordpress_uploads_subfolder_is_enforced() -> No
             f"echo x > {SHARED}/uploads/kept/a.txt; echo y > {SHARED}/uploads/b.txt"
         ),
     )
-    assert (status_of("wp-content/uploads/kept/a.txt"), status_of("wp-content/uploads/b.txt")) == ("403", "200")
+    assert (fetch_status("wp-content/uploads/kept/a.txt"), fetch_status("wp-content/uploads/b.txt")) == ("403", "200")
 
 
 def test_wordpress_rejects_requests_with_an_unknown_host_header() -> None:
-    asked = ("curl", "-s", "-o", "/dev/null", "-m", "20", "-w", "%{http_code}", "-H")
-    assert lab("run", *asked, "Host: evil.example", f"http://{VIP}/") == "400"
-    assert lab("run", *asked, "Host: www.gonzalonazareno.com", f"http://{VIP}/") == "200"
+    curl = ("curl", "-s", "-o", "/dev/null", "-m", "20", "-w", "%{http_code}", "-H")
+    assert lab("run", *curl, "Host: evil.example", f"http://{VIP}/") == "400"
+    assert lab("run", *curl, "Host: www.gonzalonazareno.com", f"http://{VIP}/") == "200"
 
 
 def test_wordpress_cron_succeeds_on_the_active_node() -> None:
@@ -165,8 +165,8 @@ def test_wordpress_cron_succeeds_on_the_active_node() -> None:
 
 
 @pytest.fixture(scope="module")
-def newer(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The same WordPress, with a number more and a database that it brings up to one more."""
+def newer_release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """An archive of the same WordPress with a higher version and a higher database version."""
     path = tmp_path_factory.mktemp("wordpress") / "newer.tar.gz"
     on(
         "nodoha",
@@ -183,45 +183,45 @@ def newer(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def running() -> str:
-    """The release that the volume says."""
+def read_running_release() -> str:
+    """Return the ID of the release that is recorded on the volume."""
     return on("nodoha", f'sed -n \'s/.*"id": "\\([^"]*\\)".*/\\1/p\' {DOCROOT}/.webha-release')
 
 
-def versions() -> tuple[str, str]:
-    """The number that the code says, and that of the database."""
-    said = on("nodoha", f"sed -n \"s/^.wp_version = '\\(.*\\)';/\\1/p\" {DOCROOT}/wp-includes/version.php")
-    return said, on(
+def read_versions() -> tuple[str, str]:
+    """Return the versions of the code and of the database."""
+    code_version = on("nodoha", f"sed -n \"s/^.wp_version = '\\(.*\\)';/\\1/p\" {DOCROOT}/wp-includes/version.php")
+    return code_version, on(
         "nodoha", "mariadb -N -B -e \"SELECT option_value FROM drupal.wp_options WHERE option_name='db_version'\""
     )
 
 
 @pytest.mark.long  # test_site does that with Drupal
-@pytest.mark.usefixtures("written")
-def test_wordpress_update_and_rollback_change_both_code_and_database(newer: Path) -> None:
-    before = versions()
+@pytest.mark.usefixtures("uploaded_image_url")
+def test_wordpress_update_and_rollback_change_both_code_and_database(newer_release: Path) -> None:
+    before = read_versions()
     with Client() as client:
-        converge("tasks/site.py", *APP, "--data", f"site_source={newer}")
-    assert versions() == ("99.1", str(int(before[1]) + 1))
-    assert set(everywhere(f"readlink -f {DOCROOT}/index.php | cut -d/ -f6").values()) == {running()}
-    # Closed for some seconds, of a run that takes half a minute.
-    assert client.failed <= client.asked // 4
-    assert converge("tasks/site.py", *APP, "--data", f"site_source={newer}").converged
+        converge("tasks/site.py", *APP, "--data", f"site_source={newer_release}")
+    assert read_versions() == ("99.1", str(int(before[1]) + 1))
+    assert set(everywhere(f"readlink -f {DOCROOT}/index.php | cut -d/ -f6").values()) == {read_running_release()}
+    # The site is in maintenance mode for a few seconds of a run that takes half a minute.
+    assert client.failed <= client.sent // 4
+    assert converge("tasks/site.py", *APP, "--data", f"site_source={newer_release}").converged
     assert "Written through the VIP" in page()
     converge("tasks/rollback.py", *APP, "--data", "confirm=hacloud")
-    assert versions() == before
+    assert read_versions() == before
     assert "Written through the VIP" in page()
-    assert set(everywhere(f"readlink -f {DOCROOT}/index.php | cut -d/ -f6").values()) == {running()}
-    assert running().startswith(before[0])
+    assert set(everywhere(f"readlink -f {DOCROOT}/index.php | cut -d/ -f6").values()) == {read_running_release()}
+    assert read_running_release().startswith(before[0])
 
 
-@pytest.mark.usefixtures("written")
+@pytest.mark.usefixtures("uploaded_image_url")
 def test_wordpress_export_contains_code_and_uploads_but_not_wp_config(tmp_path: Path) -> None:
-    out = tmp_path / "out"
-    converge("tasks/export_site.py", *APP, "--data", f"to={out}")
-    with tarfile.open(out / "files.tar.gz") as archive:
+    export_dir = tmp_path / "out"
+    converge("tasks/export_site.py", *APP, "--data", f"to={export_dir}")
+    with tarfile.open(export_dir / "files.tar.gz") as archive:
         assert any(re.search(r"image\.png$", name) for name in archive.getnames())
-    with tarfile.open(out / "code.tar.gz") as archive:
+    with tarfile.open(export_dir / "code.tar.gz") as archive:
         names = archive.getnames()
     assert "site/wp-settings.php" in names
     assert not [name for name in names if name.endswith("wp-config.php") or "/uploads" in name]
@@ -229,43 +229,45 @@ def test_wordpress_export_contains_code_and_uploads_but_not_wp_config(tmp_path: 
 
 
 @pytest.mark.long
-def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path: Path, written: str) -> None:
-    out, account = tmp_path / "out", tmp_path / "backup-1.2.2026_user"
-    converge("tasks/export_site.py", *APP, "--data", f"to={out}")
+def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path: Path, uploaded_image_url: str) -> None:
+    export_dir, account = tmp_path / "out", tmp_path / "backup-1.2.2026_user"
+    converge("tasks/export_site.py", *APP, "--data", f"to={export_dir}")
     site = account / "homedir/public_html"
     for archive, folder in (("code", site), ("files", site / "wp-content/uploads")):
         folder.mkdir(parents=True)
-        subprocess.run(["tar", "-xf", out / f"{archive}.tar.gz", "-C", folder, "--strip-components=1"], check=True)
+        subprocess.run(
+            ["tar", "-xf", export_dir / f"{archive}.tar.gz", "-C", folder, "--strip-components=1"], check=True
+        )
     for name in ("homedir/mail/cur/1", "homedir/.ssh/id_rsa", "homedir/public_html/wp-config.php", "mysql.sql"):
         (account / name).parent.mkdir(parents=True, exist_ok=True)
         (account / name).write_text("of-the-hoster")
     (account / "mysql").mkdir()
-    (account / "mysql/user_wp.sql").write_bytes(gzip.decompress((out / "database.sql.gz").read_bytes()))
+    (account / "mysql/user_wp.sql").write_bytes(gzip.decompress((export_dir / "database.sql.gz").read_bytes()))
     backup = shutil.make_archive(str(account), "gztar", tmp_path, account.name)
 
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
-    _, deploy, _ = each("--data", f"site_source={backup}", "--data", "drupal_install=False")
+    _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "drupal_install=False")
     assert f"{account.name}/homedir/mail" in deploy.text.partition("not sent: ")[2]
     converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
     whole()
     assert "Written through the VIP" in page()
-    assert status_of(written.removeprefix(f"http://{VIP}/")) == "200"
-    Person(tmp_path).log_in()
+    assert fetch_status(uploaded_image_url.removeprefix(f"http://{VIP}/")) == "200"
+    Visitor(tmp_path).log_in()
     assert on("nodoha", f"grep -rl of-the-hoster /var/lib/webha/site/*/ {SHARED}/ || :") == ""
 
 
 @pytest.mark.long
 def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(tmp_path: Path) -> None:
-    """``app = "php"``: a page that says what belongs there, then a site by tasks/site.py."""
+    """``app = "php"`` first serves a placeholder page, and then the site that tasks/site.py deploys."""
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
-    own = ("--data", "app=php")
+    php_app = ("--data", "app=php")
     for step in ("apache", "drupal", "vip"):
-        converge(f"tasks/{step}.py", *own)
+        converge(f"tasks/{step}.py", *php_app)
     whole()
     assert "Your own site goes here" in page()
     for step in ("apache", "drupal", "vip"):
-        again = converge(f"tasks/{step}.py", *own)
-        assert again.converged, again.changed
+        rerun = converge(f"tasks/{step}.py", *php_app)
+        assert rerun.converged, rerun.changed
     site = tmp_path / "site"
     (site / "public").mkdir(parents=True)
     (site / "public/cron.php").write_text("<?php file_put_contents(__DIR__ . '/files/cron', 'ran');")
@@ -274,16 +276,16 @@ def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(
         "$w['database'], 0, $w['unix_socket']); file_put_contents(__DIR__ . '/files/written', 'x'); echo 'mine ', "
         "$db->query('SELECT 42')->fetch_row()[0], ' ', file_get_contents(__DIR__ . '/files/written');"
     )
-    converge("tasks/site.py", *own, "--data", f"site_source={site}")
+    converge("tasks/site.py", *php_app, "--data", f"site_source={site}")
     assert page() == "mine 42 x"
     on("nodoha", f"echo '<?php echo 1;' > {SHARED}/files/x.php; echo text > {SHARED}/files/a.txt")
-    assert [status_of(one) for one in ("webha.php", "cron.php", "files/x.php", "files/a.txt")] == [
+    assert [fetch_status(path) for path in ("webha.php", "cron.php", "files/x.php", "files/a.txt")] == [
         "403",
         "403",
         "403",
         "200",
     ]
     on(holder(), "systemctl start webha-cron.service")
-    assert status_of("files/cron") == "200"
-    converge("tasks/rollback.py", *own)
+    assert fetch_status("files/cron") == "200"
+    converge("tasks/rollback.py", *php_app)
     assert "Your own site goes here" in page()
