@@ -53,7 +53,7 @@ def _patch_local_include() -> None:
         else:
             include(filename, data)
 
-    pyinfra_patches.wrap_include(include_task)
+    pyinfra_patches.INCLUDE.wrap(include_task)
 
 
 # Deploys that belong to no layer.

@@ -64,9 +64,9 @@ class _ProblemHandler(logging.Handler):
 _handler = _ProblemHandler()
 
 
-def install() -> None:
-    """Replace pyinfra's log and its tables."""
-    pyinfra_patches.replace_output(_set_up_logging, _print_plan, _print_results)
+def install() -> bool:
+    """Replace pyinfra's log and its tables; return False if this release of pyinfra does not allow it."""
+    return pyinfra_patches.replace_output(_set_up_logging, _print_plan, _print_results)
 
 
 def start_progress(state: State) -> None:
@@ -132,7 +132,7 @@ def _print_operations(label: str, operations: Mapping[str, Iterable[str]]) -> No
         click.echo(f"{label:12}{name} ({', '.join(hosts)})", err=True)
 
 
-def _set_up_logging(*_levels: int | None) -> None:
+def _set_up_logging() -> None:
     logger.setLevel(logging.INFO)
     logger.addHandler(_handler)
     logger.propagate = False

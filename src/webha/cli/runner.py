@@ -28,11 +28,11 @@ class Run:
 
     def execute(self, command_line: Callable[[], None]) -> None:
         """Run pyinfra's command line, and exit with the code for the outcome."""
-        pyinfra_patches.wrap_connect(self._connect)
-        pyinfra_patches.replace_prompts(self._confirm)
+        pyinfra_patches.CONNECT.wrap(self._connect)
+        pyinfra_patches.CONFIRM.wrap(self._confirm)
+        pyinfra_patches.SET_FAIL_PROMPTS.wrap(lambda *_: None)  # never offer to go on without a failed host
         outcome.require_completion()
-        if self.is_compact:
-            display.install()
+        self.is_compact = self.is_compact and display.install()
         try:
             command_line()
         except click.ClickException as error:
@@ -51,7 +51,7 @@ class Run:
             display.start_progress(state)
         connect(state)
 
-    def _confirm(self, _question: str) -> bool:
+    def _confirm(self, _ask: Callable[[str], bool], _question: str) -> bool:
         """Ask whether to apply the planned changes, if there are any; exit if the answer is no."""
         if self.state is not None and not display.list_planned_changes(self.state):
             return True
@@ -87,7 +87,13 @@ def main() -> None:
     hints.translate_output(current_file=sys.argv[2], inventory=sys.argv[1])
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"
-    pyinfra_patches.run_command_line(run.execute)
+    try:
+        pyinfra_patches.run_command_line(run.execute)
+    except PyinfraError as error:
+        if run.state is not None:
+            raise
+        display.print_error(str(error), is_refusal=True)  # a patch does not fit this release of pyinfra
+        sys.exit(exit_codes.REFUSED)
 
 
 if __name__ == "__main__":

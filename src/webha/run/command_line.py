@@ -64,10 +64,10 @@ def configure() -> None:
         connect(state)
 
     if _needs_nodes():
-        pyinfra_patches.wrap_connect(connect_without_asking)
+        pyinfra_patches.CONNECT.wrap(connect_without_asking)
         outcome.require_nodes(reports_failed_logins=is_status_run)
     if is_status_run:
-        pyinfra_patches.wrap_ssh_connect(_connect_with_timeout)
+        pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
     outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)
 

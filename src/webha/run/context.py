@@ -279,7 +279,7 @@ def _abort_run_on_node_failure(hosts: list[Host]) -> None:
             state.should_raise_failed_hosts = None
         fail(failed, activated_count)
 
-    pyinfra_patches.wrap_host_failure(state, fail_whole_run)
+    pyinfra_patches.FAIL_HOSTS.wrap(fail_whole_run, state)
 
 
 def get_current_node(cluster_nodes: Iterable[Node]) -> Node:

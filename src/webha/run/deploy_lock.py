@@ -228,7 +228,7 @@ def _release_lock_before_disconnect() -> bool:
             disconnect(state)
 
     if pyinfra_patches.is_cli_loaded():
-        pyinfra_patches.wrap_disconnect(release_and_disconnect)
+        pyinfra_patches.DISCONNECT.wrap(release_and_disconnect)
     return pyinfra_patches.is_cli_loaded()
 
 

@@ -32,13 +32,13 @@ def require_nodes(reports_failed_logins: bool = False) -> None:
         if state.failed_hosts and not has_reached_a_node(state) and not reports_failed_logins:
             raise PyinfraError(describe_failed_logins(state))
 
-    pyinfra_patches.wrap_connect(connect_or_stop)
-    pyinfra_patches.wrap_execution(_execute_and_verify)
+    pyinfra_patches.CONNECT.wrap(connect_or_stop)
+    pyinfra_patches.EXECUTE.wrap(_execute_and_verify)
 
 
 def require_completion() -> None:
     """Make the run fail if the user declines or interrupts it. pyinfra would exit with 0."""
-    pyinfra_patches.wrap_prompt(_confirm_or_stop)
+    pyinfra_patches.CONFIRM.wrap(_confirm_or_stop)
     signal.signal(signal.SIGINT, exit_interrupted)
 
 

@@ -173,7 +173,8 @@ def defer_change_detection(state: State) -> bool:
     if not pyinfra_patches.is_cli_loaded() or not state.check_for_changes:
         return False
     state.check_for_changes = False
-    pyinfra_patches.wrap_change_reports(_detect_changes_before_printing)
+    for patch in pyinfra_patches.CHANGE_REPORTS:
+        patch.wrap(_detect_changes_before_printing)
     return True
 
 

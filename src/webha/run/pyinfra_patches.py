@@ -1,22 +1,26 @@
 """The only module that replaces pyinfra's functions or uses its private attributes.
 
-Check every function here before allowing another pyinfra release (docs/decisions/0001-pyinfra-3.10.md). A wrapper
-receives the original function, followed by the arguments of the call.
+Check every patch here before allowing another pyinfra release (docs/decisions/0001-pyinfra-3.10.md). A function's
+signature is checked when it is patched, which is before the run's first operation. A mismatch stops the run, unless the
+patch only affects output or speed: then pyinfra keeps its own behaviour.
+
+A wrapper receives the original function, followed by the arguments of the call.
 """
 
+import inspect
 import sys
 from collections.abc import Callable
-from functools import cache, partial
+from contextlib import suppress
+from functools import cache, partial, wraps
 from importlib import import_module
-from importlib.metadata import version
 from types import FrameType, SimpleNamespace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, get_type_hints
 
+import pyinfra
 from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
 from pyinfra.api.operation import OperationMeta
-from pyinfra.api.state import State
 
 Wrapper = Callable[..., Any]
 
@@ -26,30 +30,89 @@ def _get_attribute(owner: Any, name: str) -> Any:
     try:
         return getattr(import_module(owner) if isinstance(owner, str) else owner, name)
     except (AttributeError, ImportError):
-        where = owner if isinstance(owner, str) else getattr(owner, "__name__", type(owner).__name__)
+        owner_name = owner if isinstance(owner, str) else getattr(owner, "__name__", type(owner).__name__)
         raise PyinfraError(
-            f"pyinfra {version('pyinfra')} has no {where}.{name}, which pyinfra-webha relies on: "
+            f"pyinfra {pyinfra.__version__} has no {owner_name}.{name}, which pyinfra-webha relies on: "
             "install a supported release with pip install 'pyinfra>=3.10,<3.11'"
         ) from None
 
 
-def _replace_attribute(owner: Any, name: str, value: Any) -> None:
-    _get_attribute(owner, name)
-    setattr(import_module(owner) if isinstance(owner, str) else owner, name, value)
+def _format_signature(function: Callable[..., Any]) -> str:
+    """Return the signature of ``function`` without annotations, such as ``(state, serial=False)``."""
+    parameters = inspect.signature(function).parameters.values()
+    return str(inspect.Signature([parameter.replace(annotation=parameter.empty) for parameter in parameters]))
 
 
-def _wrap_function(owner: Any, name: str, wrapper: Wrapper) -> None:
-    """Route calls of ``owner.<name>`` through ``wrapper``, unless they already go through it."""
-    original = _get_attribute(owner, name)
-    installed = getattr(original, "webha_wrappers", ())
-    if wrapper.__qualname__ in installed:
-        return
+class Patch(NamedTuple):
+    """A function of pyinfra that is patched, and its signature in pyinfra 3.10.0."""
 
-    def call_wrapper(*arguments: Any, **kwargs: Any) -> Any:  # a plain function, so it also works as a method
-        return wrapper(original, *arguments, **kwargs)
+    module: str
+    name: str
+    signature: str
+    class_name: str = ""  # for a method
 
-    call_wrapper.webha_wrappers = (*installed, wrapper.__qualname__)  # type: ignore[attr-defined]  # our marker
-    _replace_attribute(owner, name, call_wrapper)
+    def get_owner(self) -> Any:
+        """Return the class that has the function, or the name of its module."""
+        return _get_attribute(self.module, self.class_name) if self.class_name else self.module
+
+    def check(self) -> None:
+        """Raise PyinfraError if the function is missing or has another signature."""
+        function = _get_attribute(self.get_owner(), self.name)
+        if (signature := _format_signature(function) if callable(function) else " as a value") != self.signature:
+            raise PyinfraError(
+                f"nothing was changed on any node: pyinfra {pyinfra.__version__} defines "
+                f"{self.class_name or self.module}.{self.name}{signature}, but pyinfra-webha expects "
+                f"{self.name}{self.signature}. Install the tested release with pip install pyinfra==3.10.0"
+            )
+
+    def wrap(self, wrapper: Wrapper, instance: object = None) -> None:
+        """Route calls through ``wrapper``, unless they already go through it. With ``instance``, only its calls."""
+        owner = self.get_owner() if instance is None else instance
+        original = _get_attribute(owner, self.name)
+        installed = getattr(original, "webha_wrappers", ())
+        if wrapper.__qualname__ in installed:
+            return
+        self.check()
+
+        @wraps(original)  # so that the next check sees the original's signature
+        def call_wrapper(*arguments: Any, **kwargs: Any) -> Any:  # a plain function, so it also works as a method
+            return wrapper(original, *arguments, **kwargs)
+
+        call_wrapper.webha_wrappers = (*installed, wrapper.__qualname__)  # type: ignore[attr-defined]  # our marker
+        setattr(import_module(owner) if isinstance(owner, str) else owner, self.name, call_wrapper)
+
+
+# Patches that a correct run depends on.
+CONNECT = Patch("pyinfra_cli.cli", "connect_all", "(state)")  # logs in to all hosts
+EXECUTE = Patch("pyinfra_cli.cli", "run_ops", "(state, serial=False, no_wait=False)")
+DISCONNECT = Patch("pyinfra_cli.cli", "disconnect_all", "(state)")
+CONFIRM = Patch("pyinfra_cli.cli", "_do_confirm", "(msg)")  # asks all of the command line's questions
+SET_FAIL_PROMPTS = Patch("pyinfra_cli.cli", "_set_fail_prompts", "(state, config)")  # "go on without failed hosts?"
+PRINT_PLAN = Patch("pyinfra_cli.cli", "print_meta", "(state)")
+# One of these is called before anything reads a run's proposed changes (cli.py, _main).
+CHANGE_REPORTS = (
+    PRINT_PLAN,
+    Patch("pyinfra_cli.cli", "print_run_json", "(state, dry)"),
+    Patch("pyinfra_cli.cli", "print_state_operations_json", "(state)"),
+)
+INCLUDE = Patch("pyinfra.local", "include", "(filename, data=None)")
+SSH_LOGIN = Patch("pyinfra.connectors.ssh", "connect", "(self)", "SSHConnector")
+FAIL_HOSTS = Patch("pyinfra.api.state", "fail_hosts", "(self, hosts_to_fail, activated_count=None)", "State")
+_COMMAND_LINE = Patch("pyinfra_cli.main", "cli", "(*args, **kwargs)")
+_GET_FACT = Patch("pyinfra.api.host", "get_fact", "(self, name_or_cls, *args, **kwargs)", "Host")
+_SEND_METHODS = tuple(
+    Patch("pyinfra.api.host", name, "(self, *args, **kwargs)", "Host")
+    for name in ("run_shell_command", "put_file", "rsync")
+)
+
+# Patches that only affect output.
+_SET_UP_LOGGING = Patch("pyinfra_cli.cli", "setup_logging", "(log_level, other_log_level=None)")
+_PRINT_RESULTS = Patch("pyinfra_cli.cli", "print_results", "(state)")
+# Not CliError: pyinfra raises it only before it connects, when there is nothing to add to it.
+_SHOW_METHODS = tuple(
+    Patch("pyinfra_cli.exceptions", "show", "(self, file=None)", class_name)
+    for class_name in ("WrappedError", "UnexpectedExternalError", "UnexpectedInternalError")
+)
 
 
 # --- The command line ---
@@ -79,85 +142,49 @@ def run_deploy_file(path: str) -> None:
 def run_command_line(wrapper: Wrapper) -> None:
     """Run pyinfra's command line through ``wrapper``, which gets its errors as click exceptions."""
     command_line = partial(_get_attribute("pyinfra_cli.cli", "cli").main, prog_name="pyinfra", standalone_mode=False)
-    _replace_attribute("pyinfra_cli.main", "cli", partial(wrapper, command_line))
+    _COMMAND_LINE.wrap(lambda _original: wrapper(command_line))
     _get_attribute("pyinfra_cli.main", "main")()
 
 
-def replace_prompts(confirm: Callable[[str], bool]) -> None:
-    """Let ``confirm`` ask about the proposed changes. Nobody is asked whether to go on without a failed host."""
-    _replace_attribute("pyinfra_cli.cli", "_do_confirm", confirm)
-    _replace_attribute("pyinfra_cli.cli", "_set_fail_prompts", lambda *_: None)
+def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: Wrapper) -> bool:
+    """Replace the command line's log handler and its two tables, and drop its note about proposed changes.
 
-
-def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: Wrapper) -> None:
-    """Replace the command line's log handler and its two tables, and drop its note about proposed changes."""
-    _replace_attribute("pyinfra_cli.cli", "setup_logging", set_up_logging)
-    _replace_attribute("pyinfra_cli.cli", "print_meta", print_plan)
-    _replace_attribute("pyinfra_cli.cli", "print_results", print_results)
-    silent_click = SimpleNamespace(**vars(_get_attribute("pyinfra_cli.cli", "click")) | {"echo": lambda *_, **__: None})
-    _replace_attribute("pyinfra_cli.cli", "click", silent_click)
-
-
-def wrap_connect(wrapper: Wrapper) -> None:
-    """Wrap the function that connects to all hosts at the start of a run."""
-    _wrap_function("pyinfra_cli.cli", "connect_all", wrapper)
-
-
-def wrap_execution(wrapper: Wrapper) -> None:
-    """Wrap the function that runs all operations."""
-    _wrap_function("pyinfra_cli.cli", "run_ops", wrapper)
-
-
-def wrap_prompt(wrapper: Wrapper) -> None:
-    """Wrap the function that asks the command line's questions."""
-    _wrap_function("pyinfra_cli.cli", "_do_confirm", wrapper)
-
-
-def wrap_change_reports(wrapper: Wrapper) -> None:
-    """Wrap the functions that print a run's proposed changes."""
-    for name in ("print_meta", "print_run_json", "print_state_operations", "print_state_operations_json"):
-        _wrap_function("pyinfra_cli.cli", name, wrapper)
-
-
-def wrap_disconnect(wrapper: Wrapper) -> None:
-    """Wrap the function that disconnects from all hosts at the end of a run."""
-    _wrap_function("pyinfra_cli.cli", "disconnect_all", wrapper)
+    Return False, and replace nothing, if pyinfra has changed one of them: its own tables need its own log handler.
+    """
+    try:
+        click = _get_attribute("pyinfra_cli.cli", "click")
+        for patch in (_SET_UP_LOGGING, PRINT_PLAN, _PRINT_RESULTS):
+            patch.check()
+    except PyinfraError:
+        return False
+    _SET_UP_LOGGING.wrap(lambda _original, *_levels: set_up_logging())
+    PRINT_PLAN.wrap(lambda _original, state: print_plan(state))
+    _PRINT_RESULTS.wrap(lambda _original, state: print_results(state))
+    vars(import_module("pyinfra_cli.cli"))["click"] = SimpleNamespace(**vars(click) | {"echo": lambda *_, **__: None})
+    return True
 
 
 def wrap_error_display(wrapper: Wrapper) -> None:
-    """Wrap the methods that print the error which ends a run."""
-    for name in ("WrappedError", "CliError", "UnexpectedExternalError", "UnexpectedInternalError"):
-        _wrap_function(_get_attribute("pyinfra_cli.exceptions", name), "show", wrapper)
+    """Wrap the methods that print the error which ends a run, except those that pyinfra has changed."""
+    for patch in _SHOW_METHODS:
+        with suppress(PyinfraError):
+            patch.wrap(wrapper)
 
 
-# --- Hosts, connections and operations ---
-
-
-def wrap_include(wrapper: Wrapper) -> None:
-    """Wrap ``pyinfra.local.include``."""
-    _wrap_function("pyinfra.local", "include", wrapper)
-
-
-def wrap_ssh_connect(wrapper: Wrapper) -> None:
-    """Wrap the SSH connector's login."""
-    _wrap_function(_get_attribute("pyinfra.connectors.ssh", "SSHConnector"), "connect", wrapper)
-
-
-def wrap_host_failure(state: State, wrapper: Wrapper) -> None:
-    """Wrap the method that marks hosts as failed and decides whether the run continues."""
-    _wrap_function(state, "fail_hosts", wrapper)
+# --- Hosts and operations ---
 
 
 def wrap_host_access(host: Host, fact_wrapper: Wrapper, command_wrapper: Wrapper) -> None:
     """Wrap the method by which ``host`` reads facts, and those by which it sends commands and files."""
-    _replace_attribute(host, "get_fact", partial(fact_wrapper, _get_attribute(host, "get_fact")))
-    for name in ("run_shell_command", "put_file", "rsync"):
-        _replace_attribute(host, name, partial(command_wrapper, _get_attribute(host, name)))
+    for patch, wrapper in {_GET_FACT: fact_wrapper, **dict.fromkeys(_SEND_METHODS, command_wrapper)}.items():
+        patch.check()
+        setattr(host, patch.name, partial(wrapper, _get_attribute(host, patch.name)))
 
 
 def mark_as_changing(meta: OperationMeta) -> None:
     """Count an operation as a change without evaluating it."""
-    _replace_attribute(meta, "_maybe_is_change", True)
+    if not is_marked_as_changing(meta):
+        meta._maybe_is_change = True
 
 
 def is_marked_as_changing(meta: OperationMeta) -> bool:
@@ -199,10 +226,12 @@ def install_fast_introspection() -> None:
 
     It takes half the time of a run without changes. pyinfra identifies operations by the line numbers of their call
     stack, but ``inspect.stack()`` also reads the source around each line. It also derives its arguments' types from the
-    same annotations each time.
+    same annotations each time. A function is replaced only where pyinfra still uses the standard library's.
     """
-    _replace_attribute("pyinfra.api.util", "stack", get_stack)
-    _replace_attribute("pyinfra.api.util", "getframeinfo", get_frame_location)
-    cached_arguments = cache(_get_attribute("pyinfra.api.arguments", "all_global_arguments"))
-    for module in ("pyinfra.api.arguments", "pyinfra.api.facts"):
-        _replace_attribute(module, "all_global_arguments", cached_arguments)
+    for module, original, replacement in (
+        ("pyinfra.api.util", inspect.stack, get_stack),
+        ("pyinfra.api.util", inspect.getframeinfo, get_frame_location),
+        ("pyinfra.api.arguments", get_type_hints, cache(get_type_hints)),
+    ):
+        if getattr(sys.modules.get(module), original.__name__, None) is original:
+            setattr(sys.modules[module], original.__name__, replacement)

@@ -82,7 +82,7 @@ class Nodes(Cluster):
 
         sys.addaudithook(_allow_only_loopback)
         SSHConnector.make_paramiko_kwargs = redirect
-        SSHConnector.connect = lambda connector: _log_in(connector) if connector.host.name in failing else None
+        SSHConnector.connect = lambda self: _log_in(self) if self.host.name in failing else None
         SSHConnector.run_shell_command = lambda connector, command, **_: self.run(connector, command)
 
     def run(self, connector: SSHConnector, command: Any) -> tuple[bool, CommandOutput]:
