@@ -12,7 +12,7 @@ from typing import Any
 
 from webha.ground.package_data import TASKS_DIR
 
-_in_packaged_deploy: ContextVar[bool] = ContextVar("running", default=False)
+_in_packaged_deploy: ContextVar[bool] = ContextVar("in_packaged_deploy", default=False)
 
 
 def create_task_deploy(name: str) -> Callable[..., None]:

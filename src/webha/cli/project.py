@@ -52,7 +52,11 @@ def _build_nodes(entries: Sequence[InventoryEntry]) -> tuple[Node, ...]:
 
 def _find_similar_names(nodes: Sequence[Node]) -> list[str]:
     pairs = combinations((node.name for node in nodes), 2)
-    return [f"{a} and {b} count as the same name" for a, b in pairs if a.lower() == b.lower()]
+    return [
+        f"{first} and {second} count as the same name, because host names ignore case: rename one node"
+        for first, second in pairs
+        if first.lower() == second.lower()
+    ]
 
 
 def _parse_vip(text: str) -> str:

@@ -154,7 +154,7 @@ def _describe_missing_network(cloud: Cloud, desired: DesiredCloud, names: Mappin
     restricted = f" (openstack_network is {desired.network!r})" if desired.network is not None else ""
     return (
         f"no network with a port for each node{restricted} has a subnet that contains the vip {desired.vip}: "
-        "the nodes must share one network, and the vip must lie in it"
+        "the nodes must share one network, and the vip must be in one of its subnets"
     )
 
 

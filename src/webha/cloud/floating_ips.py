@@ -12,7 +12,9 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
     """
     port = find_vip_port(cloud, desired)
     if port is None:
-        raise ValueError(f"no port holds the vip {desired.vip} yet: the floating IP is associated once it is there")
+        raise ValueError(
+            f"no port holds the vip {desired.vip} yet: the floating IP is associated once that port exists"
+        )
     associated = [floating_ip for floating_ip in cloud.floating if floating_ip.port == port.id]
     floating = _choose_floating_ip(cloud, desired, associated)
     if floating is not None and floating.port == port.id:
@@ -73,8 +75,8 @@ def _plan_disassociations(associated: list[FloatingIp], port: Port, desired: Des
     if not (all_managed or is_managed(port, desired) or desired.takeover):
         listed = ", ".join(floating_ip.address for floating_ip in associated)
         raise ValueError(
-            f"port {port.label} of the vip, which somebody else made, has the floating IP {listed}: set floating_ip "
-            "to it, or floating_ip_takeover = True to replace it"
+            f"port {port.label} of the vip, which pyinfra-webha did not create, has the floating IP {listed}: "
+            "set floating_ip to it, or floating_ip_takeover = True to replace it"
         )
     return [build_disassociate_request(floating_ip) for floating_ip in associated]
 

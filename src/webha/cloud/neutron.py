@@ -49,17 +49,17 @@ OPENRC_MISSING_MESSAGE = (
 API_TIMEOUT_SECONDS = 20  # for each API request
 
 _REMEDIES = {  # keyed by Neutron's error type
-    "OverQuota": "free one, or ask the cloud's administrator for more",
+    "OverQuota": "free one, or ask the cloud's administrator for a larger quota",
     "ExternalGatewayForFloatingIPNotFound": (
         "give the router of the nodes' subnet a gateway in the external network, then run this again"
     ),
     "IpAddressInUse": "another project's machine may hold the address: choose another vip",
     "IpAddressAlreadyAllocated": "another project's machine may hold the address: choose another vip",
-    "RevisionNumberConstraintFailed": "somebody changed it at the same moment: run this again",
-    "RevisionNumberMismatch": "somebody changed it at the same moment: run this again",
-    "PolicyNotAuthorized": "this cloud does not let the project do that: ask its administrator to",
+    "RevisionNumberConstraintFailed": "another client changed the resource at the same time: run this again",
+    "RevisionNumberMismatch": "another client changed the resource at the same time: run this again",
+    "PolicyNotAuthorized": "this cloud does not let the project do that: ask its administrator to allow it",
     "FloatingIPPortAlreadyAssociated": "run this again",
-    "IpAddressGenerationFailure": "the network has no free address left",
+    "IpAddressGenerationFailure": "the network has no free address left: free one, or ask the cloud's administrator",
 }
 
 
@@ -73,7 +73,7 @@ def describe_cloud_error(error: Exception, cloud: str) -> str:
                 "regions?"
             )
         case sdk.ConfigException() if "not a valid region" in message:
-            explanation = f"has no such region: {message} Mend region_name in clouds.yaml"
+            explanation = f"has no such region: {message} Correct region_name in clouds.yaml"
         case sdk.ConfigException() if "was not found" in message:
             explanation = (
                 "is not in clouds.yaml (of those in ., ~/.config/openstack and /etc/openstack only the first is "
@@ -85,12 +85,13 @@ def describe_cloud_error(error: Exception, cloud: str) -> str:
             explanation = f"has an incomplete entry in clouds.yaml: {message}"
         case auth.ConnectTimeout() | auth.RequestTimeout():
             explanation = (
-                f"gave no answer within {API_TIMEOUT_SECONDS} s ({message}): is the way there open? Then run this again"
+                f"gave no answer within {API_TIMEOUT_SECONDS} s ({message}): check the network and firewalls between "
+                "this machine and the cloud, then run this again"
             )
         case auth.ConnectFailure():
-            explanation = f"is not reached ({message}): is the service up? Then run this again"
+            explanation = f"is not reachable ({message}): check auth_url and the network, then run this again"
         case auth.HttpError() if error.http_status >= 500:  # noqa: PLR2004 (HTTP's server errors)
-            explanation = f"is in trouble itself ({message}): run this again when it is well"
+            explanation = f"has a server error ({message}): run this again when it has recovered"
         case sdk.HttpException():
             explanation = _describe_http_error(error, message)
         case _:
@@ -106,10 +107,10 @@ def _describe_http_error(error: sdk.HttpException, message: str) -> str:
     except (ValueError, KeyError, TypeError, AttributeError):
         pass
     if (error.status_code or 0) >= 500:  # noqa: PLR2004 (HTTP's server errors)
-        return f"is in trouble itself ({message}): run this again when it is well"
+        return f"has a server error ({message}): run this again when it has recovered"
     if error_type == "PolicyNotAuthorized" and "floating_ip_address" in message:
         return "does not let a project's member ask for a specific address: set floating_ip = None to allocate any"
-    return f"said: {message} What to do: {_REMEDIES.get(error_type, 'mend that, then run this again')}"
+    return f"answered: {message} What to do: {_REMEDIES.get(error_type, 'fix that, then run this again')}"
 
 
 def _list_resources(connection: Connection, resource_type: str, **query: Any) -> list[dict[str, Any]]:
@@ -205,7 +206,7 @@ def main() -> int:  # noqa: PLR0911  # one return for each way to fail
     paths = [config_override, *CONFIG_FILES] if config_override else CONFIG_FILES
     if file_problems := clouds_yaml.find_file_problems(args.cloud, paths):
         return _report_failure(
-            args.verb, f"cloud {args.cloud!r} is not known: {'; '.join(file_problems)}. Mend that, then run this again"
+            args.verb, f"cannot load cloud {args.cloud!r}: {'; '.join(file_problems)}. Fix that, then run this again"
         )
     if args.cloud == clouds_yaml.ENVIRONMENT_CLOUD and not os.environ.get("OS_AUTH_URL"):
         return _report_failure(args.verb, OPENRC_MISSING_MESSAGE)
@@ -213,7 +214,7 @@ def main() -> int:  # noqa: PLR0911  # one return for each way to fail
     quoting_problems = clouds_yaml.find_quoting_problems(args.cloud, paths)
     quoting_problems += clouds_yaml.find_quoting_problems(args.cloud, secure_paths)
     if quoting_problems:
-        return _report_failure(args.verb, f"cloud {args.cloud!r} cannot be logged in to: {'; '.join(quoting_problems)}")
+        return _report_failure(args.verb, f"cannot log in to cloud {args.cloud!r}: {'; '.join(quoting_problems)}")
     try:
         connection = connect(cloud=args.cloud, app_name="pyinfra-webha", api_timeout=API_TIMEOUT_SECONDS)
         entry = connection.config.config

@@ -66,7 +66,7 @@ def _apply_plan(
         cloud_name, desired, desired.security_group is not None if groups is None else groups
     )
     if project is None:
-        raise shell.RefusedError("cannot parse OpenStack's response: run it with -vv")
+        raise shell.RefusedError("cannot parse OpenStack's response: run the same command with -vv to see the query")
     try:
         requests = planner(project, desired)
     except ValueError as error:

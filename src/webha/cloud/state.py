@@ -139,7 +139,7 @@ def parse_project(text: str) -> Cloud:
             groups=tuple(map(_parse_security_group, listing["security_groups"])),
         )
     except (TypeError, AttributeError, KeyError, ValueError) as error:
-        raise ProbeError(f"OpenStack's state is not in the expected form ({error}): {text[:200]}") from error
+        raise ProbeError(f"OpenStack's response is not in the expected form ({error}): {text[:200]}") from error
 
 
 def _parse_port(entry: Mapping[str, Any]) -> Port:

@@ -47,12 +47,12 @@ _OTHER_FILE_TYPES = {
     b"\x1f\x9d": ("compressed with compress", "unpack it (uncompress FILE.Z) and use the tar archive in it"),
     b"LZIP": ("compressed with lzip", "unpack it (lzip -d FILE) and use the tar archive in it"),
     b"!<arch>": ("a Debian package", "name a tar archive of the site"),
-    b"version https://git-lfs": ("Git LFS's note of a file, not the file", "fetch the file itself with git lfs pull"),
+    b"version https://git-lfs": ("a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
     b"-- ": ("a database dump", "give it as --data database=FILE"),
     b"/*": ("a database dump", "give it as --data database=FILE"),
     b"<?php": ("a PHP file", "pack the whole folder with tar -czf"),
     b"<": ("a web page (an error or a login page)", "download the archive itself again"),
-    b"{": ("an answer in JSON (an error of the server)", "download the archive itself again"),
+    b"{": ("a JSON response (an error from the server)", "download the archive itself again"),
 }
 
 
@@ -220,6 +220,6 @@ def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
         return raw.decode()
     except UnicodeDecodeError:
         raise ReleaseError(
-            f"{path} has names in a code page of Windows, which it does not name (one is like {info.filename!r}): "
-            "pack it with tar -czf where the files are, or with 7-Zip in the format tar"
+            f"{path} has names in a code page of Windows instead of UTF-8 (such as {info.filename!r}): "
+            "pack it with tar -czf where the files are, or with 7-Zip as a tar archive"
         ) from None

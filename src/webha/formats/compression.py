@@ -82,7 +82,7 @@ def _open_zstd(path: Path) -> Generator[IO[bytes]]:
             raise
         process.stdout.close()
         if process.wait() > 0:
-            raise OSError("zstd could not unpack it")
+            raise OSError("zstd could not unpack it; zstd -t shows why")
 
 
 @contextmanager

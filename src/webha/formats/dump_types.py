@@ -32,7 +32,7 @@ _OTHER_FILE_TYPES = (
         "a web page",
         "an error or a login was saved instead of the dump. Export it again",
     ),
-    (rb"(?i)<\?php", "a PHP script (Drupal's db-tools.php writes such)", f"dump the database: {DUMP_COMMAND}"),
+    (rb"(?i)<\?php", "a PHP script (such as Drupal's db-tools.php writes)", f"dump the database: {DUMP_COMMAND}"),
     (rb"#!", "a program", "run it on the old server, and name the dump that it writes"),
     (rb"<\?xml", "XML", "export it in the format SQL"),
     (rb"\{|\[\s*[\[{\"]|/\*\*\s+Export to JSON", "JSON", "export it in the format SQL"),

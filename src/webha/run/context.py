@@ -302,7 +302,10 @@ def get_debian_codename() -> str:
     """Return the current host's Debian codename, such as ``trixie``; raise PyinfraError if it has none."""
     system = host.get_fact(Distribution)
     if system is None or not system.codename:
-        raise PyinfraError(f"{host.name}: /etc/os-release has no VERSION_CODENAME, so cannot tell which packages fit")
+        raise PyinfraError(
+            f"{host.name}: /etc/os-release has no VERSION_CODENAME, so cannot tell which packages fit. "
+            "Restore the file there with apt-get install --reinstall base-files"
+        )
     return str(system.codename)
 
 

@@ -80,20 +80,19 @@ def build_fact_query(host: Host, fact: type[Probe[Any]], command: str, arguments
 class Evaluation:
     """The state of an operation while it is evaluated up to its first command.
 
-    With ``fresh``, the cache is bypassed. With ``ahead``, only the cache is used and nothing is sent to a node; the
-    queries that miss it are collected in ``missing``. ``said`` holds the output callbacks that run once the evaluation
-    is final.
+    With ``fresh``, the cache is bypassed. With ``cache_only``, nothing is sent to a node, and the queries that miss the
+    cache are collected in ``missing``. ``deferred_output`` holds the callbacks that run once the evaluation is final.
     """
 
     fresh: bool = False
-    ahead: bool = False
-    remembered: bool = False  # True if the result relies on a cached fact
+    cache_only: bool = False
+    used_cache: bool = False  # True if the result relies on a cached fact
     missing: list[FactQuery] = field(default_factory=list)
-    said: list[Callable[[], None]] = field(default_factory=list)
+    deferred_output: list[Callable[[], None]] = field(default_factory=list)
 
 
-_current_evaluation: ContextVar[Evaluation | None] = ContextVar("judgement", default=None)
-_is_read_only: ContextVar[bool] = ContextVar("harmless", default=False)
+_current_evaluation: ContextVar[Evaluation | None] = ContextVar("evaluation", default=None)
+_is_read_only: ContextVar[bool] = ContextVar("read_only", default=False)
 
 
 @contextmanager
@@ -124,7 +123,7 @@ def defer_output(callback: Callable[[], None]) -> bool:
     evaluation = _current_evaluation.get()
     if evaluation is None:
         return False
-    evaluation.said.append(callback)
+    evaluation.deferred_output.append(callback)
     return True
 
 
@@ -151,9 +150,9 @@ class FactCache:
         can_use_cache = not evaluation.fresh if evaluation else state.current_stage < StateStage.Execute
         if can_use_cache and (cached := self.get_cached(query)) is not None:
             if evaluation:
-                evaluation.remembered = True
+                evaluation.used_cache = True
             return cast("T", cached)
-        if evaluation and evaluation.ahead:
+        if evaluation and evaluation.cache_only:
             evaluation.missing.append(query)
             raise CacheMiss
         with self.record_results() as store, read_only():
@@ -231,7 +230,7 @@ def _read_uncached(read: Callable[[], T]) -> T:
 
 def _raise_if_cache_only() -> None:
     evaluation = _current_evaluation.get()
-    if evaluation and evaluation.ahead:
+    if evaluation and evaluation.cache_only:
         raise CacheMiss
 
 
@@ -329,19 +328,19 @@ def _evaluate_operation(generate_commands: Callable[[], Commands], *, once: bool
     """Yield an operation's commands, making sure that none is executed on the basis of cached facts."""
     # Nested operation: the outer evaluation covers both
     if (outer_evaluation := _current_evaluation.get()) is not None:
-        if once and outer_evaluation.ahead:
+        if once and outer_evaluation.cache_only:
             raise CacheMiss
         yield from generate_commands()
         return
     commands = generate_commands()
     with use_evaluation(Evaluation(fresh=once)) as evaluation:
         first_command = next(commands, None)
-    if first_command is not None and evaluation.remembered and state.is_executing:
+    if first_command is not None and evaluation.used_cache and state.is_executing:
         commands.close()
         commands = generate_commands()
         with use_evaluation(Evaluation(fresh=True)) as evaluation:
             first_command = next(commands, None)
-    for callback in evaluation.said:
+    for callback in evaluation.deferred_output:
         callback()
     if first_command is not None:
         yield first_command

@@ -100,7 +100,7 @@ def _confirm_or_stop(ask: Callable[[str], bool], question: str) -> bool:
         if ask(question):
             return True
     except EOFError:
-        raise PyinfraError("nobody answered the question. To run without it, add -y") from None
+        raise PyinfraError("the confirmation prompt got no answer. To run without it, add -y") from None
     raise PyinfraError("the run was not confirmed. To confirm, press only Enter")
 
 

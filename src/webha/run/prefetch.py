@@ -98,7 +98,7 @@ def prefetch_operation_facts(state: State, hosts: Iterable[Host], cache: FactCac
 
 def _find_missing_queries(host: Host, generate: CommandGenerator) -> list[FactQuery]:
     """Return the fact queries that an operation needs next and that are not in the cache."""
-    with ctx_host.use(host), fact_cache.use_evaluation(Evaluation(ahead=True)) as evaluation:
+    with ctx_host.use(host), fact_cache.use_evaluation(Evaluation(cache_only=True)) as evaluation:
         commands: Any = generate()
         try:
             next(commands, None)

@@ -77,7 +77,10 @@ def read_secret_file(name: str, path: str) -> str:
         )
     answer = probe.parse_answers(output.stdout_lines).get("secret")
     if answer is None or not answer.ok or not answer.text:
-        raise PyinfraError(f"{name}: {path} cannot be read: {answer.text if answer else output.stderr}")
+        raise PyinfraError(
+            f"{name}: {path} cannot be read: {answer.text if answer else output.stderr}. "
+            f"Check it on that node with ls -l {path}"
+        )
     return answer.text
 
 

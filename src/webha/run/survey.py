@@ -39,7 +39,7 @@ def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict
     did not answer within ``seconds``, or sent unexpected output. pyinfra's own ``get_fact`` would wait forever for a
     node that hangs, and would stop the run if a node fails.
     """
-    answers = _collect_answer(fact, "look", seconds, arguments, set())
+    answers = _collect_answer(fact, "collect", seconds, arguments, set())
     if answers is None:
         return None
     outputs = _raw_outputs.pop(type(fact), {})
@@ -70,7 +70,7 @@ def run_preflight_check(
     }
     with fact_cache.use_evaluation(fact_cache.Evaluation()) as evaluation:
         answers = _collect_answer(fact, "preflight", FACT_TIMEOUT_SECONDS, arguments, control_hosts)
-    if evaluation.remembered:
+    if evaluation.used_cache:
         _facts_from_cache.add(type(fact))
     if answers is None or not (problems := find_problems(answers)):
         return
@@ -92,7 +92,7 @@ def _collect_answer(
     """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
     names = [node.name for node in get_run_hosts()]
     answers = _collected_answers.setdefault((type(fact), purpose), {})
-    query = _query_with_retries if purpose == "look" else query_fact
+    query = _query_with_retries if purpose == "collect" else query_fact
     # Use the real Host object: pyinfra's "host" is a proxy that refers to a different host in each greenlet.
     current_node = next((node for node in get_cluster_hosts() if node.name == host.name), None)
     answers[host.name] = query(current_node, fact, seconds, **arguments) if current_node is not None else None

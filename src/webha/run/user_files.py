@@ -85,5 +85,5 @@ def _describe_unknown_name(path: Path, tree: ast.Module) -> str:
         for node in (node for node in ast.walk(statement) if isinstance(node, ast.Name) and node.id in unknown):
             if hint := _CONSTANT_SPELLINGS.get(node.id.lower()):
                 return f"{path}, line {node.lineno}: Python does not know {node.id}: write {hint}"
-            return f'{path}, line {node.lineno}: Python does not know a word in this line: put text in "quotes"'
+            return f'{path}, line {node.lineno}: this line has a name that is not defined: put text in "quotes"'
     return ""

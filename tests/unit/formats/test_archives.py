@@ -149,7 +149,7 @@ def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
     [
         (b"<!DOCTYPE html><title>404</title>", "is a web page"),
         (b"\xef\xbb\xbf\n<html>", "is a web page"),
-        (b'{"message": "Not Found"}', "is an answer in JSON"),
+        (b'{"message": "Not Found"}', "is a JSON response"),
         (b"7z\xbc\xaf\x27\x1c" + bytes(600), r"is a 7z archive: unpack it \(7z x brought\)"),
         (b"Rar!\x1a\x07\x01\x00" + bytes(600), "is a RAR archive"),
         (b"version https://git-lfs.github.com/spec/v1\noid sha256:1", "git lfs pull"),
