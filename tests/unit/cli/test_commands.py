@@ -56,27 +56,31 @@ def parse_data(arguments: list[str]) -> dict[str, object]:
         ("restart --reboot", "tasks/restart.py --data reboot=true"),
     ],
 )
-def test_a_command_runs_its_task(translate: Translate, line: str, expected: str) -> None:
+def test_webha_command_is_translated_to_the_matching_pyinfra_task_and_options(
+    translate: Translate, line: str, expected: str
+) -> None:
     assert translate(line) == ["inventory.py", *expected.split()]
 
 
 @pytest.mark.parametrize("text", ["007", "true", "null", "[1]", 'it\'s a "disk" = $HOME', "café"])
-def test_a_text_reaches_the_task_unchanged(translate: Translate, text: str) -> None:
+def test_text_value_of_a_webha_option_reaches_the_pyinfra_task_unchanged(translate: Translate, text: str) -> None:
     assert parse_data(translate(f"maintenance web2 --reason {shlex.quote(text)}")) == {"node": "web2", "reason": text}
 
 
-def test_drush_gets_its_own_options_and_quoting(translate: Translate) -> None:
+def test_webha_drush_passes_options_and_quoted_arguments_through_to_drush(translate: Translate) -> None:
     words = ["config:set", "system.site", "name", "Ana's shop", "-y", "--help"]
     assert shlex.split(str(parse_data(translate(f"drush {shlex.join(words)}"))["run"])) == words
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
-def test_the_example_in_the_help_works(translate: Translate, task: catalog.TaskCommand) -> None:
+def test_example_in_each_webha_commands_help_is_a_valid_command_line(
+    translate: Translate, task: catalog.TaskCommand
+) -> None:
     (example,) = re.findall(r"Example:  webha (.+)", CliRunner().invoke(cli, [task.name, "--help"]).output)
     assert parse_data(translate(example)).keys() <= KNOWN_KEYS
 
 
-def test_every_command_line_in_the_manual_works(translate: Translate) -> None:
+def test_every_webha_command_line_in_the_documentation_is_valid(translate: Translate) -> None:
     text = "\n".join(page.read_text() for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")])
     lines = re.findall(r"^(?:\$ )?webha ([^#&|\n]+)", text, re.MULTILINE) + re.findall(r"`webha (\w+ [^`]+)`", text)
     task_lines = {line for line in lines if line.split()[0] not in ("init", "refresh", "settings", "COMMAND")}
@@ -85,20 +89,20 @@ def test_every_command_line_in_the_manual_works(translate: Translate) -> None:
         assert line.endswith("--help") or translate(line)
 
 
-def test_every_task_is_a_command_or_a_step() -> None:
+def test_every_task_file_is_available_as_a_webha_command_or_a_deploy_step() -> None:
     files = {task.file for task in TASKS} | {f"tasks/{step}.py" for step in tasks.list_steps()}
     files.add("tasks/sbd.py")  # a part of the step fencing
     assert {f"tasks/{path.name}" for path in ROOT.glob("tasks/*.py")} | {"deploy.py"} == files
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
-def test_every_option_in_a_tasks_docstring_is_offered(task: catalog.TaskCommand) -> None:
+def test_options_in_each_task_docstring_are_parsed_as_known_webha_options(task: catalog.TaskCommand) -> None:
     description, task_options = options.read_task_usage(task.file)
     assert "Options:" not in description
     assert {option.key for option in task_options} <= KNOWN_KEYS
 
 
-def test_every_setting_has_a_description() -> None:
+def test_webha_settings_has_a_description_for_every_setting() -> None:
     assert read_descriptions().keys() == VALIDATORS.keys()
     assert "backup_target = None" in CliRunner().invoke(cli, ["settings", "backup"]).output
 
@@ -114,7 +118,7 @@ def test_every_setting_has_a_description() -> None:
         ("settings nothing_like_it", 2, "lists them all"),
     ],
 )
-def test_a_mistake_is_explained(
+def test_wrong_webha_usage_exits_with_an_error_code_and_an_explanation(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, exit_code: int, message: str
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -126,7 +130,7 @@ def test_a_mistake_is_explained(
 @pytest.mark.parametrize(
     ("typed", "expected"), [("resto", "restore"), ("deploy --step gal", "galera"), ("deploy --data failo", "failover=")]
 )
-def test_shell_completion(typed: str, expected: str) -> None:
+def test_bash_completion_completes_webha_commands_steps_and_setting_names(typed: str, expected: str) -> None:
     words = {"COMP_WORDS": f"webha {typed}", "COMP_CWORD": str(len(typed.split()))}
     result = CliRunner().invoke(cli, prog_name="webha", env={"_WEBHA_COMPLETE": "bash_complete", **words})
     assert f"plain,{expected}" in result.output.splitlines()

@@ -52,11 +52,11 @@ SOURCE_FILES = sorted(
         ("check inventory.py, and run without --limit", "check inventory.py"),
     ],
 )
-def test_a_hint_becomes_a_webha_command(text: str, expected: str) -> None:
+def test_pyinfra_command_in_a_message_is_rewritten_as_a_webha_command(text: str, expected: str) -> None:
     assert translate_hints(text, "tasks/restore.py") == expected
 
 
-def test_a_hint_names_the_inventory_of_the_run() -> None:
+def test_suggested_webha_command_includes_the_custom_inventory_file_of_the_run() -> None:
     assert translate_hints("run tasks/nodes.py", "deploy.py", "test.py") == "run webha nodes --inventory test.py"
 
 
@@ -73,7 +73,7 @@ def test_a_hint_names_the_inventory_of_the_run() -> None:
         "tasks/my_own.py",
     ],
 )
-def test_a_file_name_that_is_no_hint_stays(text: str) -> None:
+def test_task_file_name_in_a_traceback_or_log_line_is_not_rewritten_as_a_webha_command(text: str) -> None:
     assert translate_hints(text, "deploy.py") == text
 
 
@@ -110,12 +110,12 @@ def list_messages() -> list[tuple[str, str]]:
     ]
 
 
-def test_every_option_in_a_hint_exists() -> None:
+def test_every_data_option_suggested_in_a_message_exists() -> None:
     keys = {key for _, text in list_messages() for key in re.findall(r"--data (\w+)", text)}
     assert {"confirm", "takeover"} <= keys <= KNOWN_KEYS
 
 
-def test_webha_accepts_every_hint_in_the_source() -> None:
+def test_every_command_suggested_in_a_message_is_a_valid_webha_command_line() -> None:
     hints = {(path, hint) for path, text in list_messages() for hint in HINT.findall(text)}
     assert len(hints) > 80
     errors = {(path, hint): describe_parse_error(translate_hints(hint)) for path, hint in hints}
@@ -134,7 +134,9 @@ FAILURE_WITH_HINT = 'says(name="A step", command="echo run tasks/site.py >&2; fa
 
 
 @pytest.mark.parametrize("options", [[], ["-v"]])
-def test_webha_translates_the_screen_the_summary_and_the_errors_of_nodes(tmp_path: Path, options: list[str]) -> None:
+def test_webha_rewrites_suggested_commands_in_printed_output_the_summary_and_node_errors(
+    tmp_path: Path, options: list[str]
+) -> None:
     control = Control(tmp_path / "control", tmp_path / "nodes")
     output = run_deploy(control, RUN_WITH_HINTS + ("" if options else FAILURE_WITH_HINT), "-y", *options)[1]
     assert "says: run webha deploy --step galera\n" in output
@@ -143,12 +145,12 @@ def test_webha_translates_the_screen_the_summary_and_the_errors_of_nodes(tmp_pat
     assert "tasks/" not in output
 
 
-def test_pyinfra_keeps_its_own_form(tmp_path: Path) -> None:
+def test_run_started_with_pyinfra_does_not_rewrite_suggested_commands_as_webha_commands(tmp_path: Path) -> None:
     run = Control(tmp_path / "control", tmp_path / "nodes").run(RUN_WITH_HINTS + FAILURE_WITH_HINT)
     assert "then run tasks/backup.py\n" in run.err
     assert run.err.endswith("run tasks/site.py\n")
 
 
 @pytest.mark.parametrize("line", ["settings site_code", "update --help"])
-def test_the_description_of_a_setting_names_webha_commands(line: str) -> None:
+def test_setting_descriptions_and_help_suggest_webha_commands_instead_of_task_files(line: str) -> None:
     assert "Run webha update to" in " ".join(CliRunner().invoke(cli, line.split()).output.split())

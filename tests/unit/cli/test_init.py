@@ -43,7 +43,7 @@ def read_settings(directory: Path) -> dict[str, Any]:
     return runpy.run_path(str(directory / "group_data/all.py"))
 
 
-def test_options_reach_the_rendered_configuration(tmp_path: Path) -> None:
+def test_webha_init_options_end_up_in_the_generated_galera_and_apache_configuration(tmp_path: Path) -> None:
     result = run_init(tmp_path, *NODES, "--vip", "192.0.2.10", "--server-name", "shop.example.org")
     assert result.exit_code == 0, result.output
     assert "placeholders" not in result.output
@@ -53,20 +53,22 @@ def test_options_reach_the_rendered_configuration(tmp_path: Path) -> None:
     assert read_settings(tmp_path)["vip"] == "192.0.2.10"
 
 
-def test_a_node_can_have_another_address_for_ssh(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_webha_init_accepts_an_ssh_address_that_differs_from_the_nodes_cluster_address(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     run_init(tmp_path, *NODES[:4], "--node", "web3=192.0.2.13,203.0.113.5", "--ssh-user", "debian")
     node = read_nodes(tmp_path)["web3"]
     assert (node["address"], node["ssh_hostname"], node["ssh_user"]) == ("192.0.2.13", "203.0.113.5", "debian")
 
 
-def test_a_port_for_ssh_gets_its_own_field(tmp_path: Path) -> None:
+def test_webha_init_writes_a_nodes_ssh_port_to_the_inventory_as_ssh_port(tmp_path: Path) -> None:
     run_init(tmp_path, *NODES[:4], "--node", "web3=192.0.2.13,gate.example.org:2222")
     node = read_nodes(tmp_path)["web3"]
     assert (node["ssh_hostname"], node["ssh_port"]) == ("gate.example.org", 2222)
 
 
-def test_a_pasted_url_and_stray_spaces_are_accepted(tmp_path: Path) -> None:
+def test_webha_init_accepts_a_url_as_server_name_and_strips_surrounding_spaces(tmp_path: Path) -> None:
     run_init(tmp_path, "--server-name", "https://shop.example.org/ ", "--vip", "192.0.2.10 ")
     assert (read_settings(tmp_path)["server_name"], read_settings(tmp_path)["vip"]) == (
         "shop.example.org",
@@ -74,11 +76,11 @@ def test_a_pasted_url_and_stray_spaces_are_accepted(tmp_path: Path) -> None:
     )
 
 
-def test_without_options_it_names_the_placeholders(tmp_path: Path) -> None:
+def test_webha_init_without_options_lists_the_placeholders_to_replace(tmp_path: Path) -> None:
     assert "placeholders: the nodes in inventory.py, vip in group_data/all.py" in run_init(tmp_path).output
 
 
-def test_a_cluster_behind_a_load_balancer_has_no_virtual_ip(tmp_path: Path) -> None:
+def test_webha_init_with_vip_none_configures_no_virtual_ip_and_mentions_web_sources(tmp_path: Path) -> None:
     assert "web_sources" in run_init(tmp_path, *NODES, "--vip", "none").output
     assert read_settings(tmp_path)["vip"] is None
 
@@ -100,14 +102,16 @@ def test_a_cluster_behind_a_load_balancer_has_no_virtual_ip(tmp_path: Path) -> N
         (["--ssh-user", 'a"b'], "not a user name"),
     ],
 )
-def test_bad_input_is_explained_and_nothing_is_written(tmp_path: Path, arguments: list[str], message: str) -> None:
+def test_webha_init_explains_invalid_options_and_creates_no_folder(
+    tmp_path: Path, arguments: list[str], message: str
+) -> None:
     result = run_init(tmp_path / "new", *arguments)
     assert result.exit_code == 2
     assert message in result.output
     assert not (tmp_path / "new").exists()
 
 
-def test_on_a_terminal_it_asks_and_repeats_a_question_after_a_bad_answer(tmp_path: Path) -> None:
+def test_interactive_webha_init_repeats_a_question_after_an_invalid_answer(tmp_path: Path) -> None:
     nodes = ["web1=192.0.2.11", "web2", "web2=192.0.2.11", "WEB1=192.0.2.12", "web2=192.0.2.12", "web3=192.0.2.13"]
     result = answer_init(tmp_path, *nodes, "", "nowhere", "192.0.2.11", "198.51.100.1", "192.0.2.10", "www.example.com")
     assert result.returncode == 0, result.stdout + result.stderr
@@ -116,11 +120,13 @@ def test_on_a_terminal_it_asks_and_repeats_a_question_after_a_bad_answer(tmp_pat
     assert (settings["vip"], settings["server_name"]) == ("192.0.2.10", "www.example.com")
 
 
-def test_empty_answers_leave_placeholders(tmp_path: Path) -> None:
+def test_interactive_webha_init_leaves_placeholders_for_empty_answers(tmp_path: Path) -> None:
     assert "Replace the placeholders: the nodes" in answer_init(tmp_path, "", "", "").stdout
 
 
-def test_wrong_node_options_are_refused_before_the_first_question(tmp_path: Path) -> None:
+def test_interactive_webha_init_refuses_duplicate_node_addresses_in_options_before_asking_anything(
+    tmp_path: Path,
+) -> None:
     options = [*NODES[:4], "--node", "web3=192.0.2.11"]
     result = answer_init(tmp_path / "new", "192.0.2.10", "", "", options=options)
     assert result.returncode == 2
@@ -128,7 +134,7 @@ def test_wrong_node_options_are_refused_before_the_first_question(tmp_path: Path
     assert (result.stdout + result.stderr).count("have the same address") == 1
 
 
-def test_an_invalid_node_name_is_asked_for_again(tmp_path: Path) -> None:
+def test_interactive_webha_init_asks_again_after_an_invalid_node_name(tmp_path: Path) -> None:
     result = answer_init(tmp_path, "web/1=192.0.2.11", *NODES[1::2], "", "192.0.2.10", "", "", "")
     assert "cannot be a node's name" in result.stdout + result.stderr
     assert list(read_nodes(tmp_path)) == ["web1", "web2", "web3"]

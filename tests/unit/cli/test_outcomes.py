@@ -40,14 +40,16 @@ def get_refusal_code(program: str) -> int:
 
 
 @for_each_cell("no node reachable", "wrong SSH key")
-def test_a_run_that_reaches_no_node_fails_and_names_the_nodes(folder: Path, cell: Cell) -> None:
+def test_command_that_cannot_log_in_to_any_node_fails_and_names_the_nodes(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     assert_ending(outcome, 1, f"cannot log in to {', '.join(NAMES)}. Check the machines")
     assert ("Authentication error" in outcome.output) == (cell.column == "wrong SSH key")
 
 
 @for_each_cell("one node down")
-def test_with_one_node_down_a_run_does_its_job_or_changes_nothing(folder: Path, cell: Cell) -> None:
+def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_commands_stop(
+    folder: Path, cell: Cell
+) -> None:
     outcome = cell.run(folder)
     if cell.command.name in WORKS_WITHOUT_A_NODE:
         assert_ending(outcome, 0, "restore point 0a1b2c3d", "restored the file", "the release 2.0.0-aaaaaaaa runs")
@@ -60,14 +62,16 @@ def test_with_one_node_down_a_run_does_its_job_or_changes_nothing(folder: Path, 
 
 
 @for_each_cell("held lock")
-def test_a_held_lock_refuses_the_run_and_names_its_holder(folder: Path, cell: Cell) -> None:
+def test_command_is_refused_while_another_run_holds_the_cluster_lock_and_names_that_run(
+    folder: Path, cell: Cell
+) -> None:
     outcome = cell.run(folder)
     assert_ending(outcome, get_refusal_code(cell.program), "a run of ana@control")
     assert not outcome.has_changed
 
 
 @for_each_cell("a node refuses")
-def test_a_nodes_refusal_is_a_refusal_with_the_nodes_reason(folder: Path, cell: Cell) -> None:
+def test_command_refused_by_a_check_on_a_node_prints_the_nodes_reason_once(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     assert_ending(
         outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR if cell.command.name == "recover" else REASON
@@ -77,27 +81,27 @@ def test_a_nodes_refusal_is_a_refusal_with_the_nodes_reason(folder: Path, cell: 
 
 
 @for_each_cell("a node drops out")
-def test_a_node_that_drops_out_fails_the_run(folder: Path, cell: Cell) -> None:
+def test_command_fails_with_a_connection_error_if_a_node_disconnects_during_the_run(folder: Path, cell: Cell) -> None:
     if cell.command.name == "recover":
         assert_ending(cell.run(folder), get_refusal_code(cell.program), SINGLE_SURVIVOR)
     else:
         assert_ending(cell.run(folder), 1, "the connection ended: the node is off or out of reach")
 
 
-def test_a_failure_is_reported_to_pyinfra_although_its_node_is_gone(folder: Path) -> None:
+def test_upgrade_started_with_pyinfra_names_the_node_that_disconnected_in_its_error(folder: Path) -> None:
     outcome = run_command(folder, Fault(drops=True), "pyinfra", COMMAND_BY_NAME["upgrade"], "-y")
     assert_ending(outcome, 1, "failed: stopped at nodoha2: ")
 
 
 @for_each_cell("--limit without nodes", "--limit one node")
-def test_a_limit_that_leaves_out_nodes_is_named_as_the_cause(folder: Path, cell: Cell) -> None:
+def test_command_fails_without_changes_if_the_limit_option_excludes_nodes(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     assert_ending(outcome, 1, "--limit")
     assert not outcome.has_changed
 
 
 @pytest.mark.parametrize("cell", [cell for cell in list_cells() if cell.command.name == "status"], ids=str)
-def test_the_status_never_changes_anything_or_calls_an_unseen_node_healthy(folder: Path, cell: Cell) -> None:
+def test_status_changes_nothing_and_exits_with_1_under_every_simulated_fault(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     # The captured answers are those of one node, so even without a fault they are not healthy.
     is_blind = cell.column in ("no node reachable", "wrong SSH key", "--limit without nodes")
@@ -107,14 +111,18 @@ def test_the_status_never_changes_anything_or_calls_an_unseen_node_healthy(folde
 
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.parametrize("name", WORKS_WITHOUT_A_NODE)
-def test_a_running_node_with_a_wrong_key_is_not_taken_for_down(folder: Path, name: str, program: str) -> None:
+def test_backup_restore_and_rollback_are_refused_if_a_running_node_rejects_the_ssh_key(
+    folder: Path, name: str, program: str
+) -> None:
     outcome = run_command(folder, Fault(wrong_key=NAMES[2:]), program, COMMAND_BY_NAME[name], "-y")
     assert_ending(outcome, get_refusal_code(program), "does not reach nodoha3, but it is running")
     assert not outcome.has_changed
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_a_node_that_drops_out_during_the_checks_is_named(folder: Path, program: str) -> None:
+def test_update_fails_with_a_connection_error_if_a_node_disconnects_during_the_initial_checks(
+    folder: Path, program: str
+) -> None:
     outcome = run_command(folder, Fault(drops_early=True), program, COMMAND_BY_NAME["update"], "-y")
     assert_ending(outcome, 1, "the connection ended")
 
@@ -128,14 +136,16 @@ def test_a_node_that_drops_out_during_the_checks_is_named(folder: Path, program:
         ("pyinfra", "", 1, "add -y"),
     ],
 )
-def test_a_run_that_is_not_confirmed_fails(folder: Path, program: str, typed: str, exit_code: int, phrase: str) -> None:
+def test_command_changes_nothing_and_exits_with_an_error_if_the_user_does_not_confirm(
+    folder: Path, program: str, typed: str, exit_code: int, phrase: str
+) -> None:
     outcome = run_command(folder, Fault(down=NAMES[2:]), program, COMMAND_BY_NAME["backup"], typed=typed)
     assert_ending(outcome, exit_code, phrase)
     assert not outcome.has_changed
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_a_dry_run_succeeds_only_if_it_reaches_the_nodes(folder: Path, program: str) -> None:
+def test_dry_run_succeeds_only_if_the_nodes_are_reachable(folder: Path, program: str) -> None:
     outcome = run_command(folder, Fault(), program, COMMAND_BY_NAME["backup"], "--dry")
     assert (outcome.exit_code, outcome.has_changed, "Done" in outcome.output) == (0, False, False)
     assert "Backup: new restore point" in outcome.output
@@ -144,18 +154,18 @@ def test_a_dry_run_succeeds_only_if_it_reaches_the_nodes(folder: Path, program: 
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_a_failed_drush_shows_its_whole_output_unchanged_and_its_status(folder: Path, program: str) -> None:
+def test_failed_drush_command_shows_its_full_output_and_exit_status(folder: Path, program: str) -> None:
     outcome = run_command(folder, Fault(fails=True), program, COMMAND_BY_NAME["drush"], "-y")
     assert_ending(outcome, 1, "nodoha: drush exited with status 2")
     assert f"\n{DRUSH_OUTPUT}\n" in outcome.output
     assert "refused" not in outcome.output.lower()
 
 
-def test_the_output_of_drush_is_not_translated(folder: Path) -> None:
+def test_task_file_names_in_drush_output_are_not_rewritten_as_webha_commands(folder: Path) -> None:
     assert f"\n{DRUSH_OUTPUT}\n" in run_command(folder, Fault(), "webha", COMMAND_BY_NAME["drush"]).output
 
 
-def test_a_host_outside_the_cluster_does_not_count_as_a_node(tmp_path: Path) -> None:
+def test_backup_fails_if_only_a_host_outside_the_cluster_is_reachable(tmp_path: Path) -> None:
     with (create_folder(tmp_path) / "inventory.py").open("a") as file:
         file.write("\nothers = [('monitor', {})]\n")
     assert_ending(
@@ -163,7 +173,7 @@ def test_a_host_outside_the_cluster_does_not_count_as_a_node(tmp_path: Path) -> 
     )
 
 
-def test_only_the_clouds_layer_can_be_reset_without_the_nodes(folder: Path) -> None:
+def test_reset_of_the_cloud_layer_skips_the_nodes_only_if_limited_to_the_control_machine(folder: Path) -> None:
     reset = COMMAND_BY_NAME["reset"]
     outcome = run_command(folder, Fault(), "pyinfra", reset, "-y --layer cloud", limit="control")
     assert_ending(outcome, 0, "nothing is looked for in OpenStack")
@@ -179,13 +189,15 @@ def control(tmp_path: Path) -> Control:
     return control
 
 
-def test_a_command_that_fails_without_a_message_is_named_as_such(control: Control) -> None:
+def test_remote_command_that_fails_silently_is_reported_as_failed_without_a_message(control: Control) -> None:
     run = control.run('says(name="A step", command="[ $(basename $PWD) != nodoha2 ]")\n')
     assert run.err.endswith("--> Failed in A step:\n    [nodoha2] a command failed without a message\n")
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
-def test_an_interrupted_run_of_pyinfra_fails_and_says_so_last(control: Control, number: int) -> None:
+def test_pyinfra_run_stopped_by_a_signal_exits_with_128_plus_the_signal_and_prints_interrupted(
+    control: Control, number: int
+) -> None:
     run = control.held()
     run.send_signal(number)
     eventually(lambda: control.locks() == [], run)
@@ -194,7 +206,7 @@ def test_an_interrupted_run_of_pyinfra_fails_and_says_so_last(control: Control, 
     assert (result.code, result.err.splitlines()[-1][:12]) == (128 + number, "Interrupted.")
 
 
-def test_a_run_whose_operations_are_all_skipped_fails(control: Control) -> None:
+def test_deploy_fails_if_conditions_skip_all_of_its_operations(control: Control) -> None:
     (control.place / "deploy.py").write_text(
         "from pyinfra.operations import server\nserver.shell(name='A job', commands='true', _if=lambda: False)\n"
     )

@@ -46,7 +46,7 @@ def project(released_folder: Path, tmp_path: Path) -> Path:
     return Path(shutil.copytree(released_folder, tmp_path / "project"))
 
 
-def test_an_old_folder_gets_the_current_files_and_keeps_the_users(project: Path) -> None:
+def test_webha_refresh_updates_an_older_releases_folder_and_keeps_the_users_files(project: Path) -> None:
     for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.txt"):
         (project / name).parent.mkdir(exist_ok=True)
         (project / name).write_text("mine")
@@ -61,7 +61,7 @@ def test_an_old_folder_gets_the_current_files_and_keeps_the_users(project: Path)
     assert run_refresh(project).output == "0 files updated, 0 removed.\n"
 
 
-def test_an_edited_file_is_kept_and_the_new_version_is_written_beside_it(project: Path) -> None:
+def test_webha_refresh_keeps_an_edited_file_and_writes_the_new_version_beside_it(project: Path) -> None:
     edited = (project / "deploy.py").read_text() + 'local.include("tasks/mine.py")\n'
     (project / "deploy.py").write_text(edited)
     assert "deploy.py has your changes" in run_refresh(project).output
@@ -70,7 +70,7 @@ def test_an_edited_file_is_kept_and_the_new_version_is_written_beside_it(project
     assert "your changes" not in run_refresh(project).output, "the package's version has not changed since"
 
 
-def test_an_earlier_new_file_is_not_overwritten(project: Path) -> None:
+def test_webha_refresh_does_not_overwrite_an_existing_dot_new_file(project: Path) -> None:
     (project / "deploy.py").write_text("edited")
     (project / "deploy.py.new").write_text("half merged")
     (project / folder.CHECKSUMS_FILE).unlink(missing_ok=True)
@@ -78,12 +78,12 @@ def test_an_earlier_new_file_is_not_overwritten(project: Path) -> None:
     assert (project / "deploy.py.new").read_text() == "half merged"
 
 
-def test_windows_line_endings_do_not_count_as_an_edit(project: Path) -> None:
+def test_webha_refresh_does_not_treat_windows_line_endings_as_a_user_edit(project: Path) -> None:
     (project / "deploy.py").write_bytes((project / "deploy.py").read_bytes().replace(b"\n", b"\r\n"))
     assert "your changes" not in run_refresh(project).output
 
 
-def test_a_file_that_the_package_no_longer_has_is_removed_unless_it_was_edited(tmp_path: Path) -> None:
+def test_webha_refresh_removes_obsolete_package_files_unless_the_user_edited_them(tmp_path: Path) -> None:
     folder.create_project_folder(tmp_path)
     (tmp_path / folder.CHECKSUMS_FILE).write_text(folder.format_checksums({"tasks/a.py": "old", "tasks/b.py": "old"}))
     (tmp_path / "tasks/a.py").write_text("old")
@@ -92,7 +92,7 @@ def test_a_file_that_the_package_no_longer_has_is_removed_unless_it_was_edited(t
     assert [(tmp_path / f"tasks/{name}.py").exists() for name in "ab"] == [False, True]
 
 
-def test_a_folder_that_is_not_a_project_is_refused(tmp_path: Path) -> None:
+def test_webha_refresh_refuses_an_empty_folder_and_a_clone_of_the_source_repository(tmp_path: Path) -> None:
     assert run_refresh(tmp_path).exit_code == 3
     assert list(tmp_path.iterdir()) == []
     for name in ("tasks", "src/webha"):

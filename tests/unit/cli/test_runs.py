@@ -44,11 +44,11 @@ def has_changed(control: Control) -> bool:
     return (control.nodes / NAMES[0] / "changed").exists()
 
 
-def test_a_run_without_changes_prints_one_line_and_does_not_ask(control: Control) -> None:
+def test_webha_deploy_without_changes_prints_one_line_and_asks_no_confirmation(control: Control) -> None:
     assert run_deploy(control, "") == (0, "Done: nothing changed.\n")
 
 
-def test_a_run_lists_its_plan_asks_and_reports_each_change(control: Control) -> None:
+def test_webha_deploy_lists_planned_changes_asks_for_confirmation_and_reports_each_change(control: Control) -> None:
     exit_code, output = run_deploy(control, CHANGE, answer="y\n")
     assert exit_code == 0
     assert output.index(f"to change   A change ({ALL_NODES})") < output.index("Apply") < output.index("changed    ")
@@ -58,19 +58,21 @@ def test_a_run_lists_its_plan_asks_and_reports_each_change(control: Control) -> 
 
 
 @pytest.mark.parametrize(("answer", "message"), [("n\n", "Nothing was changed."), ("", "add --yes")])
-def test_a_run_that_is_not_confirmed_is_a_refusal(control: Control, answer: str, message: str) -> None:
+def test_webha_deploy_exits_with_3_and_changes_nothing_if_the_user_does_not_confirm(
+    control: Control, answer: str, message: str
+) -> None:
     exit_code, output = run_deploy(control, CHANGE, answer=answer)
     assert exit_code == 3
     assert message in output
     assert not has_changed(control)
 
 
-def test_a_dry_run_changes_nothing(control: Control) -> None:
+def test_webha_deploy_dry_run_lists_planned_changes_without_applying_them(control: Control) -> None:
     assert run_deploy(control, CHANGE, "--dry") == (0, f"to change   A change ({ALL_NODES})\n")
     assert not has_changed(control)
 
 
-def test_verbose_shows_pyinfras_output(control: Control) -> None:
+def test_webha_deploy_verbose_shows_pyinfras_full_output(control: Control) -> None:
     exit_code, output = run_deploy(control, "", "-v", "-y")
     assert exit_code == 0
     assert "Starting operation: Nothing to do" in output
@@ -87,7 +89,9 @@ def test_verbose_shows_pyinfras_output(control: Control) -> None:
         ),
     ],
 )
-def test_a_refusal_and_a_failure_differ(control: Control, body: str, expected_code: int, message: str) -> None:
+def test_webha_deploy_exits_with_3_for_a_refused_check_and_1_for_a_failed_command(
+    control: Control, body: str, expected_code: int, message: str
+) -> None:
     exit_code, output = run_deploy(control, body, "-y")
     assert message in output
     assert "Traceback" not in output
@@ -95,14 +99,14 @@ def test_a_refusal_and_a_failure_differ(control: Control, body: str, expected_co
     assert control.locks() == []
 
 
-def test_a_wrong_setting_is_a_refusal(control: Control) -> None:
+def test_webha_deploy_refuses_an_invalid_setting_with_exit_code_3(control: Control) -> None:
     exit_code, output = run_deploy(control, CHANGE, "-y", "--data", "vip_netmask=99")
     assert exit_code == 3
     assert output.startswith("Refused: ")
     assert "vip_netmask" in output
 
 
-def test_an_interrupted_run_exits_with_130_and_releases_the_lock(control: Control) -> None:
+def test_interrupted_webha_deploy_exits_with_130_and_releases_the_cluster_lock(control: Control) -> None:
     process = start_deploy(control, LASTS, "-y")
     try:
         while not all((control.nodes / name / "begun").exists() for name in NAMES):
@@ -117,7 +121,7 @@ def test_an_interrupted_run_exits_with_130_and_releases_the_lock(control: Contro
     assert control.locks() == []
 
 
-def test_a_terminal_shows_the_current_step_and_erases_it(control: Control) -> None:
+def test_webha_deploy_on_a_terminal_shows_the_current_step_and_then_erases_that_line(control: Control) -> None:
     screen, terminal = pty.openpty()
     process = start_deploy(control, CHANGE, "-y", stdout=terminal, stderr=terminal)
     process.communicate(timeout=120)  # the output is short enough for the terminal's buffer

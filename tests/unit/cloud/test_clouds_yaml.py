@@ -31,7 +31,7 @@ def written(tmp_path):
 
 
 @pytest.mark.parametrize("contents", [(), (None,), (GOOD,), (None, GOOD), ("clouds: [", GOOD), ("clouds: {}\n",)])
-def test_a_file_that_has_the_cloud_or_simply_not_is_nothing_to_say(written, contents):
+def test_valid_or_absent_clouds_yaml_is_not_reported_as_a_problem(written, contents):
     assert find_file_problems("lab", written(*contents)) == []
 
 
@@ -45,13 +45,13 @@ def test_a_file_that_has_the_cloud_or_simply_not_is_nothing_to_say(written, cont
         (True, "clouds0.yaml cannot be read: Is a directory"),
     ],
 )
-def test_a_file_that_cannot_be_used_is_said_with_its_reason(written, content, words):
+def test_malformed_or_unreadable_clouds_yaml_is_reported_with_the_reason(written, content, words):
     (said,) = find_file_problems("lab", written(content))
     assert words in said
     assert find_file_problems("envvars", written()) == []
 
 
-def test_the_file_that_is_used_may_lack_the_cloud_that_an_unusable_one_before_it_has(written):
+def test_malformed_clouds_yaml_is_reported_if_the_next_clouds_yaml_lacks_the_cloud(written):
     (said,) = find_file_problems("lab", written("clouds:\n\tlab: {}\n", "clouds:\n  other: {}\n"))
     assert "clouds0.yaml, line 2" in said
 
@@ -60,7 +60,7 @@ AUTH = "clouds:\n  lab:\n    auth:\n      username: maria\n      password: {}\n"
 
 
 @pytest.mark.parametrize("password", ["0123456", "true", "True", "2024-01-01", "1.50", "0x1f", "1_000", "12:30:45"])
-def test_a_password_that_yaml_reads_as_something_else_is_said(written, password):
+def test_unquoted_clouds_yaml_password_that_yaml_would_alter_is_reported_without_printing_it(written, password):
     (said,) = find_quoting_problems("lab", written(AUTH.format(password)))
     assert "password under auth is not a YAML string" in said
     assert password not in said
@@ -70,12 +70,12 @@ def test_a_password_that_yaml_reads_as_something_else_is_said(written, password)
 @pytest.mark.parametrize(
     "content", [AUTH.format("12345"), AUTH.format("word"), AUTH.format(""), GOOD, "clouds: {lab: x}", None]
 )
-def test_of_others_nothing_is_said(written, content):
+def test_clouds_yaml_with_a_plain_or_absent_password_gets_no_quoting_warning(written, content):
     assert find_quoting_problems("lab", written(content)) == []
 
 
 @pytest.mark.skipif(not neutron.SDK_INSTALLED, reason="no openstacksdk here")
-def test_a_file_as_the_dashboard_gives_it_lacks_a_password_and_nobody_is_asked(tmp_path):
+def test_clouds_yaml_without_a_password_is_reported_without_contacting_openstack(tmp_path):
     words = (sys.executable, "-m", "webha.cloud.neutron", "observe", "--cloud", "openstack")
     clean = {key: value for key, value in os.environ.items() if not key.startswith("OS_")} | {"HOME": str(tmp_path)}
     with socket.create_server(("127.0.0.1", 0)) as cloud:
@@ -89,7 +89,7 @@ def test_a_file_as_the_dashboard_gives_it_lacks_a_password_and_nobody_is_asked(t
     assert "'openstack' has no password in clouds.yaml" in json.loads(done.stdout)["problem"]
 
 
-def test_a_merge_key_is_followed(written):
+def test_clouds_yaml_password_quoting_check_follows_yaml_merge_keys(written):
     text = "clouds:\n  first: &first\n    auth: {{password: {}}}\n  lab:\n    <<: *first\n"
     assert find_quoting_problems("lab", written(text.format("word"))) == []
     assert len(find_quoting_problems("lab", written(text.format("0123")))) == 1
@@ -105,7 +105,7 @@ def test_a_merge_key_is_followed(written):
         ("envvars", "username: a", "", "source ./openrc.sh"),
     ],
 )
-def test_an_entry_that_cannot_log_in_is_explained(tmp_path, cloud, auth, secure, words):
+def test_wrong_or_incomplete_openstack_credentials_are_reported_with_the_fix(tmp_path, cloud, auth, secure, words):
     clean = {key: value for key, value in os.environ.items() if not key.startswith("OS_")} | {"HOME": str(tmp_path)}
     with socket.create_server(("127.0.0.1", 0)) as keystone:
         url = f"http://127.0.0.1:{keystone.getsockname()[1]}/v3"
@@ -116,7 +116,7 @@ def test_an_entry_that_cannot_log_in_is_explained(tmp_path, cloud, auth, secure,
     assert words in json.loads(result.stdout)["problem"]
 
 
-def test_an_entry_whose_lines_are_not_indented_is_named(tmp_path):
+def test_clouds_yaml_entry_with_unindented_lines_is_reported_with_a_hint_to_indent(tmp_path):
     (tmp_path / "clouds.yaml").write_text("clouds:\n  lab:\n  auth:\n    username: demo\n")
     (problem,) = find_file_problems("lab", [str(tmp_path / "clouds.yaml")])
     assert "has nothing below lab: indent auth" in problem

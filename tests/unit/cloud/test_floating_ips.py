@@ -33,7 +33,7 @@ def project(*ips, port=None, others=(), networks=NETWORKS):
     return tenant(port or ours(), *others, floating=ips, networks=networks)
 
 
-def test_the_named_address_is_associated_with_the_vip_and_tagged():
+def test_configured_floating_ip_is_associated_with_the_virtual_ip_and_tagged():
     (request,) = plan_floating_ip(project(floating(OTHER), floating()), NAMED)
     assert asked([request]) == [("PUT", f"/floatingips/id-{ADDRESS}")]
     assert request.body == ASSOCIATED
@@ -42,7 +42,7 @@ def test_the_named_address_is_associated_with_the_vip_and_tagged():
 
 @pytest.mark.parametrize("port", [ours(), foreign()])
 @pytest.mark.parametrize("asks", [NAMED, WANTED, replace(NAMED, takeover=True)])
-def test_an_associated_address_is_left_as_it_is(port, asks):
+def test_floating_ip_already_associated_with_the_virtual_ip_is_left_unchanged(port, asks):
     assert plan_floating_ip(project(floating(OTHER, tags=OURS), on_vip(), port=port), asks) == []
 
 
@@ -50,7 +50,7 @@ def test_an_associated_address_is_left_as_it_is(port, asks):
     ("others", "named"),
     [((DB,), "db"), ((replace(DB, name=""),), "port-db"), ((), "port-db")],
 )
-def test_an_address_in_use_is_not_taken_and_its_holder_is_named(others, named):
+def test_floating_ip_in_use_on_another_port_is_refused_with_that_ports_name(others, named):
     sentence = refusal(plan_floating_ip, project(elsewhere(), others=others), NAMED)
     assert ADDRESS in sentence
     assert f"10.0.0.7 (port {named})" in sentence
@@ -58,7 +58,7 @@ def test_an_address_in_use_is_not_taken_and_its_holder_is_named(others, named):
 
 
 @pytest.mark.parametrize("others", [(DB,), ()])
-def test_an_address_in_use_is_taken_where_the_data_says_so(others):
+def test_floating_ip_in_use_on_another_port_is_reassigned_if_takeover_is_enabled(others):
     (request,) = plan_floating_ip(project(elsewhere(), others=others), replace(NAMED, takeover=True))
     assert request.path == f"/floatingips/id-{ADDRESS}"
     assert request.body == ASSOCIATED
@@ -70,20 +70,20 @@ def former(**changes):
 
 @pytest.mark.parametrize("tags", [(), OURS, {WANTED.associated_tag}])
 @pytest.mark.parametrize("port", [former(), former(tags=frozenset())])
-def test_an_address_moves_from_our_former_vip_without_a_takeover(tags, port):
+def test_configured_floating_ip_moves_from_the_clusters_previous_virtual_ip_without_takeover(tags, port):
     cloud = project(floating(port="port-former", fixed=FORMER, tags=tags), others=(port,))
     (request,) = plan_floating_ip(cloud, NAMED)
     assert asked([request]) == [("PUT", f"/floatingips/id-{ADDRESS}")]
     assert request.body == ASSOCIATED
 
 
-def test_another_clusters_vip_is_no_former_one_of_ours():
+def test_floating_ip_on_another_clusters_virtual_ip_is_refused():
     another = former(name="vip-other", description="Virtual IP of the cluster other", tags=frozenset({"webha-other"}))
     cloud = project(floating(port="port-former", fixed=FORMER), others=(another,))
     assert "vip-other" in refusal(plan_floating_ip, cloud, NAMED)
 
 
-def test_an_allocated_address_moves_from_our_former_vip_too():
+def test_automatically_allocated_floating_ip_moves_from_the_previous_virtual_ip_to_the_new_one():
     cloud = project(floating(port="port-former", fixed=FORMER, tags=OURS), others=(former(),))
     assert asked(plan_floating_ip(cloud, WANTED)) == [("PUT", f"/floatingips/id-{ADDRESS}")]
 
@@ -102,7 +102,7 @@ ALLOCATED = {
     ids=["any", "named"],
 )
 @pytest.mark.parametrize("there", [(), (elsewhere(OTHER, tags=OURS),), (floating(OTHER),)])
-def test_an_address_is_allocated_on_the_vip_where_the_project_has_none_for_it(asks, wants, there):
+def test_floating_ip_is_allocated_if_the_openstack_project_has_no_suitable_one(asks, wants, there):
     (request,) = plan_floating_ip(project(*there), asks)
     assert asked([request]) == [("POST", "/floatingips")]
     assert request.body == {"floatingip": wants}
@@ -110,7 +110,7 @@ def test_an_address_is_allocated_on_the_vip_where_the_project_has_none_for_it(as
 
 
 @pytest.mark.parametrize("asks", [WANTED, NAMED])
-def test_without_an_external_network_nothing_is_allocated(asks):
+def test_floating_ip_allocation_is_refused_without_an_external_network(asks):
     sentence = refusal(plan_floating_ip, project(networks=NETWORKS[:1]), asks)
     assert "there is no external network (the project sees: none)" in sentence
 
@@ -118,7 +118,7 @@ def test_without_an_external_network_nothing_is_allocated(asks):
 SEVERAL = (*NETWORKS, Network("net-far", "far", True))
 
 
-def test_several_external_networks_are_listed_and_none_is_chosen():
+def test_floating_ip_allocation_is_refused_if_several_external_networks_exist_and_none_is_configured():
     sentence = refusal(plan_floating_ip, project(networks=SEVERAL), WANTED)
     assert "externa, far" in sentence
     assert "red" not in sentence
@@ -126,18 +126,18 @@ def test_several_external_networks_are_listed_and_none_is_chosen():
 
 
 @pytest.mark.parametrize("name", ["far", "net-far"])
-def test_of_several_external_networks_the_named_one_is_taken(name):
+def test_floating_ip_is_allocated_from_the_configured_external_network(name):
     (request,) = plan_floating_ip(project(networks=SEVERAL), replace(WANTED, external_network=name))
     assert request.body["floatingip"]["floating_network_id"] == "net-far"
 
 
 @pytest.mark.parametrize("name", ["blue", "red", "net-red"])
-def test_a_network_that_is_not_external_is_none_to_allocate_from(name):
+def test_floating_ip_allocation_is_refused_if_the_configured_network_is_unknown_or_not_external(name):
     sentence = refusal(plan_floating_ip, project(networks=SEVERAL), replace(WANTED, external_network=name))
     assert f"'{name}' is not there (the project sees: externa, far)" in sentence
 
 
-def test_a_left_over_address_of_ours_is_used_before_another_is_allocated():
+def test_unused_floating_ip_tagged_for_the_cluster_is_reused_instead_of_allocating_another():
     cloud = project(floating("172.22.206.9"), floating(OTHER, tags=OURS), networks=NETWORKS[:1])
     (request,) = plan_floating_ip(cloud, WANTED)
     assert asked([request]) == [("PUT", f"/floatingips/id-{OTHER}")]
@@ -145,34 +145,34 @@ def test_a_left_over_address_of_ours_is_used_before_another_is_allocated():
 
 
 @pytest.mark.parametrize("there", [(floating(),), (floating(), floating(OTHER, tags=OURS))])
-def test_our_vips_former_address_is_released_before_it_gets_another(there):
+def test_old_floating_ip_is_disassociated_from_the_virtual_ip_before_the_new_one_is_associated(there):
     release, last = plan_floating_ip(project(on_vip("172.22.206.9"), *there), NAMED)
     assert asked([release]) == [("PUT", "/floatingips/id-172.22.206.9")]
     assert release.body == RELEASED
     assert last.verb == "PUT"
 
 
-def test_the_former_address_is_released_only_after_a_new_one_is_granted():
+def test_old_floating_ip_is_disassociated_only_after_the_new_one_has_been_allocated():
     (allocation,) = plan_floating_ip(project(on_vip("172.22.206.9")), NAMED)
     assert "port_id" not in allocation.body["floatingip"]
     assert asked(allocation.then[1:]) == [("PUT", "/floatingips/id-172.22.206.9"), ("PUT", "/floatingips/{id}")]
     assert [request.body for request in allocation.then[1:]] == [RELEASED, ASSOCIATED]
 
 
-def test_nothing_is_released_where_the_wanted_address_is_refused():
+def test_old_floating_ip_is_kept_if_the_configured_one_is_unavailable():
     assert "floating_ip_takeover" in refusal(plan_floating_ip, project(on_vip(OTHER), elsewhere()), NAMED)
     assert "no external network" in refusal(plan_floating_ip, project(on_vip(OTHER), networks=NETWORKS[:1]), NAMED)
 
 
 @pytest.mark.parametrize("there", [(floating(),), ()])
-def test_the_address_of_an_adopted_port_is_not_released(there):
+def test_floating_ip_on_a_manually_created_virtual_ip_port_is_not_replaced_without_takeover(there):
     sentence = refusal(plan_floating_ip, project(on_vip(OTHER), *there, port=foreign()), NAMED)
     assert "port reserved" in sentence
     assert f"has the floating IP {OTHER}" in sentence
     assert "floating_ip_takeover = True" in sentence
 
 
-def test_the_address_of_an_adopted_port_is_replaced_where_the_data_says_so():
+def test_floating_ip_on_a_manually_created_virtual_ip_port_is_replaced_if_takeover_is_enabled():
     cloud = project(on_vip(OTHER), floating(), port=foreign())
     release, associate = plan_floating_ip(cloud, replace(NAMED, takeover=True))
     assert (release.path, release.body) == (f"/floatingips/id-{OTHER}", RELEASED)
@@ -180,7 +180,7 @@ def test_the_address_of_an_adopted_port_is_replaced_where_the_data_says_so():
 
 
 @pytest.mark.parametrize("tags", [OURS, {WANTED.associated_tag}])
-def test_an_address_that_we_put_on_an_adopted_port_is_ours_to_replace(tags):
+def test_floating_ip_tagged_for_the_cluster_is_replaced_even_on_a_manually_created_port(tags):
     cloud = project(on_vip(OTHER, tags=tags), floating(), port=foreign())
     assert [one.path for one in plan_floating_ip(cloud, NAMED)] == [
         f"/floatingips/id-{OTHER}",
@@ -189,9 +189,9 @@ def test_an_address_that_we_put_on_an_adopted_port_is_ours_to_replace(tags):
 
 
 @pytest.mark.parametrize("asks", [WANTED, NAMED])
-def test_without_the_vips_port_there_is_nothing_to_associate_with(asks):
+def test_floating_ip_association_is_refused_while_the_virtual_ip_has_no_openstack_port(asks):
     assert f"no port holds the vip {VIP} yet" in refusal(plan_floating_ip, tenant(floating=(floating(),)), asks)
 
 
-def test_where_openstack_did_not_answer_its_problem_is_the_refusal():
+def test_openstack_connection_error_stops_floating_ip_planning_with_that_error():
     assert refusal(plan_floating_ip, Cloud(problem="cloud x is not reached"), NAMED) == "cloud x is not reached"

@@ -76,7 +76,7 @@ def raised(response):
         (sdk.HttpException("Never\nanswered"), ["answered: Never answered What to do"]),
     ],
 )
-def test_every_error_is_one_sentence_with_what_was_said_and_what_to_do(error, words):
+def test_openstack_error_is_described_in_one_line_with_its_cause_and_any_known_remedy(error, words):
     sentence = neutron.describe_cloud_error(error, "lab")
     assert sentence.startswith("cloud 'lab' ")
     for word in words:
@@ -86,7 +86,7 @@ def test_every_error_is_one_sentence_with_what_was_said_and_what_to_do(error, wo
 
 
 @pytest.mark.parametrize("kind", neutron._REMEDIES)
-def test_every_error_with_a_remedy_says_it(kind):
+def test_each_known_neutron_error_type_is_reported_with_its_remedy(kind):
     assert neutron.describe_cloud_error(raised(refused(409, kind)), "lab").endswith(
         f"No. What to do: {neutron._REMEDIES[kind]}"
     )
@@ -115,7 +115,7 @@ def put(name, **changes):
     return replace(NeutronRequest(f"set {name}", "PUT", f"/{name}", {"x": name}), **changes)
 
 
-def test_requests_are_sent_in_order_and_said_when_done(capsys):
+def test_neutron_requests_are_sent_in_order_and_each_is_printed(capsys):
     connection = Recorder()
     apply(connection, put("a", then=(put("b"), put("c", body=None))), put("d"))
     assert [path for _, path, *_ in connection.asked] == ["/a", "/b", "/c", "/d"]
@@ -123,7 +123,7 @@ def test_requests_are_sent_in_order_and_said_when_done(capsys):
     assert capsys.readouterr().out.splitlines() == ["set a", "set b", "set c", "set d"]
 
 
-def test_what_was_made_is_named_in_path_and_body_of_what_follows():
+def test_id_of_a_created_neutron_resource_is_substituted_into_follow_up_requests():
     of_it = put("ports/{id}/tags/x", body={"rule": {"of": "{id}", "also": ["{id}"]}}, then=(put("again/{id}"),))
     connection = Recorder(answer(201, {"port": {"id": "p-7", "name": "{id}"}}), answer(200), answer(200), answer(200))
     apply(connection, NeutronRequest("make", "POST", "/ports", {"port": {}}, then=(of_it, put("next/{id}"))))
@@ -132,13 +132,13 @@ def test_what_was_made_is_named_in_path_and_body_of_what_follows():
 
 
 @pytest.mark.parametrize(("revision", "headers"), [(None, {}), (0, "0"), (7, "7")])
-def test_a_revision_is_asked_to_be_still_there(revision, headers):
+def test_neutron_request_with_a_revision_number_sends_an_if_match_header(revision, headers):
     connection = Recorder()
     apply(connection, put("a", revision=revision))
     assert connection.asked[0][3] == (headers and {"If-Match": f"revision_number={headers}"})
 
 
-def test_what_is_gone_already_need_not_be_removed(capsys):
+def test_deleting_an_already_deleted_neutron_resource_is_not_an_error(capsys):
     connection = Recorder(refused(404))
     apply(connection, NeutronRequest("remove a", "DELETE", "/a", then=(put("b"),)), put("c"))
     assert [path for _, path, *_ in connection.asked] == ["/a", "/b", "/c"]
@@ -146,7 +146,7 @@ def test_what_is_gone_already_need_not_be_removed(capsys):
 
 
 @pytest.mark.parametrize(("verb", "status"), [("PUT", 404), ("POST", 404), ("DELETE", 409), ("PUT", 412), ("PUT", 500)])
-def test_the_first_error_ends_it(capsys, verb, status):
+def test_first_failed_neutron_request_stops_the_remaining_requests(capsys, verb, status):
     connection = Recorder(answer(200), refused(status))
     with pytest.raises(sdk.HttpException):
         apply(connection, put("a"), put("b", verb=verb, then=(put("c"),)), put("d"))
@@ -154,7 +154,7 @@ def test_the_first_error_ends_it(capsys, verb, status):
     assert capsys.readouterr().out == "set a\n"
 
 
-def test_a_listing_follows_its_pages():
+def test_neutron_resource_listing_follows_pagination_links():
     links = [{"rel": "previous", "href": "http://c/0"}, {"rel": "next", "href": "http://c/2"}]
     first = {"security_groups": [{"id": 1}, {"id": 2}], "security_groups_links": links}
     last = {"security_groups": [{"id": 3}], "security_groups_links": links[:1]}
@@ -163,13 +163,13 @@ def test_a_listing_follows_its_pages():
     assert connection.asked == [("/security-groups", {"tags": "t"}), (links[1]["href"], {})]
 
 
-def test_a_listing_that_is_refused_is_an_error_and_not_empty():
+def test_forbidden_neutron_listing_raises_an_error_instead_of_returning_an_empty_list():
     with pytest.raises(sdk.ForbiddenException):
         neutron._list_resources(Recorder(refused(403)), "ports")
 
 
 @pytest.mark.parametrize("verb", ["observe", "apply"])
-def test_a_failure_is_printed_where_its_caller_reads_it(monkeypatch, capsys, verb):
+def test_openstack_connection_failure_goes_to_stdout_for_queries_and_to_stderr_for_changes(monkeypatch, capsys, verb):
     def fail(**_given):
         raise auth.ConnectFailure("no way")
 

@@ -74,30 +74,30 @@ def run(operation, has, asks=ASKS):
 
 
 @pytest.mark.parametrize("operation", [*OPERATIONS])
-def test_what_is_as_it_should_be_is_left_alone(operation):
+def test_openstack_operations_change_nothing_if_the_project_is_already_configured(operation):
     assert run(operation, converged()).idle
 
 
 @pytest.mark.parametrize("has", [tenant(), tenant(foreign(), ports=nodes(pairs=(PAIR,)), floating=(on_vip(),))])
-def test_where_nothing_is_ours_nothing_is_removed(has):
+def test_openstack_cleanup_removes_nothing_if_the_project_has_no_managed_resources(has):
     assert run(cloud.remove_cloud_resources, has).idle
 
 
 @pytest.mark.parametrize("operation", ALL)
 @pytest.mark.parametrize("has", [None, bare(), tenant(ours("10.0.0.249"), groups=(group(),))])
-def test_only_the_control_machine_asks_and_does_anything(monkeypatch, asked, operation, has):
+def test_openstack_operations_send_no_query_or_change_from_cluster_nodes(monkeypatch, asked, operation, has):
     monkeypatch.setattr(cloud, "is_control_host", lambda: False)
     assert run(operation, has).idle
     assert asked == []
 
 
 @pytest.mark.parametrize("operation", ALL)
-def test_what_is_not_understood_is_refused(operation):
+def test_openstack_operations_are_refused_if_the_response_cannot_be_parsed(operation):
     assert "cannot parse OpenStack" in run(operation, None).refused
 
 
 @pytest.mark.parametrize("operation", ALL)
-def test_a_cloud_that_does_not_answer_is_refused_with_its_problem(operation):
+def test_openstack_operations_are_refused_with_the_connection_error_if_the_cloud_is_unreachable(operation):
     problem = "cloud 'lab' is not reached (it's down): is the service up? Then run this again"
     (command,) = run(operation, Cloud(problem=problem)).commands
     done = execute(command)
@@ -118,14 +118,16 @@ def test_a_cloud_that_does_not_answer_is_refused_with_its_problem(operation):
         ),
     ],
 )
-def test_a_refusal_of_the_decision_is_said_and_nothing_is_sent(operation, has, words):
+def test_openstack_operation_with_a_conflicting_or_missing_resource_is_refused_and_sends_no_request(
+    operation, has, words
+):
     done = run(operation, has)
     assert words in done.refused
     assert not done.stdin
 
 
 @pytest.mark.parametrize(("operation", "decide"), OPERATIONS.items())
-def test_the_requests_go_to_standard_input_and_the_command_line_names_only_the_cloud(operation, decide):
+def test_openstack_operations_pass_their_requests_on_stdin_and_not_on_the_command_line(operation, decide):
     has = replace(
         bare(), ports=(*nodes(), ours(), ours("10.0.0.249", id="port-former")), groups=(group(rules=frozenset()),)
     )
@@ -140,7 +142,7 @@ def test_the_requests_go_to_standard_input_and_the_command_line_names_only_the_c
     assert json.loads(done.stdin)
 
 
-def test_what_the_operation_sends_is_what_neutron_applies():
+def test_virtual_ip_port_operation_results_in_neutron_requests_to_create_and_tag_the_port():
     said = []
 
     def request(path, verb, json, headers):
@@ -154,7 +156,7 @@ def test_what_the_operation_sends_is_what_neutron_applies():
     assert said[0][2]["port"]["fixed_ips"] == [{"subnet_id": "sub-red", "ip_address": VIP}]
 
 
-def test_a_cloud_that_nobody_described_fails_with_a_sentence_and_no_traceback(tmp_path):
+def test_cloud_missing_from_clouds_yaml_fails_with_a_message_and_no_traceback(tmp_path):
     (command,) = run(cloud.vip_port, bare()).commands
     inherited = {key: value for key, value in os.environ.items() if not key.startswith("OS_")}
     done = execute(command, cwd=tmp_path, env=inherited | {"HOME": str(tmp_path), "XDG_CONFIG_HOME": str(tmp_path)})
@@ -164,7 +166,7 @@ def test_a_cloud_that_nobody_described_fails_with_a_sentence_and_no_traceback(tm
     assert done.stdout == ""
 
 
-def test_one_look_is_good_for_all_operations_of_a_stage(asked):
+def test_openstack_is_queried_once_for_all_operations_that_change_nothing(asked):
     for operation in OPERATIONS:
         run(operation, converged())
     assert len(asked) == 1
@@ -177,13 +179,13 @@ def test_one_look_is_good_for_all_operations_of_a_stage(asked):
     }
 
 
-def test_after_a_change_openstack_is_asked_again(asked):
+def test_openstack_is_queried_again_after_a_change(asked):
     run(cloud.address_pairs, replace(converged(), ports=(*nodes(), ours())))
     assert run(cloud.address_pairs, converged()).idle
     assert len(asked) == 2
 
 
-def test_another_stage_another_cloud_and_other_wishes_are_looked_at_anew(asked, monkeypatch):
+def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(asked, monkeypatch):
     for stage in ("prepare", "execute"):
         at_stage(monkeypatch, stage)
         run(cloud.vip_port, converged())
@@ -201,13 +203,15 @@ def test_another_stage_another_cloud_and_other_wishes_are_looked_at_anew(asked, 
     ("operation", "security_group", "groups"),
     [(cloud.vip_port, None, False), (cloud.vip_port, "web", True), (cloud.remove_cloud_resources, None, True)],
 )
-def test_security_groups_are_looked_at_where_they_matter(asked, operation, security_group, groups):
+def test_openstack_security_groups_are_queried_only_if_one_is_configured_or_during_cleanup(
+    asked, operation, security_group, groups
+):
     run(operation, converged(), replace(ASKS, security_group=security_group))
     assert [one["groups"] for one in asked] == [groups]
 
 
 @pytest.mark.parametrize("dry", [True, False])
-def test_a_dry_run_says_what_it_would_ask_for_and_what_it_refuses(monkeypatch, dry):
+def test_only_a_dry_run_lists_planned_openstack_requests_and_errors_in_its_final_notes(monkeypatch, dry):
     sentences = []
     monkeypatch.setattr(cloud, "add_final_note", sentences.append)
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(["--dry"] if dry else [])])

@@ -48,7 +48,7 @@ def seen(project, floating_ip=None, groups=True):
     return parse_project(json.dumps(neutron.query_project(project, WANTED.addresses, WANTED.tag, floating_ip, groups)))
 
 
-def test_what_is_observed_is_read():
+def test_neutron_networks_subnets_ports_floating_ips_and_security_groups_are_parsed():
     whole = {"name": "vip", "device_owner": "o", "device_id": "d", "description": "x", "tags": ["t"]}
     whole |= {"allowed_address_pairs": [{"ip_address": "10.9.0.1"}], "security_groups": ["g"]}
     whole |= {"port_security_enabled": False, "revision_number": 3}
@@ -101,14 +101,14 @@ def lists(**damage):
         lists(ports=[raw_port("p", VIP, tags=5)]),
     ],
 )
-def test_a_damaged_answer_is_an_error_and_no_empty_project(text):
+def test_malformed_openstack_response_is_an_error_and_not_an_empty_project(text):
     assert len(parse_project(lists()).ports) == 1
     with pytest.raises(ProbeError, match="not in the expected form"):
         parse_project(text)
 
 
 @pytest.mark.parametrize("groups", [True, False])
-def test_only_ports_at_the_addresses_and_with_our_tag_are_asked_for(groups):
+def test_openstack_port_query_is_limited_to_the_clusters_addresses_and_tag(groups):
     project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": []}])
     assert len(seen(project, groups=groups).groups) == groups
     ports = [params for path, params in project.asked if path == "/ports"]
@@ -116,14 +116,14 @@ def test_only_ports_at_the_addresses_and_with_our_tag_are_asked_for(groups):
     assert sorted(ports, key=repr) == [at, {"tags": "webha-hacloud"}]
 
 
-def test_the_wanted_floating_ips_holder_is_looked_up_wherever_it_is():
+def test_openstack_query_also_fetches_the_port_that_uses_the_configured_floating_ip():
     ips = [raw_floating("p"), raw_floating("x", "192.0.2.9"), raw_floating(None, "192.0.2.8")]
     project = Project(floatingips=ips, holders=[raw_port("p", "10.0.0.7")])
     assert [port.id for port in seen(project, "192.0.2.1").ports] == ["p"]
     assert [params["id"] for _, params in project.asked if "id" in params] == ["p"]
 
 
-def test_a_rule_for_others_opens_nothing_to_anyone():
+def test_egress_ipv6_and_source_restricted_security_group_rules_are_ignored():
     rules = [raw_rule(direction="egress"), raw_rule(ethertype="IPv6"), raw_rule(remote_ip_prefix="10.0.0.0/8")]
     project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": rules}])
     assert seen(project).groups[0].rules == frozenset()
@@ -136,11 +136,11 @@ def test_a_rule_for_others_opens_nothing_to_anyone():
         ({"remote_address_group_id": "a"}, set()),
     ],
 )
-def test_from_anywhere_is_what_neutron_takes_for_it(rule, rules):
+def test_security_group_rule_counts_as_public_for_source_0_0_0_0_but_not_for_an_address_group(rule, rules):
     project = Project(security_groups=[{"id": "g", "name": "web", "security_group_rules": [raw_rule(**rule)]}])
     assert seen(project).groups[0].rules == rules
 
 
-def test_an_allocated_address_is_known_by_its_description_where_the_tag_is_missing():
+def test_cleanup_deletes_an_untagged_floating_ip_that_has_the_clusters_description():
     project = Project(floatingips=[raw_floating(None, description=WANTED.description)])
     assert [one.verb for one in plan_full_removal(seen(project), WANTED)] == ["DELETE"]

@@ -49,12 +49,12 @@ def opened(requests):
     }
 
 
-def test_the_rules_are_the_web_from_anywhere_and_the_rest_among_the_members():
+def test_security_group_opens_web_ports_to_everyone_and_cluster_ports_only_to_members():
     assert build_group_rules(ASKS, "sg") == RULES
     assert build_group_rules(replace(ASKS, https="self-signed"), "sg") == RULES | {Rule("tcp", 443, 443, None)}
 
 
-def test_nobodys_port_is_never_opened():
+def test_security_group_does_not_open_the_database_client_port():
     closed = [port for port in list_stack_ports(5410) if port.source == "database_sources"]
     assert closed
     assert not [
@@ -62,7 +62,7 @@ def test_nobodys_port_is_never_opened():
     ]
 
 
-def test_a_group_is_made_tagged_and_then_given_its_rules():
+def test_missing_security_group_is_created_and_tagged_and_then_gets_its_rules():
     (made,) = plan_security_group(with_groups(group(id="x", name="other")), ASKS)
     assert asked([made]) == [("POST", "/security-groups")]
     assert made.body == {"security_group": {"name": "web", "description": "webha-hacloud"}}
@@ -72,12 +72,12 @@ def test_a_group_is_made_tagged_and_then_given_its_rules():
 
 
 @pytest.mark.parametrize("extra", [frozenset(), OF_AN_ADMIN])
-def test_a_group_with_its_rules_is_left_as_it_is_and_so_are_an_admins(extra):
+def test_security_group_with_all_required_rules_is_unchanged_and_keeps_manually_added_rules(extra):
     assert plan_security_group(with_groups(group(rules=RULES | extra)), ASKS) == []
 
 
 @pytest.mark.parametrize("missing", sorted(RULES, key=repr))
-def test_only_the_missing_rule_is_added(missing):
+def test_only_the_missing_rule_is_added_to_an_existing_security_group(missing):
     requests = plan_security_group(with_groups(group(rules=RULES - {missing} | OF_AN_ADMIN)), ASKS)
     assert opened(requests) == {missing}
     assert len(requests) == 1
@@ -85,22 +85,22 @@ def test_only_the_missing_rule_is_added(missing):
 
 
 @pytest.mark.parametrize("near", [Rule("tcp", 80, 80, "sg"), Rule("udp", 80, 80, None), Rule("tcp", 80, 81, None)])
-def test_a_rule_that_is_nearly_it_is_not_it(near):
+def test_security_group_rule_is_added_if_the_existing_one_differs_in_source_protocol_or_port_range(near):
     cloud = with_groups(group(rules=RULES - {Rule("tcp", 80, 80, None)} | {near}))
     assert opened(plan_security_group(cloud, ASKS)) == {Rule("tcp", 80, 80, None)}
 
 
 @pytest.mark.parametrize("change", [{"tags": frozenset()}, {"description": "mine"}])
-def test_our_group_is_known_by_its_tag_or_its_description(change):
+def test_managed_security_group_is_recognized_by_its_tag_or_its_description(change):
     assert find_managed_group(with_groups(group(**change)), ASKS) == group(**change)
 
 
-def test_the_tag_that_is_missing_is_put_on():
+def test_managed_security_group_without_its_tag_is_tagged_again():
     assert asked(plan_security_group(with_groups(group(tags=frozenset({"x"}))), ASKS)) == [TAGGED]
 
 
 @pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_somebody_elses_group_of_that_name_is_refused(decide):
+def test_unmanaged_security_group_with_the_configured_name_is_refused(decide):
     theirs = group(description="the shop's", tags=frozenset({"webha-other"}))
     sentence = refusal(decide, with_groups(theirs), ASKS)
     assert "'web' exists but is not managed here" in sentence
@@ -108,16 +108,16 @@ def test_somebody_elses_group_of_that_name_is_refused(decide):
 
 
 @pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_two_groups_of_that_name_are_refused(decide):
+def test_two_security_groups_with_the_configured_name_are_refused(decide):
     assert "2 security groups are named 'web'" in refusal(decide, with_groups(group(), group(id="sg2")), ASKS)
 
 
 @pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_where_no_group_is_asked_for_none_is_touched(decide):
+def test_security_groups_are_not_touched_if_none_is_configured(decide):
     assert decide(with_groups(group(rules=frozenset())), WANTED) == []
 
 
-def test_the_group_is_attached_beside_those_that_are_there():
+def test_security_group_is_attached_to_node_ports_in_addition_to_their_existing_groups():
     first, second, third = nodes(groups=("default", "ssh"))
     cloud = with_groups(group(), ports=(third, replace(second, groups=("sg", "default")), first))
     requests = plan_group_attachments(cloud, ASKS)
@@ -128,11 +128,11 @@ def test_the_group_is_attached_beside_those_that_are_there():
 
 
 @pytest.mark.parametrize("change", [{"groups": ("sg",)}, {"groups": ("default", "sg")}, {"secured": False}])
-def test_a_port_that_has_the_group_or_no_port_security_is_left_as_it_is(change):
+def test_security_group_is_not_attached_to_a_port_that_already_has_it_or_has_no_port_security(change):
     assert plan_group_attachments(with_groups(group(), ports=nodes(**change)), ASKS) == []
 
 
-def test_a_group_that_is_not_there_yet_cannot_be_attached():
+def test_attaching_a_security_group_that_does_not_exist_yet_is_refused():
     assert "'web' is not there yet" in refusal(plan_group_attachments, with_groups(), ASKS)
 
 
@@ -145,7 +145,7 @@ def test_a_group_that_is_not_there_yet_cannot_be_attached():
         plan_previous_vip_removal,
     ],
 )
-def test_where_openstack_did_not_answer_its_problem_is_the_refusal(decide):
+def test_openstack_connection_error_stops_security_group_and_cleanup_planning_with_that_error(decide):
     assert refusal(decide, Cloud(problem="cloud x is not reached"), ASKS) == "cloud x is not reached"
 
 
@@ -167,11 +167,11 @@ THEIRS = {
 
 @pytest.mark.parametrize("decide", [plan_full_removal, plan_previous_vip_removal])
 @pytest.mark.parametrize("cloud", [Cloud(), tenant(), tenant(**THEIRS)])
-def test_where_nothing_is_ours_nothing_is_taken_away(decide, cloud):
+def test_openstack_cleanup_leaves_resources_of_other_clusters_and_users_untouched(decide, cloud):
     assert decide(cloud, ASKS) == []
 
 
-def test_an_address_that_we_allocated_is_given_back():
+def test_openstack_cleanup_deletes_floating_ips_allocated_for_the_cluster():
     cloud = tenant(foreign(), floating=(on_vip(tags={WANTED.tag}), floating("172.22.206.2", tags={WANTED.tag})))
     assert asked(plan_full_removal(cloud, WANTED)) == [
         ("DELETE", "/floatingips/id-172.22.206.1"),
@@ -179,7 +179,7 @@ def test_an_address_that_we_allocated_is_given_back():
     ]
 
 
-def test_an_address_that_we_associated_is_released_and_stays_the_projects():
+def test_openstack_cleanup_disassociates_a_preexisting_floating_ip_but_does_not_delete_it():
     release, untag = plan_full_removal(
         tenant(foreign(), floating=(on_vip(tags={"prod", WANTED.associated_tag}),)), WANTED
     )
@@ -189,20 +189,20 @@ def test_an_address_that_we_associated_is_released_and_stays_the_projects():
 
 
 @pytest.mark.parametrize("where", [elsewhere, floating])
-def test_an_address_that_somebody_moved_since_stays_there_and_loses_our_tag(where):
+def test_openstack_cleanup_only_untags_a_floating_ip_that_was_moved_off_the_virtual_ip(where):
     cloud = tenant(floating=(where(tags={WANTED.associated_tag}),))
     assert asked(plan_full_removal(cloud, WANTED)) == [
         ("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud-associated")
     ]
 
 
-def test_an_address_that_we_allocated_and_somebody_uses_by_now_is_theirs_and_loses_our_tag():
+def test_openstack_cleanup_only_untags_an_allocated_floating_ip_that_another_instance_now_uses():
     cloud = tenant(instance("db", "10.0.0.7"), floating=(elsewhere(tags={WANTED.tag}),))
     assert asked(plan_full_removal(cloud, WANTED)) == [("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud")]
 
 
 @pytest.mark.parametrize("changes", [{}, {"tags": frozenset()}, {"description": "mine", "name": "mine"}])
-def test_our_port_is_removed_by_its_tag_or_its_description(changes):
+def test_openstack_cleanup_deletes_virtual_ip_ports_recognized_by_tag_or_description(changes):
     assert asked(plan_full_removal(tenant(ours(**changes), former()), WANTED)) == [
         ("DELETE", "/ports/port-vip"),
         ("DELETE", "/ports/port-former"),
@@ -210,7 +210,7 @@ def test_our_port_is_removed_by_its_tag_or_its_description(changes):
 
 
 @pytest.mark.parametrize("decide", [plan_full_removal, plan_previous_vip_removal])
-def test_a_port_of_ours_that_a_machine_uses_now_is_not_removed(decide):
+def test_openstack_cleanup_keeps_a_managed_port_that_an_instance_now_uses(decide):
     used = former(owner="compute:nova", device="machine-9")
     assert ("DELETE", "/ports/port-former") not in asked(decide(tenant(ours(), used), WANTED))
 
@@ -221,7 +221,7 @@ def paired(*has, words=(PAIR_TAG,)):
 
 
 @pytest.mark.parametrize("form", [VIP, f"{VIP}/32"])
-def test_our_pair_is_taken_off_and_others_stay(form):
+def test_openstack_cleanup_removes_only_the_virtual_ip_from_allowed_address_pairs(form):
     (request,) = plan_full_removal(paired("10.9.0.0/16", form, "10.0.0.25", words=(PAIR_TAG, "webha-other")), WANTED)
     assert asked([request]) == [("PUT", "/ports/port-nodoha")]
     assert request.body == {"port": {"allowed_address_pairs": [*pairs("10.9.0.0/16", "10.0.0.25")]}}
@@ -229,7 +229,7 @@ def test_our_pair_is_taken_off_and_others_stay(form):
     assert asked(request.then) == [("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")]
 
 
-def test_the_pairs_of_all_our_vips_are_taken_off_at_once():
+def test_openstack_cleanup_removes_current_and_previous_virtual_ip_address_pairs_in_one_request():
     (request,) = plan_full_removal(paired(FORMER, VIP, "10.9.0.1", words=(PAIR_TAG, FORMER_TAG)), WANTED)
     assert request.body == {"port": {"allowed_address_pairs": [*pairs("10.9.0.1")]}}
     assert {path for _, path in asked(request.then)} == {
@@ -237,12 +237,12 @@ def test_the_pairs_of_all_our_vips_are_taken_off_at_once():
     }
 
 
-def test_where_somebody_took_the_pair_off_our_tag_follows():
+def test_openstack_cleanup_removes_the_leftover_tag_of_a_manually_removed_address_pair():
     assert asked(plan_full_removal(paired("10.9.0.1"), WANTED)) == [("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")]
 
 
 @pytest.mark.parametrize("mark", [{"tags": frozenset()}, {"description": ""}])
-def test_our_group_is_detached_from_every_port_and_removed(mark):
+def test_openstack_cleanup_detaches_the_managed_security_group_from_all_ports_and_deletes_it(mark):
     first, second, third = nodes(groups=("default", "sg", "ssh"))
     cloud = with_groups(
         group(**mark), group(id="x", name="shop", tags=frozenset(), description=""), ports=(first, second, third)
@@ -253,7 +253,7 @@ def test_our_group_is_detached_from_every_port_and_removed(mark):
     assert asked([removed]) == [("DELETE", "/security-groups/sg")]
 
 
-def test_a_former_vips_port_and_pairs_are_left_over_and_the_present_ones_are_not():
+def test_changing_the_virtual_ip_removes_only_the_previous_ones_openstack_port_and_address_pairs():
     first, *others = paired(VIP, FORMER, "10.9.0.1", words=(PAIR_TAG, FORMER_TAG)).ports
     cloud = tenant(ours(), former(), ports=(first, *others), floating=(on_vip(tags={WANTED.tag}),), groups=(group(),))
     pair, port = plan_previous_vip_removal(cloud, WANTED)
@@ -262,5 +262,5 @@ def test_a_former_vips_port_and_pairs_are_left_over_and_the_present_ones_are_not
     assert asked([port]) == [("DELETE", "/ports/port-former")]
 
 
-def test_a_former_vips_adopted_port_is_left_as_it_is():
+def test_changing_the_virtual_ip_keeps_the_previous_ones_manually_created_openstack_port():
     assert plan_previous_vip_removal(tenant(ours(), foreign(FORMER, id="port-former")), WANTED) == []

@@ -53,7 +53,7 @@ def virtual(ports):
         (("10.9.0.0/16", RANGE), OURS, ["10.9.0.0/16", VIP]),
     ],
 )
-def test_one_run_gives_every_node_the_plain_address_and_the_next_changes_nothing(has, tags, left):
+def test_allowed_address_pairs_get_the_virtual_ip_without_a_netmask_for_ovn_in_a_single_run(has, tags, left):
     before = nodes(mac="02:00:0a:00:00:01", pairs=tuple(map(pair, has)), tags=tags)
     ports = after(before, plan_address_pairs(tenant(ports=before), WANTED))
     assert virtual(ports)
@@ -61,14 +61,14 @@ def test_one_run_gives_every_node_the_plain_address_and_the_next_changes_nothing
     assert plan_address_pairs(tenant(ports=ports), WANTED) == []
 
 
-def test_a_pair_of_somebodys_for_another_hardware_address_stays():
+def test_allowed_address_pair_with_another_mac_address_is_kept_when_the_virtual_ip_pair_is_updated():
     theirs = pair(RANGE, "02:99")
     before = nodes(mac="02:00:0a:00:00:01", pairs=(theirs, pair(RANGE)), tags=OURS)
     for port in after(before, plan_address_pairs(tenant(ports=before), WANTED)):
         assert port.pairs == (theirs, pair(VIP))
 
 
-def test_a_reset_takes_our_pair_and_leaves_somebodys_range_beside_it():
+def test_openstack_cleanup_removes_the_virtual_ip_address_pair_but_keeps_an_unmanaged_range():
     ports = nodes(mac="02:00:0a:00:00:01", pairs=(pair(RANGE), pair(VIP)), tags=OURS)
     requests = plan_full_removal(tenant(ports=ports), WANTED)
     assert asked(requests) == [("PUT", f"/ports/{port.id}") for port in ports]

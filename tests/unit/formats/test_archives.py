@@ -35,19 +35,19 @@ def zipped(path, files, separator="/", mode=0o644):
 
 
 @pytest.mark.parametrize("folder", ["mysite/", "./mysite/", "/var/www/mysite/", "var/www/mysite/", "./", "", "web/"])
-def test_the_folders_around_a_site_do_not_matter(tmp_path, folder):
+def test_site_is_found_in_an_archive_regardless_of_its_enclosing_directories(tmp_path, folder):
     path = tar(tmp_path / "site.gz", below(folder, DRUPAL))
     assert read_archive_version(path) == "11.1.9"
     assert unpacked(sent(path)) == DRUPAL
 
 
 @pytest.mark.parametrize("suffix", ["tar", "gz", "bz2", "xz"])
-def test_an_archive_that_the_nodes_can_read_is_sent_as_it_is(tmp_path, suffix):
+def test_tar_archive_in_a_format_the_nodes_can_read_is_uploaded_without_repacking(tmp_path, suffix):
     path = tar(tmp_path / f"site.{suffix}", below("mysite/", DRUPAL))
     assert sent(path) == path
 
 
-def test_a_zip_is_taken_also_one_of_windows(tmp_path):
+def test_zip_archive_of_a_site_is_accepted_with_unix_or_windows_path_separators(tmp_path):
     for number, separator in enumerate("/\\"):
         path = zipped(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
         assert read_archive_version(path) == "11.1.9"
@@ -55,7 +55,7 @@ def test_a_zip_is_taken_also_one_of_windows(tmp_path):
         (tmp_path / "cache" / "sent.tar.unpacked").rename(tmp_path / f"before{number}")
 
 
-def test_a_program_of_the_site_can_be_run_afterwards(tmp_path):
+def test_executable_file_in_a_zip_archive_stays_executable_after_repacking(tmp_path):
     path = sent(zipped(tmp_path / "site.zip", below("mysite/", DRUPAL)))
     with tarfile.open(path) as archive:
         assert {one.name: one.mode for one in archive if "vendor" in one.name} == {
@@ -64,7 +64,7 @@ def test_a_program_of_the_site_can_be_run_afterwards(tmp_path):
         }
 
 
-def test_zstd_and_what_a_browser_compressed_once_more_are_taken(tmp_path):
+def test_zstd_and_doubly_gzipped_site_archives_are_accepted_unless_truncated(tmp_path):
     plain = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
     twice = tmp_path / "twice.tar.gz"
     twice.write_bytes(gzip.compress(gzip.compress(plain.read_bytes())))
@@ -79,7 +79,7 @@ def test_zstd_and_what_a_browser_compressed_once_more_are_taken(tmp_path):
         sent(tmp_path / "cut.tar.zst")
 
 
-def test_what_a_mac_adds_stays_out(tmp_path):
+def test_macos_metadata_files_are_removed_from_a_site_archive(tmp_path):
     files = below("mysite/", DRUPAL)
     notes = {
         "._mysite": "\x00",
@@ -92,7 +92,7 @@ def test_what_a_mac_adds_stays_out(tmp_path):
     assert "web/._kept" in unpacked(sent(tar(tmp_path / "own.gz", files | own)))
 
 
-def test_hard_links_and_sparse_files_are_files(tmp_path):
+def test_hard_link_in_a_site_archive_becomes_a_file_and_is_refused_if_its_target_is_missing(tmp_path):
     path = tar(tmp_path / "site.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "mysite/web/index.php"})
     assert unpacked(sent(path)) == DRUPAL | {"web/again.php": "<?php"}
     lost = tar(tmp_path / "lost.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "elsewhere/index.php"})
@@ -101,7 +101,7 @@ def test_hard_links_and_sparse_files_are_files(tmp_path):
 
 
 @pytest.mark.parametrize("form", ["gnu", "posix"])
-def test_a_sparse_file_comes_whole(tmp_path, form):
+def test_sparse_file_in_a_site_archive_is_unpacked_with_its_full_content(tmp_path, form):
     for name, text in DRUPAL.items():
         (tmp_path / "mysite" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "mysite" / name).write_text(text)
@@ -112,7 +112,7 @@ def test_a_sparse_file_comes_whole(tmp_path, form):
     assert unpacked(sent(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
 
 
-def test_of_an_archive_that_was_added_to_the_last_file_counts(tmp_path):
+def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
     path = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
     (tmp_path / "mysite").mkdir()
     (tmp_path / "mysite" / "composer.json").write_text("newer")
@@ -120,7 +120,7 @@ def test_of_an_archive_that_was_added_to_the_last_file_counts(tmp_path):
     assert unpacked(sent(path)) == DRUPAL | {"composer.json": "newer"}
 
 
-def test_a_link_in_the_place_of_the_uploads_is_left_out_and_another_one_refused(tmp_path):
+def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outside_symlinks(tmp_path):
     files = below("mysite/", DRUPAL)
     path = tar(
         tmp_path / "site.gz", files, links={"mysite/web/sites/default/files": "/srv/files", "mysite/web/a": "index.php"}
@@ -131,7 +131,7 @@ def test_a_link_in_the_place_of_the_uploads_is_left_out_and_another_one_refused(
         sent(path)
 
 
-def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
+def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_outside_symlinks(tmp_path):
     folder = tmp_path / "mine"
     for name, text in DRUPAL.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -160,13 +160,13 @@ def test_a_folder_with_such_links_is_packed_or_refused_alike(tmp_path):
         (b"something else" * 100, "is not an archive of a known format"),
     ],
 )
-def test_what_is_no_archive_is_named(tmp_path, content, words):
+def test_file_that_is_not_a_supported_archive_is_refused_with_its_detected_type(tmp_path, content, words):
     (tmp_path / "brought").write_bytes(content)
     with pytest.raises(ReleaseError, match=words):
         find_application_root(tmp_path / "brought")
 
 
-def test_a_zip_that_cannot_be_read_says_why(tmp_path):
+def test_truncated_or_password_protected_zip_is_refused_with_the_reason(tmp_path):
     path = zipped(tmp_path / "site.zip", below("mysite/", DRUPAL))
     (tmp_path / "cut.zip").write_bytes(path.read_bytes()[:-40])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
@@ -178,7 +178,7 @@ def test_a_zip_that_cannot_be_read_says_why(tmp_path):
         find_application_root(tmp_path / "locked.zip")
 
 
-def test_a_tar_that_lost_its_end_or_a_header_is_not_taken_for_a_shorter_one(tmp_path):
+def test_tar_archive_that_is_truncated_or_has_a_corrupt_header_is_refused_as_damaged(tmp_path):
     whole = tar(tmp_path / "site.tar", below("mysite/", DRUPAL)).read_bytes()
     for number, content in enumerate((whole[: 512 * 8], whole[: 512 * 8] + b"\xff" * 512 + whole[512 * 9 :])):
         (tmp_path / str(number)).write_bytes(content)
@@ -201,7 +201,7 @@ def test_a_tar_that_lost_its_end_or_a_header_is_not_taken_for_a_shorter_one(tmp_
         ),
     ],
 )
-def test_other_applications_are_found_alike(tmp_path, app, files):
+def test_wordpress_and_plain_php_sites_are_found_in_an_archive_but_not_accepted_as_drupal(tmp_path, app, files):
     path = tar(tmp_path / "site.gz", below("./public_html/", files))
     assert unpacked(sent(path, app)) == files
     with pytest.raises(ReleaseError, match=r"is (PHP|WordPress)|has no"):

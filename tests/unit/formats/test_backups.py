@@ -67,7 +67,7 @@ def list_sent(contents, tmp_path):
         ((*nest("web", WP), "ssl/a.key", "backup/db.sql"), WORDPRESS, WP),
     ],
 )
-def test_only_the_site_is_sent_as_code(pack, tmp_path, capsys, *, names, app, code):
+def test_only_the_sites_code_is_deployed_from_a_hosting_backup(pack, tmp_path, capsys, *, names, app, code):
     assert list_sent(find_application_root(pack(names), app), tmp_path) == set(code)
     assert f"becomes the site's code ({app.title}); not sent: " in capsys.readouterr().err
 
@@ -82,30 +82,30 @@ def test_only_the_site_is_sent_as_code(pack, tmp_path, capsys, *, names, app, co
         (*nest("public_html", ("index.php", "files/2026/a.jpg")), "mail/1"),
     ],
 )
-def test_only_the_uploads_become_public(pack, tmp_path, names):
+def test_only_the_uploads_directory_of_a_hosting_backup_is_imported_as_public_files(pack, tmp_path, names):
     assert list_sent(read_uploads_archive(pack(names)).held, tmp_path) == {"2026/a.jpg"}
 
 
 @pytest.mark.parametrize("folder", ["private", "web/sites/default/private"])
-def test_private_files_are_found_apart_from_the_uploads(pack, tmp_path, folder):
+def test_private_files_in_a_site_backup_are_imported_separately_from_public_uploads(pack, tmp_path, folder):
     path = pack((*PROJECT, "web/sites/default/files/a.jpg", f"{folder}/b.pdf", "vendor/a/private/c"))
     private = read_uploads_archive(path, private=True)
     assert list_sent(private.held, tmp_path) == {"b.pdf"}
     assert private.checksum != read_uploads_archive(path).checksum
 
 
-def test_a_hosters_keys_are_not_taken_for_private_files(pack):
+def test_tls_keys_in_a_cpanel_backup_are_not_imported_as_the_sites_private_files(pack):
     with pytest.raises(ReleaseError, match="has no folder named private"):
         read_uploads_archive(pack(CPANEL), private=True)
 
 
 @pytest.mark.parametrize("names", [CPANEL, DRUSH, (*PROJECT, "backup.sql"), (*WP, "wp-content/mysql.sql")])
-def test_the_sites_dump_is_found(pack, tmp_path, names):
+def test_database_dump_is_found_inside_a_hosting_backup(pack, tmp_path, names):
     assert gzip.decompress(dumps.prepare_dump(pack(names), tmp_path / "cache").path.read_bytes()) == DUMP
     assert len(list((tmp_path / "cache").iterdir())) == 1
 
 
-def test_several_candidates_are_listed(pack, tmp_path):
+def test_hosting_backup_with_several_sites_upload_directories_or_dumps_is_refused_with_a_list(pack, tmp_path):
     path = pack((*CPANEL, *nest("backup-1/homedir/public_html/other.test", WP), "backup-1/mysql/user_other.sql"))
     with pytest.raises(ReleaseError, match=r"2 sites \(WordPress in \S+public_html, WordPress in \S+other.test\)"):
         find_application_root(path, WORDPRESS)
@@ -119,12 +119,12 @@ def test_several_candidates_are_listed(pack, tmp_path):
     ("names", "words"),
     [(CPANEL, "is WordPress in "), (nest("wordpress", WP), "set it to 'wordpress'"), (DRUSH, "composer install")],
 )
-def test_what_was_found_instead_of_drupal_is_named(pack, names, words):
+def test_archive_without_a_complete_drupal_site_is_refused_with_a_hint_about_its_contents(pack, names, words):
     with pytest.raises(ReleaseError, match=words):
         find_application_root(pack(names), DRUPAL)
 
 
-def test_an_unpacked_backup_gives_its_site_with_the_scripts_that_pages_load(tmp_path):
+def test_packing_an_unpacked_backup_keeps_theme_node_modules_but_drops_build_tools(tmp_path):
     served, tools = "web/themes/a/node_modules/b.js", ("node_modules/c.js", "web/core/node_modules/d.js")
     for name in (*nest("home/site", (*PROJECT, served, *tools)), "home/mail/1"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -142,7 +142,7 @@ def test_an_unpacked_backup_gives_its_site_with_the_scripts_that_pages_load(tmp_
         ("MAX_DEPTH", "nested more than 2 deep"),
     ],
 )
-def test_an_archive_beyond_a_limit_is_refused(pack, monkeypatch, limit, words):
+def test_archive_with_too_many_files_bytes_or_directory_levels_is_refused(pack, monkeypatch, limit, words):
     monkeypatch.setattr(normalized_tar, limit, 2)
     with pytest.raises(ReleaseError, match=words):
         read_uploads_archive(pack(CPANEL))
@@ -166,7 +166,7 @@ HEADER = (
     ],
     ids=range(7),
 )
-def test_a_spoiled_dump_is_refused(tmp_path, monkeypatch, content, words):
+def test_garbled_truncated_or_oversized_database_dump_is_refused(tmp_path, monkeypatch, content, words):
     monkeypatch.setattr(dumps, "MAX_LINE_BYTES", 10_000)
     (tmp_path / "dump").write_bytes(content)
     with pytest.raises(ReleaseError, match=words):
@@ -183,7 +183,7 @@ def test_a_spoiled_dump_is_refused(tmp_path, monkeypatch, content, words):
     ],
     ids=["tablespaces", "GTIDs", "PHP", "ssh"],
 )
-def test_a_tools_message_is_dropped_wherever_it_is(tmp_path, message):
+def test_warnings_from_mysqldump_php_or_ssh_are_removed_from_anywhere_in_a_dump(tmp_path, message):
     first, second = TABLE % "├▒ or ñ".encode(), TABLE % b"b"
     (tmp_path / "dump").write_bytes(message + first + message + second + message)
     converted = gzip.decompress(dumps.prepare_dump(tmp_path / "dump", tmp_path).path.read_bytes())
@@ -191,13 +191,13 @@ def test_a_tools_message_is_dropped_wherever_it_is(tmp_path, message):
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_a_dump_given_as_uploads_is_named(tmp_path, encoding):
+def test_database_dump_given_as_uploads_is_refused_with_the_right_option(tmp_path, encoding):
     (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
     with pytest.raises(ReleaseError, match="is a database dump: give it as --data database="):
         read_uploads_archive(tmp_path / "dump")
 
 
-def test_a_damaged_member_of_a_zip_is_found_before_anything_is_sent(tmp_path):
+def test_uploads_zip_with_a_corrupt_file_is_refused_before_transfer(tmp_path):
     with zipfile.ZipFile(tmp_path / "files.zip", "w") as archive:
         archive.writestr("files/a.txt", "intact")
     (tmp_path / "files.zip").write_bytes((tmp_path / "files.zip").read_bytes().replace(b"intact", b"broken"))
@@ -205,12 +205,12 @@ def test_a_damaged_member_of_a_zip_is_found_before_anything_is_sent(tmp_path):
         read_uploads_archive(tmp_path / "files.zip")
 
 
-def test_an_old_dump_beside_the_current_one_is_not_guessed(pack, tmp_path):
+def test_backup_with_an_old_and_a_current_database_dump_is_refused_as_ambiguous(pack, tmp_path):
     with pytest.raises(ReleaseError, match="2 dumps"):
         dumps.prepare_dump(pack((*nest("public_html", (*WP, "db.sql")), "old/2019.sql")), tmp_path)
 
 
 @pytest.mark.parametrize("text", ["Íñigo", "cafÃ© MÃ¼ller"])
-def test_text_that_only_resembles_garbling_is_accepted(tmp_path, text):
+def test_dump_text_that_only_resembles_an_encoding_error_is_accepted(tmp_path, text):
     (tmp_path / "dump").write_bytes(TABLE % text.encode())
     assert text.encode() in gzip.decompress(dumps.prepare_dump(tmp_path / "dump", tmp_path).path.read_bytes())

@@ -60,11 +60,11 @@ def convert(tmp_path: Path, content: bytes) -> bytes:
         (f"{HASH}_installer-backup.php", "installer.php", f"{HASH}_archive.zip", "dup-installer-bootlog__1.txt"),
     ],
 )
-def test_duplicators_installer_is_not_deployed(deploy, installer):
+def test_installer_files_of_the_wordpress_duplicator_plugin_are_not_deployed(deploy, installer):
     assert deploy((*CODE, *installer), WORDPRESS) == set(CODE)
 
 
-def test_an_owners_script_named_installer_is_deployed(deploy):
+def test_sites_own_installer_php_is_deployed_if_it_is_not_from_the_duplicator_plugin(deploy):
     assert "installer.php" in deploy((*CODE, "installer.php"), WORDPRESS)
 
 
@@ -87,7 +87,7 @@ PUBLIC_HTML = ("public_html/index.php", "public_html/core/lib/Drupal.php", "vend
         ((f"{UPDRAFT}-db.gz", f"{UPDRAFT}-plugins.zip", f"{UPDRAFT}-uploads2.zip"), WORDPRESS, "UpdraftPlus"),
     ],
 )
-def test_an_unsupported_site_is_refused_by_name(deploy, names, app, message):
+def test_unsupported_site_version_or_layout_is_refused_with_a_specific_explanation(deploy, names, app, message):
     with pytest.raises(ReleaseError, match=message):
         deploy(names, app)
 
@@ -96,7 +96,7 @@ def test_drupal_7_can_still_be_deployed_as_plain_php(deploy):
     assert deploy(DRUPAL_7, PHP) == set(DRUPAL_7)
 
 
-def test_a_hosting_accounts_composer_file_does_not_hide_a_complete_drupal(deploy):
+def test_composer_json_in_a_hosting_accounts_home_does_not_hide_the_drupal_site_in_public_html(deploy):
     site = ("index.php", "core/lib/Drupal.php", "vendor/autoload.php")
     assert deploy((*nest("public_html", site), "composer.json"), DRUPAL) == set(site)
 
@@ -113,7 +113,9 @@ WPRESS = b"package.json".ljust(255, b"\0") + b"2".ljust(14, b"\0") + b"179000000
 @pytest.mark.parametrize(
     ("content", "name"), [(WPRESS, "All-in-One WP Migration"), (b"<A><V>5.0.0</V><C>true</C></A>", "Duplicator")]
 )
-def test_a_plugins_own_archive_format_is_named(tmp_path, option, content, name):
+def test_proprietary_archive_of_a_wordpress_migration_plugin_is_refused_with_the_plugins_name(
+    tmp_path, option, content, name
+):
     (tmp_path / "backup").write_bytes(content)
     with pytest.raises(ReleaseError, match=f"file of {name}.*use the old site's folder"):
         READERS[option](tmp_path / "backup")
@@ -124,7 +126,7 @@ def test_a_plugins_own_archive_format_is_named(tmp_path, option, content, name):
     ("name", "members"),
     [("renamed.zip", ("themes/index.php", "themes/a/a.php")), (f"{UPDRAFT}-others.zip", ("index.php", "cache/a"))],
 )
-def test_a_part_of_an_updraftplus_backup_is_named(tmp_path, option, name, members):
+def test_partial_updraftplus_backup_is_refused_with_the_plugins_name(tmp_path, option, name, members):
     with pytest.raises(ReleaseError, match="UpdraftPlus"):
         READERS[option](write_zip(tmp_path / name, *members))
 
@@ -134,7 +136,7 @@ def test_the_uploads_of_an_updraftplus_backup_are_imported(tmp_path):
     assert read_uploads_archive(path).held.names == {"2026/a.jpg"}
 
 
-def test_a_zip_with_deflate64_is_not_called_damaged(tmp_path):
+def test_deflate64_zip_is_refused_as_unsupported_with_a_command_to_unpack_it(tmp_path):
     path = write_zip(tmp_path / "files.zip", "files/a.jpg")
     content = bytearray(path.read_bytes())
     content[8] = content[content.index(b"PK\x01\x02") + 10] = 9  # the method, in both headers
@@ -152,7 +154,7 @@ def test_a_zip_with_deflate64_is_not_called_damaged(tmp_path):
         (".", {"2026-01/b.jpg", "files/c.pdf"}),
     ],
 )
-def test_the_uploads_keep_their_paths(tmp_path, folder, names):
+def test_imported_uploads_keep_their_relative_paths(tmp_path, folder, names):
     assert read_uploads_archive(tar(tmp_path / "f.gz", dict.fromkeys(nest(folder, names), "a"))).held.names == names
 
 
@@ -165,7 +167,7 @@ def test_the_uploads_keep_their_paths(tmp_path, folder, names):
         (("media/a.jpg",), r"only media: .* tar -C FOLDER -czf files\.tar\.gz \."),
     ],
 )
-def test_files_that_may_not_be_public_uploads_are_refused(tmp_path, names, message):
+def test_uploads_archive_that_may_contain_private_files_or_code_is_refused(tmp_path, names, message):
     with pytest.raises(ReleaseError, match=message):
         read_uploads_archive(tar(tmp_path / "f.gz", dict.fromkeys(names, "a")))
 
@@ -184,7 +186,9 @@ FOREIGN_KEY = b"ALTER TABLE `t`\nADD CONSTRAINT `k` FOREIGN KEY (`a`) REFERENCES
     ],
     ids=["Duplicator", "Duplicator Pro", "WP Migrate", "WP Migrate, translated, with many foreign keys"],
 )
-def test_a_plugins_dump_is_accepted_only_with_its_last_lines(tmp_path_factory, header, footer):
+def test_dump_from_a_wordpress_migration_plugin_is_refused_if_its_end_marker_is_missing(
+    tmp_path_factory, header, footer
+):
     assert DUMP in convert(tmp_path_factory.mktemp("whole"), header + DUMP + footer)
     with pytest.raises(ReleaseError, match="is incomplete"):
         convert(tmp_path_factory.mktemp("cut"), header + DUMP)
@@ -195,7 +199,9 @@ def test_a_plugins_dump_is_accepted_only_with_its_last_lines(tmp_path_factory, h
     ("text", "code_page"),
     [("Привет", "cp866"), ("żółć", "cp852"), ("ığüş", "cp857"), ("Γειά", "cp737"), ("ąčę", "cp775"), ("שלום", "cp862")],
 )
-def test_text_is_refused_only_if_a_windows_console_garbled_it(tmp_path_factory, encoding, text, code_page):
+def test_non_ascii_dump_text_is_refused_only_if_a_windows_console_garbled_it(
+    tmp_path_factory, encoding, text, code_page
+):
     intact, garbled = (TABLE.decode() % row for row in (text, text.encode().decode(code_page)))
     assert text.encode() in convert(tmp_path_factory.mktemp("intact"), intact.encode(encoding))
     with pytest.raises(ReleaseError, match="Windows PowerShell changed it"):
@@ -203,5 +209,5 @@ def test_text_is_refused_only_if_a_windows_console_garbled_it(tmp_path_factory, 
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_a_russian_word_whose_cp866_bytes_are_valid_utf8_is_accepted(tmp_path, encoding):
+def test_dump_with_a_russian_word_whose_cp866_bytes_are_valid_utf8_is_accepted(tmp_path, encoding):
     assert "тип".encode() in convert(tmp_path, (TABLE.decode() % "тип").encode(encoding))

@@ -87,7 +87,7 @@ def measure_least_peak(reader: str, top: Path, count: int) -> int:
 
 
 @pytest.mark.parametrize("reader", READERS)
-def test_a_larger_input_needs_no_more_memory(tmp_path, reader):
+def test_memory_use_of_archive_and_dump_readers_barely_grows_with_the_number_of_files_or_rows(tmp_path, reader):
     command = [sys.executable, "-m", __name__, reader, tmp_path]
     few, many = map(int, subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout.split())
     assert many - few < OF_ONE * (MANY - FEW)

@@ -15,30 +15,30 @@ def inventory_of(folder, **addresses):
     return folder
 
 
-def test_two_nodes_with_one_address(tmp_path):
+def test_deploy_refuses_two_nodes_with_the_same_address(tmp_path):
     root = inventory_of(tmp_path, nodoha="10.0.0.133", nodoha2="10.0.0.134", nodoha3="10.0.0.134")
     assert "nodoha2 and nodoha3 have the same address 10.0.0.134" in refused("deploy.py", root=root)
 
 
-def test_fewer_than_three_nodes(tmp_path):
+def test_deploy_refuses_fewer_than_three_nodes(tmp_path):
     root = inventory_of(tmp_path, nodoha="10.0.0.133", nodoha2="10.0.0.134")
     assert "2 node(s)" in refused("deploy.py", root=root)
 
 
-def test_a_run_limited_to_one_node():
+def test_galera_step_refuses_a_run_limited_to_one_node():
     assert "leaves out nodoha2, nodoha3. A run needs every node" in refused("tasks/galera.py", limit=["nodoha"])
 
 
-def test_a_vip_outside_the_subnet():
+def test_deploy_refuses_a_virtual_ip_outside_the_nodes_subnet():
     assert "vip 10.9.0.1 is outside the nodes' subnet" in refused("deploy.py", vip="10.9.0.1")
 
 
-def test_a_vip_that_somebody_else_answers_for():
+def test_deploy_refuses_a_virtual_ip_that_another_machine_already_uses():
     told = everywhere(answer("machine", vip="02:00:0a:00:00:01"))
     assert "vip 10.0.0.1 is already used by 02:00:0a:00:00:01" in refused("deploy.py", told, vip="10.0.0.1")
 
 
-def test_too_little_memory_and_disk_and_a_port_that_a_stranger_holds():
+def test_deploy_reports_low_memory_low_disk_space_and_an_occupied_port_in_one_refusal():
     held = 'tcp LISTEN 0 1 0.0.0.0:4567 0.0.0.0:* users:(("python3",pid=700,fd=3))'
     told = {"nodoha2": [answer("machine", listeners=held)]}
     said = refused("deploy.py", told, minimum_ram_mb=999999999, minimum_disk_mb=999999999)
@@ -48,11 +48,11 @@ def test_too_little_memory_and_disk_and_a_port_that_a_stranger_holds():
     assert "nodoha2: port 4567 (Galera) is in use by python3" in said
 
 
-def test_a_reset_without_the_clusters_name_or_of_a_layer_that_is_none():
+def test_reset_is_refused_without_the_cluster_name_as_confirmation_or_with_an_unknown_layer():
     assert "--data confirm=hacloud" in refused("tasks/reset.py")
     assert "no layer nonsense" in refused("tasks/reset.py", **CLUSTER, layer="nonsense")
 
 
 @pytest.mark.parametrize(("step", "first"), [("vip", "cluster"), ("drupal", "galera"), ("gluster", "hosts")])
-def test_a_step_before_the_one_that_it_needs(step, first):
+def test_deploy_step_run_before_its_prerequisite_is_refused_and_names_the_step_to_run_first(step, first):
     assert f"run tasks/{first}.py first" in refused(f"tasks/{step}.py", at="")

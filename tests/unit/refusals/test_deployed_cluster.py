@@ -14,21 +14,21 @@ def deployed(file, told=None, **data):
 
 
 @pytest.mark.parametrize("task", ["tasks/galera.py", "deploy.py"])
-def test_another_name_of_galeras_cluster(task):
+def test_changing_the_galera_cluster_name_of_a_running_cluster_is_refused(task):
     said = deployed(task, **CLEAR | {"galera_cluster_name": "acme"})
     assert "nothing was changed on any node:" in said
     assert "galera_cluster_name" in said
 
 
 @pytest.mark.parametrize("task", ["tasks/cluster.py", "deploy.py"])
-def test_another_port_of_corosync(task):
+def test_changing_the_corosync_port_of_a_running_cluster_is_refused(task):
     said = deployed(task, corosync_port=5407, **CLEAR)
     assert "nothing was changed on any node:" in said
     assert SAME in said
 
 
 @pytest.mark.parametrize("task", ["tasks/galera.py", "tasks/cluster.py"])
-def test_a_node_of_another_address(task, tmp_path):
+def test_changing_a_nodes_address_in_a_running_cluster_is_refused_with_a_hint_to_the_nodes_task(task, tmp_path):
     for name in ("tasks", "group_data", "templates"):
         (tmp_path / name).symlink_to(ROOT / name)
     text = (ROOT / "inventory.py").read_text()
@@ -39,7 +39,7 @@ def test_a_node_of_another_address(task, tmp_path):
     assert "'pyinfra inventory.py tasks/nodes.py'" in said
 
 
-def test_a_password_for_the_databases_root_is_said_with_its_way_out():
+def test_galera_step_reports_a_denied_mariadb_root_login_and_does_not_suggest_bootstrapping():
     shut = ("ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)", 1)
     told = everywhere(answer("galera", CONVERGED, status=shut))
     said = deployed("tasks/galera.py", told, at="Galera: a primary component exists", **CLEAR)
@@ -47,27 +47,27 @@ def test_a_password_for_the_databases_root_is_said_with_its_way_out():
     assert "galera_new_cluster" not in said
 
 
-def test_a_virtual_ip_that_the_firewall_does_not_know():
+def test_virtual_ip_step_is_refused_if_the_firewall_does_not_allow_the_new_address():
     said = deployed("tasks/vip.py", at="VIP: firewall", vip="10.0.0.251")
     assert "port 80 and 443: run tasks/firewall.py with the same data first" in said
 
 
-def test_a_port_of_the_site_that_the_firewall_does_not_know():
+def test_virtual_ip_step_is_refused_if_the_firewall_does_not_allow_port_443():
     rules = answer("firewall", CONVERGED)
     without = "\n".join(line for line in rules.splitlines() if "dport 443 accept" not in line)
     said = deployed("tasks/vip.py", everywhere(without), at="VIP: firewall")
     assert "port 443: run tasks/firewall.py with the same data first" in said
 
 
-def test_a_rotation_of_nothing():
+def test_secret_rotation_is_refused_without_the_part_to_rotate():
     assert "say what to rotate with --data part=" in deployed("tasks/rotate.py")
 
 
-def test_a_rotation_of_the_acme_certificate_is_refused_without_acme():
+def test_acme_certificate_rotation_is_refused_if_acme_is_not_configured():
     assert "so the nodes order no certificate" in deployed("tasks/rotate.py", part="acme")
 
 
-def test_a_replacement_of_no_node_or_of_one_that_is_none():
+def test_node_replacement_is_refused_without_a_node_name_or_with_an_unknown_one():
     assert "say which node's machine is new with --data node=NAME" in deployed("tasks/replace.py")
     assert "node is 'other', but must be one of nodoha, nodoha2, nodoha3" in deployed("tasks/replace.py", node="other")
 
@@ -79,12 +79,12 @@ def belonging(drupal, gluster):
 
 
 @pytest.mark.parametrize("layer", ["drupal", "gluster"])
-def test_a_reset_of_a_site_with_settings_of_its_own(layer):
+def test_reset_is_refused_if_the_site_has_an_unmanaged_settings_php(layer):
     own = belonging({"settings": "foreign\napp drupal"}, {"brick_site": "release\nown-settings"})
     assert "settings.php" in deployed("tasks/reset.py", own, **CLUSTER, layer=layer)
 
 
 @pytest.mark.parametrize("layer", ["drupal", "gluster"])
-def test_a_reset_of_files_that_we_did_not_put_there(layer):
+def test_reset_is_refused_if_the_volume_has_site_files_that_webha_did_not_deploy(layer):
     unmarked = belonging({"release": ""}, {"brick_site": "settings"})
     assert "did not put there" in deployed("tasks/reset.py", unmarked, **CLUSTER, layer=layer)

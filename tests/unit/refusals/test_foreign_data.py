@@ -12,44 +12,44 @@ def of_nodoha2(**changed):
     return {"nodoha2": [answer("galera", installed="/usr/sbin/mariadbd", **changed)]}
 
 
-def test_files_at_the_bricks_path_are_no_brick_and_those_at_the_docroot_are_not_hidden():
+def test_deploy_is_refused_if_the_brick_directory_or_document_root_already_has_files():
     told = {"nodoha3": [answer("gluster", brick="foreign", brick_holds="photo", under="index.html")]}
     said = refused("deploy.py", told)
     assert "nodoha3: /gluster has files of no volume (photo)" in said
     assert f"nodoha3: {DOCROOT} has files that exist on this node only (index.html)" in said
 
 
-def test_a_folder_that_is_no_brick_is_not_reset():
+def test_reset_refuses_to_erase_a_directory_that_is_not_a_gluster_brick():
     told = {"nodoha3": [answer("belongings", within="gluster", brick="foreign", brick_holds="photo")]}
     said = refused("tasks/reset.py", told, **CLUSTER, gluster_brick="/data")
     assert "nodoha3: /data is not a brick of fs_ha (photo)" in said
 
 
-def test_another_corosync_cluster_is_named():
+def test_deploy_refuses_a_node_that_belongs_to_another_corosync_cluster():
     told = {"nodoha": [answer("cluster", configuration="totem {\n    cluster_name: shop\n}")]}
     assert "nodoha: this node belongs to the cluster 'shop', not to 'hacloud'" in refused("deploy.py", told)
 
 
 @pytest.mark.parametrize("task", ["deploy.py", "tasks/galera.py"])
 @pytest.mark.parametrize("unit", ["inactive", "active"])
-def test_databases_of_ones_own_are_not_joined_over(task, unit):
+def test_node_with_its_own_databases_is_refused_before_joining_galera(task, unit):
     said = refused(task, of_nodoha2(databases=f"{THEIRS}d shop", unit=unit))
     assert "nodoha2: has databases of its own (shop) and was never in the cluster" in said
     assert "nothing was changed on any node" in said
 
 
-def test_databases_that_lie_elsewhere_are_seen():
+def test_galera_step_refuses_a_node_with_a_nonstandard_mariadb_data_directory():
     said = refused("tasks/galera.py", of_nodoha2(places="data /srv/db"))
     assert "nodoha2: mariadbd keeps its data in /srv/db" in said
 
 
-def test_a_file_that_is_not_mariadbs_is_seen():
+def test_galera_step_refuses_a_node_with_a_foreign_file_in_the_mariadb_data_directory():
     said = refused("tasks/galera.py", of_nodoha2(databases=f"{THEIRS}f shop.sql"))
     assert "that are not MariaDB's (shop.sql)" in said
 
 
 @pytest.mark.parametrize("suite", ["trixie-bare", CONVERGED])
-def test_databases_of_ones_own_are_not_reset(suite):
+def test_reset_refuses_to_erase_databases_that_webha_did_not_create(suite):
     told = {"nodoha2": [answer("belongings", suite, within="galera", databases=f"{THEIRS}d shop")]}
     said = refused("tasks/reset.py", told, suite=suite, **CLUSTER)
     assert "nodoha2: /var/lib/mysql holds data that pyinfra-webha did not make (shop)" in said

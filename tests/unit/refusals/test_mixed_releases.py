@@ -22,26 +22,26 @@ def told(upgrade=""):
     }
 
 
-def test_a_deploy_refuses_them_before_any_change():
+def test_deploy_refuses_nodes_with_different_debian_releases_before_any_change():
     assert SAID in refused("deploy.py", told())
 
 
 @pytest.mark.parametrize("step", ["cluster", "gluster", "vip"])
-def test_so_does_each_step_that_decides_something_for_the_cluster(step):
+def test_cluster_gluster_and_vip_steps_refuse_nodes_with_different_debian_releases(step):
     assert SAID in refused(f"tasks/{step}.py", told())
 
 
-def test_not_while_an_upgrade_is_under_way():
+def test_different_debian_releases_are_tolerated_while_an_upgrade_is_in_progress():
     said = refused("tasks/guards.py", told("under way"), minimum_ram_mb=999999999)
     assert "of memory" in said
     assert "Debian" not in said
 
 
-def test_not_in_a_restore(monkeypatch):
+def test_different_debian_releases_are_tolerated_during_a_restore(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "inventory.py", "tasks/restore.py"])
     assert "Debian" not in refused("tasks/guards.py", told(), minimum_ram_mb=999999999)
 
 
-def test_an_unknown_release_is_no_other_one():
+def test_node_with_an_unknown_debian_release_does_not_count_as_a_release_mismatch():
     assert find_mixed_release_problems({"a": 13, "b": None, "c": 13}) == []
     assert find_mixed_release_problems({"a": 12, "b": 12}) == []

@@ -19,7 +19,7 @@ def run(project, **data):
     return refused("tasks/cloud.py", told, suite=CONVERGED, at="", openstack_cloud="lab", **data)
 
 
-def test_an_instances_port_at_the_address():
+def test_cloud_step_refuses_a_virtual_ip_that_belongs_to_an_openstack_instance():
     theirs = next(one for one in SEEN["ports"] if one["name"] == "nodoha3")
     at = [{**theirs["fixed_ips"][0], "ip_address": "10.0.0.66"}]
     theirs = {**theirs, "id": "theirs", "name": "theirs", "fixed_ips": at}
@@ -28,7 +28,7 @@ def test_an_instances_port_at_the_address():
     assert "choose another vip" in said
 
 
-def test_a_floating_ip_in_use():
+def test_cloud_step_refuses_a_floating_ip_that_is_associated_with_another_port():
     elsewhere = next(one for one in SEEN["ports"] if one["name"] == "nodoha3")
     floating = {**SEEN["floatingips"][0], "port_id": elsewhere["id"], "fixed_ip_address": "10.0.0.135", "tags": []}
     said = run({**SEEN, "floatingips": [floating]})
@@ -36,5 +36,5 @@ def test_a_floating_ip_in_use():
 
 
 @pytest.mark.parametrize("problem", ["cloud 'nowhere' is not in clouds.yaml", "cloud 'down' is not reached"])
-def test_a_cloud_that_is_not_known_or_not_reached(problem):
+def test_cloud_step_refuses_an_unknown_or_unreachable_openstack_cloud(problem):
     assert problem in run({"problem": problem})

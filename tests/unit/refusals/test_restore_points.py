@@ -19,18 +19,18 @@ def run(task, told=None, at="Backup: repository exists", target=TARGET, **more):
     return refused(f"tasks/{task}.py", told, suite=CONVERGED, at=at, backup_target=target, **more)
 
 
-def test_a_place_that_is_none():
+def test_backup_is_refused_if_the_target_directory_does_not_exist():
     said = run("backup", everywhere(answer("points", CONVERGED, target="absent")), target="/srv/nowhere")
     assert "nodoha, nodoha2, nodoha3: /srv/nowhere (backup_target) does not exist" in said
 
 
-def test_a_target_that_is_gone():
+def test_backup_is_refused_if_a_previously_used_target_has_lost_its_repository():
     begun = json.dumps({"begun": TARGET})
     said = run("backup", everywhere(answer("points", CONVERGED, target="empty", state=begun)))
     assert "has no repository: is the disk or share mounted?" in said
 
 
-def test_a_folder_that_not_all_share():
+def test_backup_is_refused_if_the_target_directory_is_not_shared_by_all_nodes():
     """Who makes the repository sees it, the others do not: it is taken away again."""
     new = everywhere(answer("points", CONVERGED, target="empty", state="{}"))
     programs = {'"do": "begin"': "made", "/config": "no", "rm -rf -- ": ""}
@@ -38,7 +38,7 @@ def test_a_folder_that_not_all_share():
     assert "/srv/each is not the same folder on all nodes: nodoha2, nodoha3 do not see what nodoha writes there" in said
 
 
-def test_a_table_comes_back_over_a_site_where_that_is_confirmed():
+def test_restoring_a_table_over_a_live_site_requires_confirmation():
     said = run("restore", at="Restore: data from", programs={'"do": "points"': "[]"}, table="users", point="c1d17da3")
     assert "--data confirm=hacloud" in said
 
@@ -51,7 +51,7 @@ def test_a_table_comes_back_over_a_site_where_that_is_confirmed():
         ("backup", "Backup: repository exists", "begin"),
     ],
 )
-def test_what_a_nodes_program_fails_with_is_said(task, at, do):
+def test_backup_restore_and_drill_show_the_nodes_error_about_a_damaged_repository(task, at, do):
     """As with a damaged pack, another password, or no point from before the time that was asked for."""
     told = {name: [answer("releases", CONVERGED, holds=("", 0 if name == "nodoha" else 1))] for name in NAMES}
     if task == "backup":
@@ -61,7 +61,7 @@ def test_what_a_nodes_program_fails_with_is_said(task, at, do):
     assert f"{TARGET} is damaged: pack 1" in run(task, told, at, programs=programs, **wish)
 
 
-def test_a_time_before_all_points():
+def test_restore_to_a_time_before_the_oldest_restore_point_is_refused():
     with pytest.raises(BackupError) as error:
         select_restore_point([RestorePoint("c1d17da3", "2026-11-29T10:00:00Z", "ha")], "latest", before=1577836800)
     programs = {'"do": "restore"': f"!{error.value}", '"do": "make"': "c1d17da3"}

@@ -24,7 +24,7 @@ def given(tmp_path):
     return tried
 
 
-def test_one_of_another_name_key_or_time(given):
+def test_https_certificate_with_a_wrong_name_a_wrong_key_or_a_past_expiry_date_is_refused(given):
     now = datetime.now(UTC)
     authority = certificates.generate_ca("theirs", now)
     pair = certificates.issue_certificate(authority, [NAME], now)

@@ -17,7 +17,7 @@ def of_nodoha2(within="", **changed):
     return {"nodoha2": [answer("status", CONVERGED, within=within, **changed)]}
 
 
-def test_nothing_of_that_is_said_of_nodes_as_they_were():
+def test_status_reports_no_firewall_page_or_certificate_problem_for_unmodified_nodes():
     """What is said comes of one node's answers in the place of all."""
     found = said()
     for words in (
@@ -30,7 +30,7 @@ def test_nothing_of_that_is_said_of_nodes_as_they_were():
         assert words not in found
 
 
-def test_a_node_without_a_firewall_or_with_other_rules():
+def test_status_reports_a_missing_flushed_or_modified_firewall():
     open_ = said(of_nodoha2("firewall", text="", loaded=("", 1)))
     assert "nodoha2: its database, volume and cluster are open to the whole network" in open_
     assert "its rules were flushed" not in open_
@@ -38,17 +38,17 @@ def test_a_node_without_a_firewall_or_with_other_rules():
     assert "nodoha2: somebody changed the firewall's rules" in said(of_nodoha2("firewall", in_force=("", 1)))
 
 
-def test_a_unit_that_somebody_took_back():
+def test_status_reports_an_apache_service_that_pacemaker_no_longer_manages():
     shown = "Type=forking\nActiveState=inactive\nSubState=dead\nUnitFileState=disabled"
     assert "nodoha2: apache2.service is not managed by Pacemaker" in said(of_nodoha2(handed=shown))
 
 
-def test_a_page_of_another_site_at_the_virtual_ip():
+def test_status_reports_that_the_virtual_ip_serves_another_sites_page():
     found = said(everywhere(answer("status", CONVERGED, page="200")))
     assert "http://10.0.0.250/ answers 200 with a page that is not this site's" in found
 
 
-def test_a_certificate_that_ends_soon_differs_or_is_lost():
+def test_status_reports_an_expiring_mismatched_or_missing_site_certificate():
     now = datetime.now(UTC)
     old = certificates.issue_certificate(certificates.generate_ca("x", now), [NAME], now - timedelta(days=800))
     held = old[old.index("-----BEGIN CERTIFICATE-----") :]
@@ -59,7 +59,7 @@ def test_a_certificate_that_ends_soon_differs_or_is_lost():
     assert "nodoha2: the site's key and certificate are not there" in found
 
 
-def test_the_page_says_what_the_screen_says_and_a_place_without_a_folder_is_refused_before_any_question(tmp_path):
+def test_status_html_report_shows_the_same_problem_as_the_screen_and_needs_an_existing_directory(tmp_path):
     page = tmp_path / "status.html"
     told = of_nodoha2("firewall", in_force=("", 1))
     screen = refused("tasks/status.py", told, suite=CONVERGED, html=str(page))

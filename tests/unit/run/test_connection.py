@@ -10,7 +10,7 @@ from lab.patience import wait_for_condition
 from webha.run import connection
 
 
-def test_a_tunnel_that_stops_answering_is_closed(monkeypatch):
+def test_ssh_connection_through_a_jump_host_is_closed_when_the_node_stops_answering(monkeypatch):
     monkeypatch.setattr(connection, "PING_INTERVAL_SECONDS", 0.05)
     monkeypatch.setattr(connection, "PING_TIMEOUT_SECONDS", 2)
     near, far = socket.socketpair()

@@ -29,25 +29,27 @@ def of(monkeypatch):
 @pytest.mark.parametrize(
     ("groups", "data"), [({"nodes": NAMES}, {}), ({"web": NAMES, "nodes": ["other"]}, {"nodes_group": "web"})]
 )
-def test_the_nodes_are_a_groups_whose_name_is_a_datum(of, groups, data):
+def test_cluster_nodes_come_from_the_inventory_group_named_by_nodes_group(of, groups, data):
     assert [one.name for one in of(groups, **data).get_cluster_hosts()] == list(NAMES)
     assert (context.is_first_node(), context.is_second_node()) == (False, True)
 
 
 @pytest.mark.parametrize("data", [{}, {"nodes_group": "web"}])
-def test_an_inventory_without_that_group_is_refused_by_its_name(of, data):
+def test_inventory_without_the_nodes_group_is_refused_with_the_groups_name(of, data):
     with pytest.raises(PyinfraError, match=f"no group '{data.get('nodes_group', 'nodes')}'"):
         of({"others": NAMES}, **data).get_cluster_hosts()
 
 
-def test_the_control_machine_is_in_a_group_of_its_own_name_too(of):
+def test_control_machine_comes_from_the_inventory_group_named_by_control_group(of):
     assert of({"control": ["@local"]}).get_control_hosts() == [HOSTS["@local"]]
     assert of({"me": ["@local"]}, control_group="me").get_control_hosts() == [HOSTS["@local"]]
     assert of({}).get_control_hosts() == []
 
 
 @pytest.mark.parametrize(("failed", "percent"), [([NAMES[0]], 0), (NAMES, 0), (["other"], None)])
-def test_a_node_that_fails_stops_the_run_and_another_machine_does_not(monkeypatch, failed, percent):
+def test_failed_cluster_node_stops_the_whole_run_but_a_failed_host_outside_the_cluster_does_not(
+    monkeypatch, failed, percent
+):
     seen = []
     state = SimpleNamespace(config=SimpleNamespace(FAIL_PERCENT=None))
     state.fail_hosts = lambda hosts, _count=None: seen.append((len(hosts), state.config.FAIL_PERCENT))

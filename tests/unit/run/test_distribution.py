@@ -26,17 +26,17 @@ def framed(question, words, status=0):
         ("alpine - ", OsRelease("alpine", None, "")),
     ],
 )
-def test_what_a_login_prints_is_not_taken_for_the_distribution(said, system):
+def test_distribution_fact_parses_the_os_release_despite_a_login_banner(said, system):
     assert Distribution().process([*BANNER, *framed("distribution", [said])]) == system
 
 
 @pytest.mark.parametrize("lines", [BANNER, framed("distribution", ["cannot open /etc/os-release"], 2)])
-def test_a_machine_that_does_not_say_is_unknown(lines):
+def test_distribution_fact_fails_if_os_release_is_missing_from_the_output(lines):
     with pytest.raises(FactProcessError):
         Distribution().process(lines)
 
 
-def test_it_asks_this_machine():
+def test_distribution_fact_command_reports_a_distribution_name_on_the_local_machine():
     done = subprocess.run(["sh", "-c", Distribution().command()], capture_output=True, text=True, check=True)
     assert Distribution().process(done.stdout.splitlines()).name
 
@@ -49,7 +49,7 @@ def on(monkeypatch):
     return is_a
 
 
-def test_only_the_debians_that_it_was_built_for_are_taken(on):
+def test_debian_12_is_accepted_but_debian_11_ubuntu_and_unknown_systems_are_refused(on):
     on(OsRelease("debian", 12, "bookworm"))
     assert (context.get_debian_release(), context.get_debian_codename()) == (12, "bookworm")
     for system, words in (
@@ -62,7 +62,7 @@ def test_only_the_debians_that_it_was_built_for_are_taken(on):
             context.get_debian_release()
 
 
-def test_a_release_without_a_name_fits_no_repository(on):
+def test_os_release_without_version_codename_is_an_error_naming_the_node(on):
     on(OsRelease("debian", None, ""))
     with pytest.raises(PyinfraError, match="nodoha2: /etc/os-release has no VERSION_CODENAME"):
         context.get_debian_codename()
@@ -82,12 +82,12 @@ class TestASecretOfAnotherHost:
 
         return run
 
-    def test_is_the_file_and_not_what_the_login_prints(self, read):
+    def test_secret_file_is_read_from_a_node_without_the_login_banner(self, read):
         assert read([*BANNER, *framed("secret", ["c2VjcmV0"]), "bye"]) == "c2VjcmV0"
 
     @pytest.mark.parametrize(
         "lines", [BANNER, framed("secret", []), framed("secret", ["base64: Permission denied"], 1)]
     )
-    def test_that_cannot_be_read_is_said(self, read, lines):
+    def test_unreadable_secret_file_is_an_error_naming_the_node_and_the_path(self, read, lines):
         with pytest.raises(PyinfraError, match="nodoha: /etc/corosync/authkey cannot be read"):
             read(lines)

@@ -43,14 +43,14 @@ def changed(state):
 
 
 @pytest.mark.parametrize("yes", [True, False])
-def test_a_run_that_changes_nothing_asks_each_node_a_dozen_times_at_most(converged, yes):
+def test_deploy_without_changes_sends_at_most_12_commands_to_each_node(converged, yes):
     assert changed(run(converged, yes=yes)) == set()
     trips = Counter(name for name, _ in converged.sent)
     assert set(trips) == set(NAMES)
     assert max(trips.values()) <= 12, trips
 
 
-def test_of_bare_machines_the_changes_are_shown_before_a_person_agrees(converged):
+def test_deploy_without_yes_gets_through_change_detection_on_machines_without_packages(converged):
     """What only a program tells that the run installs counts as a change."""
     converged.bare, begun = True, []
 
@@ -62,7 +62,7 @@ def test_of_bare_machines_the_changes_are_shown_before_a_person_agrees(converged
     assert begun
 
 
-def test_what_one_node_needs_is_done_there_and_nowhere_else(converged):
+def test_package_missing_on_one_node_is_installed_only_on_that_node(converged):
     converged.missing = {(NAMES[1], "corosync")}
     assert changed(run(converged, "tasks/cluster.py")) == {("Cluster: packages", NAMES[1])}
     (sent,) = [text for _, text in converged.sent if INSTALL in text]
@@ -79,7 +79,7 @@ DEFECTS = [
 
 
 @pytest.mark.parametrize(("kind", "what"), DEFECTS)
-def test_no_change_rests_on_an_old_answer(converged, kind, what):
+def test_deploy_changes_nothing_if_a_defect_is_repaired_by_hand_just_before_its_operation(converged, kind, what):
     """Somebody mends a node behind the run's back, at the last moment: as the operation begins that would do so."""
     defect = {(NAMES[1], what)}
     setattr(converged, kind, defect)
@@ -93,7 +93,7 @@ def test_no_change_rests_on_an_old_answer(converged, kind, what):
 
 
 @pytest.mark.parametrize("point", range(9))
-def test_whenever_somebody_mends_a_node_nothing_is_changed_after_that(converged, point):
+def test_deploy_does_not_install_a_package_that_was_installed_by_hand_during_the_checks(converged, point):
     """At each command that is sent to a node before it would be changed."""
     converged.missing = {(NAMES[1], "corosync")}
 
@@ -106,7 +106,7 @@ def test_whenever_somebody_mends_a_node_nothing_is_changed_after_that(converged,
     assert converged.changes() == []
 
 
-def test_after_a_change_everything_is_asked_again(converged):
+def test_deploy_discards_cached_facts_of_all_nodes_after_a_change_on_one_node(converged):
     """Whoever places one file takes another one away with it, on another node: a later step of the same run sees
     that.
     """
@@ -121,7 +121,7 @@ def test_after_a_change_everything_is_asked_again(converged):
     assert ("Gluster: systemd drop-in for glusterd", NAMES[2]) in changed(run(converged))
 
 
-def test_many_probes_come_back_each_by_itself_and_one_that_hangs_harms_none():
+def test_batched_fact_queries_return_separate_results_even_if_one_query_hangs():
     asked = [
         probe.build_script({"word": "echo it\\'s; echo; printf '%s\\n' \"$((1 + 1))\""}),
         "sleep 9",
@@ -135,7 +135,7 @@ def test_many_probes_come_back_each_by_itself_and_one_that_hangs_harms_none():
     assert probe.parse_answers(said[0])["word"].text == "it's\n\n2"
 
 
-def test_pyinfra_tells_operations_apart_by_the_same_lines_as_ever(monkeypatch):
+def test_fast_stack_inspection_gives_pyinfra_the_same_operation_order_as_the_standard_library(monkeypatch):
     def lines():
         class State:
             current_deploy_filename = __file__

@@ -51,13 +51,13 @@ def control(tmp_path):
     return Control(tmp_path / "control", tmp_path / "nodes")
 
 
-def test_a_successful_run_ends_with_its_summary(control):
+def test_successful_run_prints_its_summary_last(control):
     done = control.run(SUMMARY)
     assert done.code == 0
     assert done.err.endswith("next        tasks/status.py\na note\n")
 
 
-def test_a_failed_run_ends_with_its_error_and_has_no_summary(control):
+def test_failed_run_prints_its_error_last_and_no_summary(control):
     done = control.run(f'{SUMMARY}refuses(name="The last step")\n')
     assert done.code == 1
     assert "tasks/status.py" not in done.err
@@ -72,7 +72,7 @@ def test_a_failed_run_ends_with_its_error_and_has_no_summary(control):
     ("command", "detail"),
     [("echo many", "unexpected output 'many'"), ("echo no such table >&2; exit 2", "exit status 2: no such table")],
 )
-def test_an_unreadable_fact_is_one_sentence_with_node_command_and_line(control, command, detail, lasting):
+def test_unreadable_fact_is_reported_with_node_command_and_cause_and_no_traceback(control, command, detail, lasting):
     done = control.run(FACT.format(command=command, lasting=lasting))
     assert done.code == 1
     assert f"cannot read `{command}` on nodoha2: {detail}" in done.err.rpartition("--> Failed in Counting:")[2]

@@ -31,11 +31,11 @@ def create_node(monkeypatch):
 
 
 @pytest.mark.parametrize("login_script", ["", "echo Authorised use only; echo", "printf 'No newline'"])
-def test_only_the_output_of_the_command_is_returned(create_node, login_script):
+def test_remote_command_output_excludes_the_login_banner(create_node, login_script):
     node = create_node(login_script)
     assert remote.run_or_none(node, COMMAND, 60) == ["activating", "{}"]
     assert remote.run_or_raise(node, COMMAND, 60) == "activating\n{}"
 
 
-def test_a_session_that_ends_after_the_banner_has_no_output(create_node):
+def test_remote_command_output_is_empty_if_the_shell_exits_after_the_login_banner(create_node):
     assert remote.run_or_none(create_node("echo Authorised use only; exit 1"), COMMAND, 60) == []

@@ -32,12 +32,12 @@ def lasting(monkeypatch):
     return made
 
 
-def test_a_line_comes_after_five_seconds_and_then_ever_more_seldom(lasting):
+def test_progress_line_of_a_slow_operation_appears_after_5_seconds_and_then_at_growing_intervals(lasting):
     said = [second for second in range(130) if lasting.format_line_if_due(100.0 + second)]
     assert said == [5, 10, 20, 40, 70, 100]
 
 
-def test_it_names_the_operation_and_who_is_at_work(lasting):
+def test_progress_line_names_the_operation_and_the_nodes_that_are_still_busy(lasting):
     assert lasting.format_line_if_due(106.2) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3)"
     lasting.operation_host_success(STATE, NODES["nodoha"], "x")
     assert lasting.format_line_if_due(111.0) == "    11 s: tasks/galera.py | Galera: packages (nodoha3)"
@@ -45,13 +45,13 @@ def test_it_names_the_operation_and_who_is_at_work(lasting):
     assert lasting.format_line_if_due(200.0) is None
 
 
-def test_between_operations_nothing_is_said(lasting):
+def test_no_progress_line_is_printed_between_operations(lasting):
     lasting.operation_end(STATE, "x")
     assert lasting.format_line_if_due(10**9) is None
     assert Progress().format_line_if_due(10**9) is None
 
 
-def test_it_says_how_far_the_operation_is_where_that_is_known(lasting):
+def test_progress_line_includes_the_upload_percentage_until_the_next_operation_starts(lasting):
     Progress.detail = "34 % sent"
     assert (
         lasting.format_line_if_due(106.0) == "    6 s: tasks/galera.py | Galera: packages (nodoha, nodoha3), 34 % sent"

@@ -29,7 +29,7 @@ def pyinfra(folder: Path, *words: str) -> Ended:
 
 
 @pytest.mark.parametrize("yes", [[], ["-y"]])
-def test_a_node_that_fails_ends_the_run_for_all_whoever_presses_enter(tmp_path, yes):
+def test_failure_on_one_node_stops_the_run_on_all_nodes_even_if_the_user_presses_enter(tmp_path, yes):
     (tmp_path / "inventory.py").write_text(INVENTORY)
     (tmp_path / "deploy.py").write_text(DEPLOY)
     run = pyinfra(tmp_path, *yes, "inventory.py", "deploy.py")
@@ -52,7 +52,7 @@ print_report_and_exit(Report(layers={}), None)
 
 
 @pytest.mark.parametrize("files", [("deploy.py", "status.py"), ("status.py", "deploy.py"), ("status.py",)])
-def test_the_status_beside_a_deploy_is_refused_and_alone_it_is_shown(tmp_path, files):
+def test_status_task_runs_alone_but_is_refused_together_with_a_deploy_file(tmp_path, files):
     (tmp_path / "inventory.py").write_text("nodes = [('@fake/one', {})]")
     (tmp_path / "deploy.py").write_text(CHANGES)
     (tmp_path / "status.py").write_text(HEALTHY)
@@ -77,14 +77,14 @@ def test_the_status_beside_a_deploy_is_refused_and_alone_it_is_shown(tmp_path, f
         ("drupal_site_name", "007"),
     ],
 )
-def test_a_name_is_taken_as_it_is_typed_whatever_pyinfra_makes_of_it(monkeypatch, key, text):
+def test_text_setting_on_the_command_line_stays_text_even_if_it_looks_like_a_number_or_boolean(monkeypatch, key, text):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "-y", "--data", f"{key}={text}", "inventory.py", "tasks/restore.py"])
     data = {key: parse_cli_arg(text)}
     assert find_invalid_value_problems(data, command_line.get_raw_cli_data()) == []
     assert getattr(Settings(data, command_line.get_raw_cli_data()), key) == text
 
 
-def test_what_is_a_number_or_in_quotes_stays_that(monkeypatch):
+def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their_types(monkeypatch):
     words = ("site_keep=3", "drupal_install=False", 'point="01234567"', "floating_ip=null")
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(one for word in words for one in ("--data", word)), "a", "b.py"])
     data = {key: parse_cli_arg(text) for key, _, text in (one.partition("=") for one in words)}
@@ -101,6 +101,6 @@ def test_what_is_a_number_or_in_quotes_stays_that(monkeypatch):
         (["inventory.py", "deploy.py", "tasks/status.py"], False),
     ],
 )
-def test_only_the_status_goes_on_without_a_node_unasked(monkeypatch, words, looks):
+def test_run_counts_as_a_status_run_only_if_status_py_is_its_sole_deploy_file(monkeypatch, words, looks):
     monkeypatch.setattr(sys, "argv", ["pyinfra", *words])
     assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == looks

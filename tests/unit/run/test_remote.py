@@ -38,30 +38,30 @@ def ask(monkeypatch):
     return run
 
 
-def test_what_was_given_to_the_operation_is_meant_for_all(ask):
+def test_sudo_options_of_an_operation_apply_to_its_fact_queries_on_all_nodes(ask):
     assert ask({"_sudo": True, "name": "x"}, {"_sudo": False}) == {"_sudo": True, "brick": "/gluster"}
     assert ask({"_sudo": True, "_sudo_user": "root"}, {}) == {"_sudo": True, "_sudo_user": "root", "brick": "/gluster"}
 
 
-def test_what_a_deploy_around_it_was_given_is_too(ask):
+def test_sudo_option_of_the_enclosing_deploy_applies_to_fact_queries_on_all_nodes(ask):
     assert ask(None, {}, {"_sudo": True}) == {"_sudo": True, "brick": "/gluster"}
 
 
-def test_what_is_no_privilege_is_the_operations_own(ask):
+def test_timeout_stdin_and_env_of_an_operation_are_not_passed_to_fact_queries_on_other_nodes(ask):
     assert ask({"_timeout": 5, "_stdin": "secret", "_env": {"A": "1"}, "_sudo": False}, {}) == {"brick": "/gluster"}
 
 
 @pytest.mark.parametrize("own", [True, False])
-def test_what_a_host_has_by_itself_is_its_own(ask, own):
+def test_sudo_setting_of_one_host_is_not_passed_to_fact_queries_on_other_nodes(ask, own):
     """Another one may be reached as root, where this one needs sudo."""
     assert ask({"_sudo": own}, {"_sudo": own}) == {"brick": "/gluster"}
 
 
-def test_outside_of_an_operation_every_host_has_its_own(ask):
+def test_fact_queries_outside_an_operation_do_not_override_each_hosts_sudo_setting(ask):
     assert ask(None, {"_sudo": True}) == {"brick": "/gluster"}
 
 
-def test_a_program_that_is_only_begun_goes_on_after_its_command(tmp_path, monkeypatch):
+def test_node_program_started_in_the_background_outlives_its_command_and_gets_its_request(tmp_path, monkeypatch):
     """It waits at a pipe that is read only after the command has ended."""
     os.mkfifo(pipe := tmp_path / "pipe")
     (tmp_path / "node.py").write_text(f"import sys\nopen({str(pipe)!r}, 'w').write(sys.stdin.read())\n")

@@ -33,7 +33,7 @@ def agent(tmp_path: Path) -> Iterator[Path]:
     process.wait()
 
 
-def test_a_silent_sshd_costs_the_same_with_any_number_of_keys(agent, tmp_path):
+def test_status_login_timeout_for_a_silent_sshd_does_not_grow_with_the_number_of_ssh_agent_keys(agent, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as silent:  # the kernel takes connections, and nobody says a word
         login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent.getsockname()[1], "ssh_look_for_keys": False}
         (tmp_path / "inventory.py").write_text(f"nodes = [('silent', {login})]\ncontrol = ['@local']\n")
@@ -46,7 +46,7 @@ def test_a_silent_sshd_costs_the_same_with_any_number_of_keys(agent, tmp_path):
     assert seconds[1] - seconds[0] < 4 + 3  # the machine may be busy
 
 
-def test_a_login_that_was_given_up_says_no_more(tmp_path):
+def test_status_prints_no_traceback_after_abandoning_a_timed_out_ssh_login(tmp_path):
     """The status goes on for longer than paramiko waits for sshd's first word."""
     with socket.create_server(("127.0.0.1", 0)) as silent:
         login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent.getsockname()[1], "ssh_look_for_keys": False}

@@ -20,7 +20,7 @@ def end(monkeypatch):
     return registered
 
 
-def test_one_block_with_who_holds_the_address_first(end, capsys):
+def test_run_summary_lists_the_virtual_ip_first_and_prints_a_repeated_note_once(end, capsys):
     summary.set_summary_rows(at_risk="two owners")
     summary.set_summary_rows(page="http://10.0.0.250/", log_in="as admin", status="as webha", next="tasks/status.py")
     summary.report_page_served("10.0.0.250", "nodoha2")
@@ -40,20 +40,20 @@ def test_one_block_with_who_holds_the_address_first(end, capsys):
     )
 
 
-def test_what_was_served_before_a_run_that_fails_is_not_said(monkeypatch):
+def test_run_summary_omits_the_site_address_if_the_page_was_only_checked_before_the_changes(monkeypatch):
     monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Prepare))
     summary.set_summary_rows(page="http://10.0.0.250/")
     summary.report_page_served("10.0.0.250", "nodoha2")
     assert summary.list_summary_lines() == [""]
 
 
-def test_a_run_that_did_not_see_the_page_shows_no_address():
+def test_run_summary_shows_only_risks_if_the_run_did_not_check_the_page():
     summary.set_summary_rows(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
     assert summary.list_summary_lines() == ["", "at risk     two owners"]
 
 
 @pytest.mark.parametrize("given", [None, "hidden"])
-def test_where_a_secret_is_said_and_not_the_secret(monkeypatch, given):
+def test_run_summary_says_where_the_admin_password_is_stored_without_printing_it(monkeypatch, given):
     if given:
         monkeypatch.setenv("WEBHA_DRUPAL_ADMIN_PASSWORD", given)
     else:

@@ -83,20 +83,20 @@ def raising(error):
     return behaviour
 
 
-def test_only_the_host_that_comes_last_has_the_answers_of_all_nodes(look):
+def test_query_of_all_nodes_returns_the_answers_only_to_the_last_host_that_finishes(look):
     from_host = look({})
     assert [from_host(name) for name in (NAMES[0], CONTROL, NAMES[2])] == [None] * 3
     assert from_host(NAMES[1]) == dict.fromkeys(NAMES, "hello")
 
 
-def test_the_control_machine_is_waited_for_and_not_asked(look):
+def test_query_of_all_nodes_waits_for_the_control_machine_but_runs_no_command_on_it(look):
     from_host = look({})
     assert [from_host(name) for name in NAMES] == [None] * 3
     assert from_host(CONTROL) == dict.fromkeys(NAMES, "hello")
     assert [name for name, _, _ in look.asked] == list(NAMES)
 
 
-def test_a_node_is_asked_with_the_facts_arguments_and_the_hosts_privileges(look):
+def test_query_of_all_nodes_uses_the_facts_arguments_and_each_hosts_sudo_setting(look):
     look({})(NAMES[0])
     ((_, command, arguments),) = look.asked
     assert command == "echo @@webha-output; echo it"
@@ -104,17 +104,17 @@ def test_a_node_is_asked_with_the_facts_arguments_and_the_hosts_privileges(look)
 
 
 @pytest.mark.parametrize("without", [{"active": NAMES[:2]}, {"limit": NAMES[:2]}])
-def test_a_node_that_is_not_connected_or_left_out_is_none_and_not_waited_for(look, without):
+def test_query_of_all_nodes_does_not_wait_for_a_disconnected_or_excluded_node(look, without):
     from_host = look({}, **{"active": NAMES} | without)
     assert from_host(NAMES[0]) is None
     assert from_host(NAMES[1]) == {NAMES[0]: "hello", NAMES[1]: "hello", NAMES[2]: None}
 
 
-def test_with_no_node_connected_the_control_machine_learns_that_none_answered(look):
+def test_query_of_all_nodes_reports_every_node_as_unknown_if_none_is_connected(look):
     assert look({}, active=(CONTROL,))(CONTROL) == dict.fromkeys(NAMES)
 
 
-def test_a_node_that_hangs_is_none_within_the_limit(look):
+def test_query_of_all_nodes_reports_a_hanging_node_as_unknown_after_the_timeout(look):
     from_host = look({NAMES[0]: lambda: gevent.sleep(scale_timeout(20))}, active=NAMES[:2])
     start = time.monotonic()
     assert from_host(NAMES[0], 0.3) is None
@@ -123,7 +123,9 @@ def test_a_node_that_hangs_is_none_within_the_limit(look):
 
 
 @pytest.mark.parametrize(("session_timeout", "answer"), [(30, "hello"), (0.01, None)])
-def test_a_node_is_waited_for_while_its_login_session_opens(look, monkeypatch, session_timeout, answer):
+def test_query_of_all_nodes_waits_for_a_slow_ssh_login_session_up_to_the_session_timeout(
+    look, monkeypatch, session_timeout, answer
+):
     def answer_late(*_, **__):
         gevent.sleep(1)
         return FRAMES
@@ -151,7 +153,7 @@ def test_a_node_is_waited_for_while_its_login_session_opens(look, monkeypatch, s
         ),
     ],
 )
-def test_a_node_whose_connection_breaks_or_that_says_nonsense_is_none_and_stops_nobody(look, behaviour):
+def test_broken_connection_or_garbled_output_of_one_node_does_not_stop_the_query_of_the_others(look, behaviour):
     from_host = look({NAMES[0]: behaviour}, active=NAMES[:2])
     assert from_host(NAMES[0]) is None
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
@@ -161,21 +163,21 @@ HEALTHY = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("here")})
 BROKEN = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("", ("nobody holds it",))})
 
 
-def test_a_healthy_report_is_shown_and_written_and_ends_the_run_well(capsys, tmp_path):
+def test_healthy_status_report_is_printed_and_saved_as_json_and_exits_with_0(capsys, tmp_path):
     with pytest.raises(SystemExit, match=r"^0$"):
         screen.print_report_and_exit(HEALTHY, str(tmp_path / "report.json"))
     assert capsys.readouterr().out == HEALTHY.format_text(0) + "\n"
     assert json.loads((tmp_path / "report.json").read_text()) == HEALTHY.to_json()
 
 
-def test_a_report_with_problems_is_shown_and_written_before_it_ends_the_run(capsys, tmp_path):
+def test_unhealthy_status_report_is_printed_and_saved_as_json_before_the_run_fails(capsys, tmp_path):
     with pytest.raises(PyinfraError, match=r"^not healthy: vip\. What to do: docs/troubleshooting\.md$"):
         screen.print_report_and_exit(BROKEN, str(tmp_path / "report.json"))
     assert "- nobody holds it" in capsys.readouterr().out
     assert json.loads((tmp_path / "report.json").read_text())["healthy"] is False
 
 
-def test_without_a_file_nothing_is_written(capsys, tmp_path, monkeypatch):
+def test_status_writes_no_file_unless_a_report_path_is_given(capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(SystemExit):
         screen.print_report_and_exit(HEALTHY, None)
@@ -183,7 +185,7 @@ def test_without_a_file_nothing_is_written(capsys, tmp_path, monkeypatch):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_node_whose_sshd_answers_is_slow_and_not_lost(look, monkeypatch):
+def test_query_of_all_nodes_waits_past_the_timeout_for_a_slow_node_whose_sshd_still_answers(look, monkeypatch):
     """Even a command that does nothing takes this node longer than the limit, as it does through sudo on a busy VM."""
     transport = SimpleNamespace(global_request=lambda *_, **__: None, is_active=lambda: True)
     monkeypatch.setattr(survey, "get_ssh_transport", lambda _: transport)

@@ -26,14 +26,14 @@ GOOD = 'nodes = [("@fake/one", {})]\ntitle = "Año"\n'
         (GOOD.encode() + "\N{NO-BREAK SPACE}vip = 1\n".encode(), "line 3: invalid non-printable character U+00A0"),
     ],
 )
-def test_a_file_that_python_cannot_read_is_said_with_its_line(tmp_path, raw, words):
+def test_settings_file_with_an_encoding_or_syntax_error_is_reported_with_the_line_number(tmp_path, raw, words):
     (tmp_path / "all.py").write_bytes(raw)
     said = describe_file_problem(tmp_path / "all.py")
     assert said.startswith(f"{tmp_path}/all.py, {words}") if words else said == ""
 
 
 @pytest.mark.parametrize("file", ["inventory.py", "group_data/all.py", "group_data/nodes.py", "more/x.py"])
-def test_whichever_file_it_is_the_run_ends_without_a_traceback(tmp_path, file):
+def test_inventory_or_group_data_file_that_is_not_utf8_stops_the_run_without_a_traceback(tmp_path, file):
     (tmp_path / "group_data").mkdir()
     (tmp_path / "more").mkdir()
     shutil.copy(ROOT / "config.py", tmp_path)
@@ -63,6 +63,6 @@ def test_whichever_file_it_is_the_run_ends_without_a_traceback(tmp_path, file):
         ("from os import *\na = sep", ""),
     ],
 )
-def test_the_syntax_of_another_language_gets_a_hint(tmp_path, text, hint):
+def test_yaml_or_json_syntax_in_a_settings_file_gets_a_hint_about_the_python_form(tmp_path, text, hint):
     (tmp_path / "all.py").write_text(text)
     assert describe_file_problem(tmp_path / "all.py").rpartition(": ")[2] == hint
