@@ -18,12 +18,12 @@ from webha.cloud.state import Cloud
 from webha.ground.probe import SET_ENGLISH_LOCALE
 
 from ..stubs import execute, perform
-from .test_decisions import PAIR, VIP, WANTED, foreign, instance, nodes, ours, tenant
-from .test_floating_ips import ADDRESS, elsewhere, on_vip
-from .test_neutron import answer
-from .test_security_groups_and_removal import group
+from .test_decisions import DESIRED, PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
+from .test_floating_ips import ADDRESS, floating_ip_on_other_port, floating_ip_on_vip
+from .test_neutron import build_response
+from .test_security_groups_and_removal import build_group
 
-ASKS = replace(WANTED, floating_ip=ADDRESS, security_group="web")
+FULL_DESIRED = replace(DESIRED, floating_ip=ADDRESS, security_group="web")
 OPERATIONS = {
     cloud.vip_port: plan_vip_port,
     cloud.address_pairs: plan_address_pairs,
@@ -32,166 +32,187 @@ OPERATIONS = {
     cloud.floating_ip: cloud_floating.plan_floating_ip,
     cloud.remove_previous_vip: cloud_removal.plan_previous_vip_removal,
 }
-ALL = [pytest.param(one, id=one._inner.__name__) for one in (*OPERATIONS, cloud.remove_cloud_resources)]
+ALL_OPERATIONS = [
+    pytest.param(operation, id=operation._inner.__name__) for operation in (*OPERATIONS, cloud.remove_cloud_resources)
+]
 
 
 @pytest.fixture(autouse=True)
-def nothing_seen_yet(monkeypatch):
+def run_on_control_host_without_cache(monkeypatch):
     cloud._project_cache.clear()
     monkeypatch.setattr(cloud, "is_control_host", lambda: True)
     monkeypatch.setattr(cloud, "get_control_hosts", lambda: [cloud.host])
 
 
 @pytest.fixture
-def asked(monkeypatch):
-    """What the fact was asked, look by look."""
-    looks, command = [], OpenStackProject.command
+def queries(monkeypatch):
+    """The arguments of each query of the OpenStack project."""
+    recorded, command = [], OpenStackProject.command
 
-    def remember(self, **arguments):
-        looks.append(arguments)
+    def record(self, **arguments):
+        recorded.append(arguments)
         return command(self, **arguments)
 
-    monkeypatch.setattr(OpenStackProject, "command", remember)
-    return looks
+    monkeypatch.setattr(OpenStackProject, "command", record)
+    return recorded
 
 
-def at_stage(monkeypatch, stage):
+def set_stage(monkeypatch, stage):
     monkeypatch.setattr(cloud, "state", SimpleNamespace(current_stage=stage))
 
 
-def bare():
-    return tenant(floating=())
+def empty_project():
+    return build_project(floating=())
 
 
-def converged():
+def configured_project():
     port = {"groups": ("default", "sg"), "pairs": (PAIR,)}
-    rules = cloud_groups.build_group_rules(ASKS, "sg")
-    return tenant(ours(), ports=nodes(**port), floating=(on_vip(),), groups=(group(rules=rules),))
+    rules = cloud_groups.build_group_rules(FULL_DESIRED, "sg")
+    return build_project(
+        managed_port(), ports=node_ports(**port), floating=(floating_ip_on_vip(),), groups=(build_group(rules=rules),)
+    )
 
 
-def run(operation, has, asks=ASKS):
-    return perform(operation, "lab", asks, facts={OpenStackProject: has})
+def run_operation(operation, project, desired=FULL_DESIRED):
+    return perform(operation, "lab", desired, facts={OpenStackProject: project})
 
 
 @pytest.mark.parametrize("operation", [*OPERATIONS])
 def test_openstack_operations_change_nothing_if_the_project_is_already_configured(operation):
-    assert run(operation, converged()).idle
-
-
-@pytest.mark.parametrize("has", [tenant(), tenant(foreign(), ports=nodes(pairs=(PAIR,)), floating=(on_vip(),))])
-def test_openstack_cleanup_removes_nothing_if_the_project_has_no_managed_resources(has):
-    assert run(cloud.remove_cloud_resources, has).idle
-
-
-@pytest.mark.parametrize("operation", ALL)
-@pytest.mark.parametrize("has", [None, bare(), tenant(ours("10.0.0.249"), groups=(group(),))])
-def test_openstack_operations_send_no_query_or_change_from_cluster_nodes(monkeypatch, asked, operation, has):
-    monkeypatch.setattr(cloud, "is_control_host", lambda: False)
-    assert run(operation, has).idle
-    assert asked == []
-
-
-@pytest.mark.parametrize("operation", ALL)
-def test_openstack_operations_are_refused_if_the_response_cannot_be_parsed(operation):
-    assert "cannot parse OpenStack" in run(operation, None).refused
-
-
-@pytest.mark.parametrize("operation", ALL)
-def test_openstack_operations_are_refused_with_the_connection_error_if_the_cloud_is_unreachable(operation):
-    problem = "cloud 'lab' is not reached (it's down): is the service up? Then run this again"
-    (command,) = run(operation, Cloud(problem=problem)).commands
-    done = execute(command)
-    assert (done.returncode, done.stderr) == (1, f"refused: {problem}\n")
+    assert run_operation(operation, configured_project()).idle
 
 
 @pytest.mark.parametrize(
-    ("operation", "has", "words"),
+    "project",
     [
-        (cloud.vip_port, tenant(foreign(device="machine-9")), "machine-9"),
-        (cloud.address_pairs, tenant(ports=nodes()[:2]), "nodoha3"),
-        (cloud.security_group, tenant(groups=(group(tags=frozenset(), description=""),)), "not managed here"),
-        (cloud.attach_security_group, tenant(), "not there yet"),
+        build_project(),
+        build_project(unmanaged_port(), ports=node_ports(pairs=(PAIR,)), floating=(floating_ip_on_vip(),)),
+    ],
+)
+def test_openstack_cleanup_removes_nothing_if_the_project_has_no_managed_resources(project):
+    assert run_operation(cloud.remove_cloud_resources, project).idle
+
+
+@pytest.mark.parametrize("operation", ALL_OPERATIONS)
+@pytest.mark.parametrize(
+    "project", [None, empty_project(), build_project(managed_port("10.0.0.249"), groups=(build_group(),))]
+)
+def test_openstack_operations_send_no_query_or_change_from_cluster_nodes(monkeypatch, queries, operation, project):
+    monkeypatch.setattr(cloud, "is_control_host", lambda: False)
+    assert run_operation(operation, project).idle
+    assert queries == []
+
+
+@pytest.mark.parametrize("operation", ALL_OPERATIONS)
+def test_openstack_operations_are_refused_if_the_response_cannot_be_parsed(operation):
+    assert "cannot parse OpenStack" in run_operation(operation, None).refused
+
+
+@pytest.mark.parametrize("operation", ALL_OPERATIONS)
+def test_openstack_operations_are_refused_with_the_connection_error_if_the_cloud_is_unreachable(operation):
+    problem = "cloud 'lab' is not reached (it's down): is the service up? Then run this again"
+    (command,) = run_operation(operation, Cloud(problem=problem)).commands
+    result = execute(command)
+    assert (result.returncode, result.stderr) == (1, f"refused: {problem}\n")
+
+
+@pytest.mark.parametrize(
+    ("operation", "project", "message"),
+    [
+        (cloud.vip_port, build_project(unmanaged_port(device="machine-9")), "machine-9"),
+        (cloud.address_pairs, build_project(ports=node_ports()[:2]), "nodoha3"),
+        (
+            cloud.security_group,
+            build_project(groups=(build_group(tags=frozenset(), description=""),)),
+            "not managed here",
+        ),
+        (cloud.attach_security_group, build_project(), "not there yet"),
         (
             cloud.floating_ip,
-            tenant(ours(), instance("db", "10.0.0.7"), floating=(elsewhere(),)),
+            build_project(managed_port(), instance_port("db", "10.0.0.7"), floating=(floating_ip_on_other_port(),)),
             "floating_ip_takeover",
         ),
     ],
 )
 def test_openstack_operation_with_a_conflicting_or_missing_resource_is_refused_and_sends_no_request(
-    operation, has, words
+    operation, project, message
 ):
-    done = run(operation, has)
-    assert words in done.refused
-    assert not done.stdin
+    result = run_operation(operation, project)
+    assert message in result.refused
+    assert not result.stdin
 
 
-@pytest.mark.parametrize(("operation", "decide"), OPERATIONS.items())
-def test_openstack_operations_pass_their_requests_on_stdin_and_not_on_the_command_line(operation, decide):
-    has = replace(
-        bare(), ports=(*nodes(), ours(), ours("10.0.0.249", id="port-former")), groups=(group(rules=frozenset()),)
+@pytest.mark.parametrize(("operation", "plan"), OPERATIONS.items())
+def test_openstack_operations_pass_their_requests_on_stdin_and_not_on_the_command_line(operation, plan):
+    project = replace(
+        empty_project(),
+        ports=(*node_ports(), managed_port(), managed_port("10.0.0.249", id="port-former")),
+        groups=(build_group(rules=frozenset()),),
     )
-    has = bare() if operation is cloud.vip_port else has
-    done = run(operation, has)
-    (text,) = done.texts
+    project = empty_project() if operation is cloud.vip_port else project
+    result = run_operation(operation, project)
+    (text,) = result.texts
     assert shlex.split(text) == [
         *("sh", "-euc", f'umask 022; {SET_ENGLISH_LOCALE}\nexec "$@"', "webha"),
         *(sys.executable, "-m", "webha.cloud.neutron", "apply", "--cloud", "lab"),
     ]
-    assert json.loads(done.stdin) == json.loads(json.dumps([one.to_json() for one in decide(has, ASKS)]))
-    assert json.loads(done.stdin)
+    assert json.loads(result.stdin) == json.loads(
+        json.dumps([request.to_json() for request in plan(project, FULL_DESIRED)])
+    )
+    assert json.loads(result.stdin)
 
 
 def test_virtual_ip_port_operation_results_in_neutron_requests_to_create_and_tag_the_port():
-    said = []
+    sent = []
 
     def request(path, verb, json, headers):
-        said.append((verb, path, json, headers))
-        return answer(201, {"port": {"id": "p-1"}})
+        sent.append((verb, path, json, headers))
+        return build_response(201, {"port": {"id": "p-1"}})
 
     neutron.send_requests(
-        SimpleNamespace(network=SimpleNamespace(request=request)), json.loads(run(cloud.vip_port, bare()).stdin)
+        SimpleNamespace(network=SimpleNamespace(request=request)),
+        json.loads(run_operation(cloud.vip_port, empty_project()).stdin),
     )
-    assert [(verb, path) for verb, path, *_ in said] == [("POST", "/ports"), ("PUT", "/ports/p-1/tags/webha-hacloud")]
-    assert said[0][2]["port"]["fixed_ips"] == [{"subnet_id": "sub-red", "ip_address": VIP}]
+    assert [(verb, path) for verb, path, *_ in sent] == [("POST", "/ports"), ("PUT", "/ports/p-1/tags/webha-hacloud")]
+    assert sent[0][2]["port"]["fixed_ips"] == [{"subnet_id": "sub-red", "ip_address": VIP}]
 
 
 def test_cloud_missing_from_clouds_yaml_fails_with_a_message_and_no_traceback(tmp_path):
-    (command,) = run(cloud.vip_port, bare()).commands
+    (command,) = run_operation(cloud.vip_port, empty_project()).commands
     inherited = {key: value for key, value in os.environ.items() if not key.startswith("OS_")}
-    done = execute(command, cwd=tmp_path, env=inherited | {"HOME": str(tmp_path), "XDG_CONFIG_HOME": str(tmp_path)})
-    assert done.returncode == 1
-    assert "cloud 'lab' is not in clouds.yaml" in done.stderr
-    assert "Traceback" not in done.stderr
-    assert done.stdout == ""
+    result = execute(command, cwd=tmp_path, env=inherited | {"HOME": str(tmp_path), "XDG_CONFIG_HOME": str(tmp_path)})
+    assert result.returncode == 1
+    assert "cloud 'lab' is not in clouds.yaml" in result.stderr
+    assert "Traceback" not in result.stderr
+    assert result.stdout == ""
 
 
-def test_openstack_is_queried_once_for_all_operations_that_change_nothing(asked):
+def test_openstack_is_queried_once_for_all_operations_that_change_nothing(queries):
     for operation in OPERATIONS:
-        run(operation, converged())
-    assert len(asked) == 1
-    assert asked[0] == {
+        run_operation(operation, configured_project())
+    assert len(queries) == 1
+    assert queries[0] == {
         "cloud": "lab",
-        "addresses": ASKS.addresses,
+        "addresses": FULL_DESIRED.addresses,
         "tag": "webha-hacloud",
         "floating_ip": ADDRESS,
         "groups": True,
     }
 
 
-def test_openstack_is_queried_again_after_a_change(asked):
-    run(cloud.address_pairs, replace(converged(), ports=(*nodes(), ours())))
-    assert run(cloud.address_pairs, converged()).idle
-    assert len(asked) == 2
+def test_openstack_is_queried_again_after_a_change(queries):
+    run_operation(cloud.address_pairs, replace(configured_project(), ports=(*node_ports(), managed_port())))
+    assert run_operation(cloud.address_pairs, configured_project()).idle
+    assert len(queries) == 2
 
 
-def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(asked, monkeypatch):
+def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(queries, monkeypatch):
     for stage in ("prepare", "execute"):
-        at_stage(monkeypatch, stage)
-        run(cloud.vip_port, converged())
-    perform(cloud.vip_port, "other", ASKS, facts={OpenStackProject: converged()})
-    run(cloud.vip_port, converged(), replace(ASKS, floating_ip=None))
-    assert [(one["cloud"], one["floating_ip"]) for one in asked] == [
+        set_stage(monkeypatch, stage)
+        run_operation(cloud.vip_port, configured_project())
+    perform(cloud.vip_port, "other", FULL_DESIRED, facts={OpenStackProject: configured_project()})
+    run_operation(cloud.vip_port, configured_project(), replace(FULL_DESIRED, floating_ip=None))
+    assert [(query["cloud"], query["floating_ip"]) for query in queries] == [
         ("lab", ADDRESS),
         ("lab", ADDRESS),
         ("other", ADDRESS),
@@ -204,18 +225,18 @@ def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(a
     [(cloud.vip_port, None, False), (cloud.vip_port, "web", True), (cloud.remove_cloud_resources, None, True)],
 )
 def test_openstack_security_groups_are_queried_only_if_one_is_configured_or_during_cleanup(
-    asked, operation, security_group, groups
+    queries, operation, security_group, groups
 ):
-    run(operation, converged(), replace(ASKS, security_group=security_group))
-    assert [one["groups"] for one in asked] == [groups]
+    run_operation(operation, configured_project(), replace(FULL_DESIRED, security_group=security_group))
+    assert [query["groups"] for query in queries] == [groups]
 
 
 @pytest.mark.parametrize("dry", [True, False])
 def test_only_a_dry_run_lists_planned_openstack_requests_and_errors_in_its_final_notes(monkeypatch, dry):
-    sentences = []
-    monkeypatch.setattr(cloud, "add_final_note", sentences.append)
+    notes = []
+    monkeypatch.setattr(cloud, "add_final_note", notes.append)
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(["--dry"] if dry else [])])
-    run(cloud.vip_port, bare())
-    run(cloud.address_pairs, Cloud(problem="down"))
-    said = [f"cloud lab, to do: make port vip-hacloud with {VIP}", "cloud lab: down"]
-    assert sentences == (said if dry else [])
+    run_operation(cloud.vip_port, empty_project())
+    run_operation(cloud.address_pairs, Cloud(problem="down"))
+    expected = [f"cloud lab, to do: make port vip-hacloud with {VIP}", "cloud lab: down"]
+    assert notes == (expected if dry else [])

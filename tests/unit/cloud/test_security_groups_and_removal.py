@@ -12,10 +12,20 @@ from webha.cloud.security_groups import (
 from webha.cloud.state import Cloud, Rule, SecurityGroup
 from webha.layers.lists import list_stack_ports
 
-from .test_decisions import VIP, WANTED, asked, foreign, instance, nodes, ours, refusal, tenant
-from .test_floating_ips import elsewhere, floating, former, on_vip
+from .test_decisions import (
+    DESIRED,
+    VIP,
+    build_project,
+    get_refusal,
+    instance_port,
+    list_verbs_and_paths,
+    managed_port,
+    node_ports,
+    unmanaged_port,
+)
+from .test_floating_ips import build_floating_ip, floating_ip_on_other_port, floating_ip_on_vip, previous_vip_port
 
-ASKS = replace(WANTED, security_group="web", corosync_port=5410)
+DESIRED_WITH_GROUP = replace(DESIRED, security_group="web", corosync_port=5410)
 RULES = frozenset(
     {
         Rule("tcp", 80, 80, None),
@@ -25,23 +35,23 @@ RULES = frozenset(
         Rule("udp", 5410, 5410, "sg"),
     }
 )
-OF_AN_ADMIN = frozenset({Rule("tcp", 22, 22, None), Rule("icmp", None, None, None), Rule(None, None, None, "sg")})
+MANUAL_RULES = frozenset({Rule("tcp", 22, 22, None), Rule("icmp", None, None, None), Rule(None, None, None, "sg")})
 TAGGED = ("PUT", "/security-groups/sg/tags/webha-hacloud")
 PAIR_TAG = f"webha-hacloud-pair-{VIP}"
-FORMER = "10.0.0.249"
-FORMER_TAG = f"webha-hacloud-pair-{FORMER}"
+PREVIOUS_VIP = "10.0.0.249"
+PREVIOUS_PAIR_TAG = f"webha-hacloud-pair-{PREVIOUS_VIP}"
 
 
-def group(**changes):
+def build_group(**changes):
     return replace(SecurityGroup("sg", "web", "webha-hacloud", frozenset({"webha-hacloud"}), RULES), **changes)
 
 
-def with_groups(*groups, **changes):
-    return tenant(groups=groups, **changes)
+def project_with_groups(*groups, **changes):
+    return build_project(groups=groups, **changes)
 
 
-def opened(requests):
-    bodies = [one.body["security_group_rule"] for one in requests if one.path == "/security-group-rules"]
+def list_opened_rules(requests):
+    bodies = [request.body["security_group_rule"] for request in requests if request.path == "/security-group-rules"]
     assert all(body["direction"] == "ingress" and body["ethertype"] == "IPv4" for body in bodies)
     return {
         Rule(body["protocol"], body["port_range_min"], body["port_range_max"], body.get("remote_group_id"))
@@ -50,94 +60,109 @@ def opened(requests):
 
 
 def test_security_group_opens_web_ports_to_everyone_and_cluster_ports_only_to_members():
-    assert build_group_rules(ASKS, "sg") == RULES
-    assert build_group_rules(replace(ASKS, https="self-signed"), "sg") == RULES | {Rule("tcp", 443, 443, None)}
+    assert build_group_rules(DESIRED_WITH_GROUP, "sg") == RULES
+    assert build_group_rules(replace(DESIRED_WITH_GROUP, https="self-signed"), "sg") == RULES | {
+        Rule("tcp", 443, 443, None)
+    }
 
 
 def test_security_group_does_not_open_the_database_client_port():
     closed = [port for port in list_stack_ports(5410) if port.source == "database_sources"]
     assert closed
     assert not [
-        rule for rule in build_group_rules(ASKS, "sg") for port in closed if rule.first <= port.first <= rule.last
+        rule
+        for rule in build_group_rules(DESIRED_WITH_GROUP, "sg")
+        for port in closed
+        if rule.first <= port.first <= rule.last
     ]
 
 
 def test_missing_security_group_is_created_and_tagged_and_then_gets_its_rules():
-    (made,) = plan_security_group(with_groups(group(id="x", name="other")), ASKS)
-    assert asked([made]) == [("POST", "/security-groups")]
-    assert made.body == {"security_group": {"name": "web", "description": "webha-hacloud"}}
-    assert asked(made.then[:1]) == [("PUT", "/security-groups/{id}/tags/webha-hacloud")]
-    assert {one.body["security_group_rule"]["security_group_id"] for one in made.then[1:]} == {"{id}"}
-    assert opened(made.then) == {replace(rule, group=rule.group and "{id}") for rule in RULES}
+    (creation,) = plan_security_group(project_with_groups(build_group(id="x", name="other")), DESIRED_WITH_GROUP)
+    assert list_verbs_and_paths([creation]) == [("POST", "/security-groups")]
+    assert creation.body == {"security_group": {"name": "web", "description": "webha-hacloud"}}
+    assert list_verbs_and_paths(creation.then[:1]) == [("PUT", "/security-groups/{id}/tags/webha-hacloud")]
+    assert {request.body["security_group_rule"]["security_group_id"] for request in creation.then[1:]} == {"{id}"}
+    assert list_opened_rules(creation.then) == {replace(rule, group=rule.group and "{id}") for rule in RULES}
 
 
-@pytest.mark.parametrize("extra", [frozenset(), OF_AN_ADMIN])
+@pytest.mark.parametrize("extra", [frozenset(), MANUAL_RULES])
 def test_security_group_with_all_required_rules_is_unchanged_and_keeps_manually_added_rules(extra):
-    assert plan_security_group(with_groups(group(rules=RULES | extra)), ASKS) == []
+    assert plan_security_group(project_with_groups(build_group(rules=RULES | extra)), DESIRED_WITH_GROUP) == []
 
 
 @pytest.mark.parametrize("missing", sorted(RULES, key=repr))
 def test_only_the_missing_rule_is_added_to_an_existing_security_group(missing):
-    requests = plan_security_group(with_groups(group(rules=RULES - {missing} | OF_AN_ADMIN)), ASKS)
-    assert opened(requests) == {missing}
+    requests = plan_security_group(
+        project_with_groups(build_group(rules=RULES - {missing} | MANUAL_RULES)), DESIRED_WITH_GROUP
+    )
+    assert list_opened_rules(requests) == {missing}
     assert len(requests) == 1
     assert requests[0].body["security_group_rule"]["security_group_id"] == "sg"
 
 
-@pytest.mark.parametrize("near", [Rule("tcp", 80, 80, "sg"), Rule("udp", 80, 80, None), Rule("tcp", 80, 81, None)])
-def test_security_group_rule_is_added_if_the_existing_one_differs_in_source_protocol_or_port_range(near):
-    cloud = with_groups(group(rules=RULES - {Rule("tcp", 80, 80, None)} | {near}))
-    assert opened(plan_security_group(cloud, ASKS)) == {Rule("tcp", 80, 80, None)}
+@pytest.mark.parametrize(
+    "similar_rule", [Rule("tcp", 80, 80, "sg"), Rule("udp", 80, 80, None), Rule("tcp", 80, 81, None)]
+)
+def test_security_group_rule_is_added_if_the_existing_one_differs_in_source_protocol_or_port_range(similar_rule):
+    cloud = project_with_groups(build_group(rules=RULES - {Rule("tcp", 80, 80, None)} | {similar_rule}))
+    assert list_opened_rules(plan_security_group(cloud, DESIRED_WITH_GROUP)) == {Rule("tcp", 80, 80, None)}
 
 
 @pytest.mark.parametrize("change", [{"tags": frozenset()}, {"description": "mine"}])
 def test_managed_security_group_is_recognized_by_its_tag_or_its_description(change):
-    assert find_managed_group(with_groups(group(**change)), ASKS) == group(**change)
+    assert find_managed_group(project_with_groups(build_group(**change)), DESIRED_WITH_GROUP) == build_group(**change)
 
 
 def test_managed_security_group_without_its_tag_is_tagged_again():
-    assert asked(plan_security_group(with_groups(group(tags=frozenset({"x"}))), ASKS)) == [TAGGED]
+    assert list_verbs_and_paths(
+        plan_security_group(project_with_groups(build_group(tags=frozenset({"x"}))), DESIRED_WITH_GROUP)
+    ) == [TAGGED]
 
 
-@pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_unmanaged_security_group_with_the_configured_name_is_refused(decide):
-    theirs = group(description="the shop's", tags=frozenset({"webha-other"}))
-    sentence = refusal(decide, with_groups(theirs), ASKS)
-    assert "'web' exists but is not managed here" in sentence
-    assert "Choose another openstack_security_group" in sentence
+@pytest.mark.parametrize("plan", [plan_security_group, plan_group_attachments])
+def test_unmanaged_security_group_with_the_configured_name_is_refused(plan):
+    unmanaged = build_group(description="the shop's", tags=frozenset({"webha-other"}))
+    message = get_refusal(plan, project_with_groups(unmanaged), DESIRED_WITH_GROUP)
+    assert "'web' exists but is not managed here" in message
+    assert "Choose another openstack_security_group" in message
 
 
-@pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_two_security_groups_with_the_configured_name_are_refused(decide):
-    assert "2 security groups are named 'web'" in refusal(decide, with_groups(group(), group(id="sg2")), ASKS)
+@pytest.mark.parametrize("plan", [plan_security_group, plan_group_attachments])
+def test_two_security_groups_with_the_configured_name_are_refused(plan):
+    assert "2 security groups are named 'web'" in get_refusal(
+        plan, project_with_groups(build_group(), build_group(id="sg2")), DESIRED_WITH_GROUP
+    )
 
 
-@pytest.mark.parametrize("decide", [plan_security_group, plan_group_attachments])
-def test_security_groups_are_not_touched_if_none_is_configured(decide):
-    assert decide(with_groups(group(rules=frozenset())), WANTED) == []
+@pytest.mark.parametrize("plan", [plan_security_group, plan_group_attachments])
+def test_security_groups_are_not_touched_if_none_is_configured(plan):
+    assert plan(project_with_groups(build_group(rules=frozenset())), DESIRED) == []
 
 
 def test_security_group_is_attached_to_node_ports_in_addition_to_their_existing_groups():
-    first, second, third = nodes(groups=("default", "ssh"))
-    cloud = with_groups(group(), ports=(third, replace(second, groups=("sg", "default")), first))
-    requests = plan_group_attachments(cloud, ASKS)
-    assert asked(requests) == [("PUT", "/ports/port-nodoha"), ("PUT", "/ports/port-nodoha3")]
-    for one in requests:
-        assert one.body == {"port": {"security_groups": ["default", "ssh", "sg"]}}
-        assert one.revision == 4
+    first, second, third = node_ports(groups=("default", "ssh"))
+    cloud = project_with_groups(build_group(), ports=(third, replace(second, groups=("sg", "default")), first))
+    requests = plan_group_attachments(cloud, DESIRED_WITH_GROUP)
+    assert list_verbs_and_paths(requests) == [("PUT", "/ports/port-nodoha"), ("PUT", "/ports/port-nodoha3")]
+    for request in requests:
+        assert request.body == {"port": {"security_groups": ["default", "ssh", "sg"]}}
+        assert request.revision == 4
 
 
 @pytest.mark.parametrize("change", [{"groups": ("sg",)}, {"groups": ("default", "sg")}, {"secured": False}])
 def test_security_group_is_not_attached_to_a_port_that_already_has_it_or_has_no_port_security(change):
-    assert plan_group_attachments(with_groups(group(), ports=nodes(**change)), ASKS) == []
+    assert (
+        plan_group_attachments(project_with_groups(build_group(), ports=node_ports(**change)), DESIRED_WITH_GROUP) == []
+    )
 
 
 def test_attaching_a_security_group_that_does_not_exist_yet_is_refused():
-    assert "'web' is not there yet" in refusal(plan_group_attachments, with_groups(), ASKS)
+    assert "'web' is not there yet" in get_refusal(plan_group_attachments, project_with_groups(), DESIRED_WITH_GROUP)
 
 
 @pytest.mark.parametrize(
-    "decide",
+    "plan",
     [
         plan_security_group,
         plan_group_attachments,
@@ -145,35 +170,43 @@ def test_attaching_a_security_group_that_does_not_exist_yet_is_refused():
         plan_previous_vip_removal,
     ],
 )
-def test_openstack_connection_error_stops_security_group_and_cleanup_planning_with_that_error(decide):
-    assert refusal(decide, Cloud(problem="cloud x is not reached"), ASKS) == "cloud x is not reached"
+def test_openstack_connection_error_stops_security_group_and_cleanup_planning_with_that_error(plan):
+    assert get_refusal(plan, Cloud(problem="cloud x is not reached"), DESIRED_WITH_GROUP) == "cloud x is not reached"
 
 
-def pairs(*addresses):
+def build_pairs(*addresses):
     return tuple({"ip_address": address} for address in addresses)
 
 
-# Everything somebody else may have: none of it bears a tag or a description of ours.
-THEIRS = {
+# Resources of other users and clusters: none has this cluster's tag or description.
+UNMANAGED_RESOURCES = {
     "ports": (
-        *nodes(groups=("default", "web"), pairs=pairs(VIP, "10.9.0.0/16"), tags=frozenset({"prod", "webha-other"})),
-        foreign(tags=frozenset({f"webha-other-pair-{VIP}"})),
-        instance("db", "10.0.0.7", tags=frozenset({"webha-hacloud2", f"webha-hacloud2-pair-{VIP}"})),
+        *node_ports(
+            groups=("default", "web"), pairs=build_pairs(VIP, "10.9.0.0/16"), tags=frozenset({"prod", "webha-other"})
+        ),
+        unmanaged_port(tags=frozenset({f"webha-other-pair-{VIP}"})),
+        instance_port("db", "10.0.0.7", tags=frozenset({"webha-hacloud2", f"webha-hacloud2-pair-{VIP}"})),
     ),
-    "floating": (on_vip(), elsewhere("172.22.206.2", tags={"webha-other", "webha-hacloud2-associated"})),
-    "groups": (group(tags=frozenset({"webha-hacloud2"}), description="webha-hacloud2"),),
+    "floating": (
+        floating_ip_on_vip(),
+        floating_ip_on_other_port("172.22.206.2", tags={"webha-other", "webha-hacloud2-associated"}),
+    ),
+    "groups": (build_group(tags=frozenset({"webha-hacloud2"}), description="webha-hacloud2"),),
 }
 
 
-@pytest.mark.parametrize("decide", [plan_full_removal, plan_previous_vip_removal])
-@pytest.mark.parametrize("cloud", [Cloud(), tenant(), tenant(**THEIRS)])
-def test_openstack_cleanup_leaves_resources_of_other_clusters_and_users_untouched(decide, cloud):
-    assert decide(cloud, ASKS) == []
+@pytest.mark.parametrize("plan", [plan_full_removal, plan_previous_vip_removal])
+@pytest.mark.parametrize("cloud", [Cloud(), build_project(), build_project(**UNMANAGED_RESOURCES)])
+def test_openstack_cleanup_leaves_resources_of_other_clusters_and_users_untouched(plan, cloud):
+    assert plan(cloud, DESIRED_WITH_GROUP) == []
 
 
 def test_openstack_cleanup_deletes_floating_ips_allocated_for_the_cluster():
-    cloud = tenant(foreign(), floating=(on_vip(tags={WANTED.tag}), floating("172.22.206.2", tags={WANTED.tag})))
-    assert asked(plan_full_removal(cloud, WANTED)) == [
+    cloud = build_project(
+        unmanaged_port(),
+        floating=(floating_ip_on_vip(tags={DESIRED.tag}), build_floating_ip("172.22.206.2", tags={DESIRED.tag})),
+    )
+    assert list_verbs_and_paths(plan_full_removal(cloud, DESIRED)) == [
         ("DELETE", "/floatingips/id-172.22.206.1"),
         ("DELETE", "/floatingips/id-172.22.206.2"),
     ]
@@ -181,86 +214,113 @@ def test_openstack_cleanup_deletes_floating_ips_allocated_for_the_cluster():
 
 def test_openstack_cleanup_disassociates_a_preexisting_floating_ip_but_does_not_delete_it():
     release, untag = plan_full_removal(
-        tenant(foreign(), floating=(on_vip(tags={"prod", WANTED.associated_tag}),)), WANTED
+        build_project(unmanaged_port(), floating=(floating_ip_on_vip(tags={"prod", DESIRED.associated_tag}),)), DESIRED
     )
-    assert asked([release]) == [("PUT", "/floatingips/id-172.22.206.1")]
+    assert list_verbs_and_paths([release]) == [("PUT", "/floatingips/id-172.22.206.1")]
     assert release.body == {"floatingip": {"port_id": None}}
-    assert asked([untag]) == [("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud-associated")]
+    assert list_verbs_and_paths([untag]) == [("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud-associated")]
 
 
-@pytest.mark.parametrize("where", [elsewhere, floating])
-def test_openstack_cleanup_only_untags_a_floating_ip_that_was_moved_off_the_virtual_ip(where):
-    cloud = tenant(floating=(where(tags={WANTED.associated_tag}),))
-    assert asked(plan_full_removal(cloud, WANTED)) == [
+@pytest.mark.parametrize("build_ip", [floating_ip_on_other_port, build_floating_ip])
+def test_openstack_cleanup_only_untags_a_floating_ip_that_was_moved_off_the_virtual_ip(build_ip):
+    cloud = build_project(floating=(build_ip(tags={DESIRED.associated_tag}),))
+    assert list_verbs_and_paths(plan_full_removal(cloud, DESIRED)) == [
         ("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud-associated")
     ]
 
 
 def test_openstack_cleanup_only_untags_an_allocated_floating_ip_that_another_instance_now_uses():
-    cloud = tenant(instance("db", "10.0.0.7"), floating=(elsewhere(tags={WANTED.tag}),))
-    assert asked(plan_full_removal(cloud, WANTED)) == [("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud")]
+    cloud = build_project(instance_port("db", "10.0.0.7"), floating=(floating_ip_on_other_port(tags={DESIRED.tag}),))
+    assert list_verbs_and_paths(plan_full_removal(cloud, DESIRED)) == [
+        ("DELETE", "/floatingips/id-172.22.206.1/tags/webha-hacloud")
+    ]
 
 
 @pytest.mark.parametrize("changes", [{}, {"tags": frozenset()}, {"description": "mine", "name": "mine"}])
 def test_openstack_cleanup_deletes_virtual_ip_ports_recognized_by_tag_or_description(changes):
-    assert asked(plan_full_removal(tenant(ours(**changes), former()), WANTED)) == [
+    assert list_verbs_and_paths(
+        plan_full_removal(build_project(managed_port(**changes), previous_vip_port()), DESIRED)
+    ) == [
         ("DELETE", "/ports/port-vip"),
         ("DELETE", "/ports/port-former"),
     ]
 
 
-@pytest.mark.parametrize("decide", [plan_full_removal, plan_previous_vip_removal])
-def test_openstack_cleanup_keeps_a_managed_port_that_an_instance_now_uses(decide):
-    used = former(owner="compute:nova", device="machine-9")
-    assert ("DELETE", "/ports/port-former") not in asked(decide(tenant(ours(), used), WANTED))
+@pytest.mark.parametrize("plan", [plan_full_removal, plan_previous_vip_removal])
+def test_openstack_cleanup_keeps_a_managed_port_that_an_instance_now_uses(plan):
+    used = previous_vip_port(owner="compute:nova", device="machine-9")
+    assert ("DELETE", "/ports/port-former") not in list_verbs_and_paths(
+        plan(build_project(managed_port(), used), DESIRED)
+    )
 
 
-def paired(*has, words=(PAIR_TAG,)):
-    first, *others = nodes()
-    return tenant(ports=(replace(first, pairs=pairs(*has), tags=frozenset({"prod", *words})), *others))
+def project_with_pairs(*addresses, tags=(PAIR_TAG,)):
+    first, *others = node_ports()
+    return build_project(
+        ports=(replace(first, pairs=build_pairs(*addresses), tags=frozenset({"prod", *tags})), *others)
+    )
 
 
 @pytest.mark.parametrize("form", [VIP, f"{VIP}/32"])
 def test_openstack_cleanup_removes_only_the_virtual_ip_from_allowed_address_pairs(form):
-    (request,) = plan_full_removal(paired("10.9.0.0/16", form, "10.0.0.25", words=(PAIR_TAG, "webha-other")), WANTED)
-    assert asked([request]) == [("PUT", "/ports/port-nodoha")]
-    assert request.body == {"port": {"allowed_address_pairs": [*pairs("10.9.0.0/16", "10.0.0.25")]}}
+    (request,) = plan_full_removal(
+        project_with_pairs("10.9.0.0/16", form, "10.0.0.25", tags=(PAIR_TAG, "webha-other")), DESIRED
+    )
+    assert list_verbs_and_paths([request]) == [("PUT", "/ports/port-nodoha")]
+    assert request.body == {"port": {"allowed_address_pairs": [*build_pairs("10.9.0.0/16", "10.0.0.25")]}}
     assert request.revision == 4
-    assert asked(request.then) == [("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")]
+    assert list_verbs_and_paths(request.then) == [("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")]
 
 
 def test_openstack_cleanup_removes_current_and_previous_virtual_ip_address_pairs_in_one_request():
-    (request,) = plan_full_removal(paired(FORMER, VIP, "10.9.0.1", words=(PAIR_TAG, FORMER_TAG)), WANTED)
-    assert request.body == {"port": {"allowed_address_pairs": [*pairs("10.9.0.1")]}}
-    assert {path for _, path in asked(request.then)} == {
-        f"/ports/port-nodoha/tags/{tag}" for tag in (PAIR_TAG, FORMER_TAG)
+    (request,) = plan_full_removal(
+        project_with_pairs(PREVIOUS_VIP, VIP, "10.9.0.1", tags=(PAIR_TAG, PREVIOUS_PAIR_TAG)), DESIRED
+    )
+    assert request.body == {"port": {"allowed_address_pairs": [*build_pairs("10.9.0.1")]}}
+    assert {path for _, path in list_verbs_and_paths(request.then)} == {
+        f"/ports/port-nodoha/tags/{tag}" for tag in (PAIR_TAG, PREVIOUS_PAIR_TAG)
     }
 
 
 def test_openstack_cleanup_removes_the_leftover_tag_of_a_manually_removed_address_pair():
-    assert asked(plan_full_removal(paired("10.9.0.1"), WANTED)) == [("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")]
+    assert list_verbs_and_paths(plan_full_removal(project_with_pairs("10.9.0.1"), DESIRED)) == [
+        ("DELETE", f"/ports/port-nodoha/tags/{PAIR_TAG}")
+    ]
 
 
 @pytest.mark.parametrize("mark", [{"tags": frozenset()}, {"description": ""}])
 def test_openstack_cleanup_detaches_the_managed_security_group_from_all_ports_and_deletes_it(mark):
-    first, second, third = nodes(groups=("default", "sg", "ssh"))
-    cloud = with_groups(
-        group(**mark), group(id="x", name="shop", tags=frozenset(), description=""), ports=(first, second, third)
+    first, second, third = node_ports(groups=("default", "sg", "ssh"))
+    cloud = project_with_groups(
+        build_group(**mark),
+        build_group(id="x", name="shop", tags=frozenset(), description=""),
+        ports=(first, second, third),
     )
-    *detached, removed = plan_full_removal(replace(cloud, ports=(*cloud.ports, foreign(groups=("x",)))), WANTED)
-    assert asked(detached) == [("PUT", f"/ports/{port.id}") for port in (first, second, third)]
-    assert all(one.body == {"port": {"security_groups": ["default", "ssh"]}} for one in detached)
-    assert asked([removed]) == [("DELETE", "/security-groups/sg")]
+    *detached, removed = plan_full_removal(replace(cloud, ports=(*cloud.ports, unmanaged_port(groups=("x",)))), DESIRED)
+    assert list_verbs_and_paths(detached) == [("PUT", f"/ports/{port.id}") for port in (first, second, third)]
+    assert all(request.body == {"port": {"security_groups": ["default", "ssh"]}} for request in detached)
+    assert list_verbs_and_paths([removed]) == [("DELETE", "/security-groups/sg")]
 
 
 def test_changing_the_virtual_ip_removes_only_the_previous_ones_openstack_port_and_address_pairs():
-    first, *others = paired(VIP, FORMER, "10.9.0.1", words=(PAIR_TAG, FORMER_TAG)).ports
-    cloud = tenant(ours(), former(), ports=(first, *others), floating=(on_vip(tags={WANTED.tag}),), groups=(group(),))
-    pair, port = plan_previous_vip_removal(cloud, WANTED)
-    assert pair.body == {"port": {"allowed_address_pairs": [*pairs(VIP, "10.9.0.1")]}}
-    assert asked(pair.then) == [("DELETE", f"/ports/port-nodoha/tags/{FORMER_TAG}")]
-    assert asked([port]) == [("DELETE", "/ports/port-former")]
+    first, *others = project_with_pairs(VIP, PREVIOUS_VIP, "10.9.0.1", tags=(PAIR_TAG, PREVIOUS_PAIR_TAG)).ports
+    cloud = build_project(
+        managed_port(),
+        previous_vip_port(),
+        ports=(first, *others),
+        floating=(floating_ip_on_vip(tags={DESIRED.tag}),),
+        groups=(build_group(),),
+    )
+    pair, port = plan_previous_vip_removal(cloud, DESIRED)
+    assert pair.body == {"port": {"allowed_address_pairs": [*build_pairs(VIP, "10.9.0.1")]}}
+    assert list_verbs_and_paths(pair.then) == [("DELETE", f"/ports/port-nodoha/tags/{PREVIOUS_PAIR_TAG}")]
+    assert list_verbs_and_paths([port]) == [("DELETE", "/ports/port-former")]
 
 
 def test_changing_the_virtual_ip_keeps_the_previous_ones_manually_created_openstack_port():
-    assert plan_previous_vip_removal(tenant(ours(), foreign(FORMER, id="port-former")), WANTED) == []
+    assert (
+        plan_previous_vip_removal(
+            build_project(managed_port(), unmanaged_port(PREVIOUS_VIP, id="port-former")), DESIRED
+        )
+        == []
+    )

@@ -1,6 +1,4 @@
-"""What ML2/OVN makes of the nodes' address pairs: the vip's port is a virtual one only for a pair that is its
-address to the letter.
-"""
+"""ML2/OVN treats the vip's port as virtual only if the nodes' address pairs have exactly its address, as text."""
 
 from dataclasses import replace
 
@@ -9,27 +7,31 @@ import pytest
 from webha.cloud.decisions import plan_address_pairs
 from webha.cloud.removal import plan_full_removal
 
-from .test_decisions import VIP, WANTED, asked, nodes, tenant
+from .test_decisions import DESIRED, VIP, build_project, list_verbs_and_paths, node_ports
 
-OURS = frozenset({"prod", WANTED.pair_tag})
+MANAGED_TAGS = frozenset({"prod", DESIRED.pair_tag})
 RANGE = f"{VIP}/32"
 
 
-def pair(address, mac="02:00:0a:00:00:01"):
+def build_pair(address, mac="02:00:0a:00:00:01"):
     return {"ip_address": address, "mac_address": mac}
 
 
-def after(ports, requests):
-    """The ports as Neutron keeps them: the text of a pair as it was given, the port's own hardware address where
-    none was.
-    """
-    bodies = {one.path: one.body["port"]["allowed_address_pairs"] for one in requests if one.verb == "PUT" and one.body}
-    tags = {one.path: {tag.path.rsplit("/", 1)[1] for tag in one.then if tag.verb == "PUT"} for one in requests}
+def apply_requests(ports, requests):
+    """Return the ports as Neutron stores them: a pair keeps its text, and its MAC address defaults to the port's."""
+    bodies = {
+        request.path: request.body["port"]["allowed_address_pairs"]
+        for request in requests
+        if request.verb == "PUT" and request.body
+    }
+    tags = {
+        request.path: {tag.path.rsplit("/", 1)[1] for tag in request.then if tag.verb == "PUT"} for request in requests
+    }
     return tuple(
         replace(
             port,
             pairs=tuple(
-                {"mac_address": port.mac, **one} for one in bodies.get(f"/ports/{port.id}", port.pairs)
+                {"mac_address": port.mac, **pair} for pair in bodies.get(f"/ports/{port.id}", port.pairs)
             ),
             tags=port.tags | tags.get(f"/ports/{port.id}", set()),
         )
@@ -37,39 +39,37 @@ def after(ports, requests):
     )  # fmt: skip
 
 
-def virtual(ports):
-    """Whether Neutron finds the vip's port behind every node's pairs: by ``ip_address IN (...)``, a comparison of
-    texts.
-    """
-    return all(any(one["ip_address"] == VIP for one in port.pairs) for port in ports)
+def is_virtual_port_on_ovn(ports):
+    """Return True if Neutron links every node's pairs to the vip's port. It compares text: ``ip_address IN (...)``."""
+    return all(any(pair["ip_address"] == VIP for pair in port.pairs) for port in ports)
 
 
 @pytest.mark.parametrize(
-    ("has", "tags", "left"),
+    ("existing", "tags", "expected"),
     [
         ((), frozenset(), [VIP]),
-        ((RANGE,), OURS, [VIP]),  # as c492117 left it
-        ((RANGE,), frozenset({"prod"}), [RANGE, VIP]),  # somebody's
-        (("10.9.0.0/16", RANGE), OURS, ["10.9.0.0/16", VIP]),
+        ((RANGE,), MANAGED_TAGS, [VIP]),  # as c492117 left it
+        ((RANGE,), frozenset({"prod"}), [RANGE, VIP]),  # an unmanaged pair
+        (("10.9.0.0/16", RANGE), MANAGED_TAGS, ["10.9.0.0/16", VIP]),
     ],
 )
-def test_allowed_address_pairs_get_the_virtual_ip_without_a_netmask_for_ovn_in_a_single_run(has, tags, left):
-    before = nodes(mac="02:00:0a:00:00:01", pairs=tuple(map(pair, has)), tags=tags)
-    ports = after(before, plan_address_pairs(tenant(ports=before), WANTED))
-    assert virtual(ports)
-    assert [[one["ip_address"] for one in port.pairs] for port in ports] == [left] * 3
-    assert plan_address_pairs(tenant(ports=ports), WANTED) == []
+def test_allowed_address_pairs_get_the_virtual_ip_without_a_netmask_for_ovn_in_a_single_run(existing, tags, expected):
+    before = node_ports(mac="02:00:0a:00:00:01", pairs=tuple(map(build_pair, existing)), tags=tags)
+    ports = apply_requests(before, plan_address_pairs(build_project(ports=before), DESIRED))
+    assert is_virtual_port_on_ovn(ports)
+    assert [[pair["ip_address"] for pair in port.pairs] for port in ports] == [expected] * 3
+    assert plan_address_pairs(build_project(ports=ports), DESIRED) == []
 
 
 def test_allowed_address_pair_with_another_mac_address_is_kept_when_the_virtual_ip_pair_is_updated():
-    theirs = pair(RANGE, "02:99")
-    before = nodes(mac="02:00:0a:00:00:01", pairs=(theirs, pair(RANGE)), tags=OURS)
-    for port in after(before, plan_address_pairs(tenant(ports=before), WANTED)):
-        assert port.pairs == (theirs, pair(VIP))
+    unmanaged = build_pair(RANGE, "02:99")
+    before = node_ports(mac="02:00:0a:00:00:01", pairs=(unmanaged, build_pair(RANGE)), tags=MANAGED_TAGS)
+    for port in apply_requests(before, plan_address_pairs(build_project(ports=before), DESIRED)):
+        assert port.pairs == (unmanaged, build_pair(VIP))
 
 
 def test_openstack_cleanup_removes_the_virtual_ip_address_pair_but_keeps_an_unmanaged_range():
-    ports = nodes(mac="02:00:0a:00:00:01", pairs=(pair(RANGE), pair(VIP)), tags=OURS)
-    requests = plan_full_removal(tenant(ports=ports), WANTED)
-    assert asked(requests) == [("PUT", f"/ports/{port.id}") for port in ports]
-    assert all(one.body == {"port": {"allowed_address_pairs": [pair(RANGE)]}} for one in requests)
+    ports = node_ports(mac="02:00:0a:00:00:01", pairs=(build_pair(RANGE), build_pair(VIP)), tags=MANAGED_TAGS)
+    requests = plan_full_removal(build_project(ports=ports), DESIRED)
+    assert list_verbs_and_paths(requests) == [("PUT", f"/ports/{port.id}") for port in ports]
+    assert all(request.body == {"port": {"allowed_address_pairs": [build_pair(RANGE)]}} for request in requests)

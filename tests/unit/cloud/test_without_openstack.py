@@ -1,4 +1,4 @@
-"""Where openstacksdk is not installed: one sentence, and all but the cloud's step goes on as ever."""
+"""Without openstacksdk, the OpenStack step fails with an install hint, and everything else works."""
 
 import json
 import subprocess
@@ -10,13 +10,13 @@ from webha.cloud.state import parse_project
 
 from ..stubs import ROOT
 
-# What Python finds under these names is nothing, as in an environment without the extra.
-BEGIN = "import runpy, sys; sys.modules |= dict.fromkeys(('openstack', 'keystoneauth1')); "
-RUN = "sys.argv = ['neutron', *sys.argv[1:]]; runpy.run_module('webha.cloud.neutron', run_name='__main__')"
+# Make these imports fail, as in an environment without the openstack extra.
+HIDE_SDK = "import runpy, sys; sys.modules |= dict.fromkeys(('openstack', 'keystoneauth1')); "
+RUN_NEUTRON = "sys.argv = ['neutron', *sys.argv[1:]]; runpy.run_module('webha.cloud.neutron', run_name='__main__')"
 
 
-def python(code, *words, stdin=""):
-    command = [sys.executable, "-c", BEGIN + code, *words]
+def run_without_sdk(code, *arguments, stdin=""):
+    command = [sys.executable, "-c", HIDE_SDK + code, *arguments]
     return subprocess.run(command, input=stdin, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
@@ -28,23 +28,25 @@ def test_missing_openstacksdk_message_gives_the_same_pip_command_as_the_install_
 
 
 def test_openstack_query_without_openstacksdk_returns_the_install_hint_as_its_error():
-    done = python(RUN, "observe", "--cloud", "lab")
-    assert (done.returncode, done.stderr) == (0, "")
-    assert json.loads(done.stdout) == {"problem": neutron.SDK_MISSING_MESSAGE}
-    assert parse_project(done.stdout).problem == neutron.SDK_MISSING_MESSAGE
+    result = run_without_sdk(RUN_NEUTRON, "observe", "--cloud", "lab")
+    assert (result.returncode, result.stderr) == (0, "")
+    assert json.loads(result.stdout) == {"problem": neutron.SDK_MISSING_MESSAGE}
+    assert parse_project(result.stdout).problem == neutron.SDK_MISSING_MESSAGE
 
 
 def test_openstack_change_without_openstacksdk_fails_with_only_the_install_hint():
-    done = python(RUN, "apply", "--cloud", "lab", stdin="[]")
-    assert (done.returncode, done.stdout, done.stderr) == (1, "", f"{neutron.SDK_MISSING_MESSAGE}\n")
+    result = run_without_sdk(RUN_NEUTRON, "apply", "--cloud", "lab", stdin="[]")
+    assert (result.returncode, result.stdout, result.stderr) == (1, "", f"{neutron.SDK_MISSING_MESSAGE}\n")
 
 
 def test_cloud_and_reset_modules_can_be_imported_without_openstacksdk():
-    done = python("import webha.cloud.operations, webha.cloud.facts, webha.reset.operations")
-    assert done.returncode == 0, done.stderr
+    result = run_without_sdk("import webha.cloud.operations, webha.cloud.facts, webha.reset.operations")
+    assert result.returncode == 0, result.stderr
 
 
 def test_missing_dependency_of_openstacksdk_is_reported_under_its_own_module_name(tmp_path):
     (tmp_path / "keystoneauth1.py").write_text("import missing_beneath")
-    done = python(f"del sys.modules['keystoneauth1']; sys.path.insert(0, {str(tmp_path)!r}); {RUN}", "observe")
-    assert "No module named 'missing_beneath'" in done.stderr
+    result = run_without_sdk(
+        f"del sys.modules['keystoneauth1']; sys.path.insert(0, {str(tmp_path)!r}); {RUN_NEUTRON}", "observe"
+    )
+    assert "No module named 'missing_beneath'" in result.stderr

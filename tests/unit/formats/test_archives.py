@@ -1,6 +1,4 @@
-"""Whatever an archive was packed with, the nodes get the same site out of it, or it is said here what is wrong with
-it.
-"""
+"""The nodes get the same site from any supported archive format. Other files are refused with the reason."""
 
 import gzip
 import shutil
@@ -18,19 +16,21 @@ from webha_node.site.apps import DRUPAL as APP
 from webha_node.site.apps import PHP, WORDPRESS
 
 
-def sent(path, app=APP):
-    held = find_application_root(path, app)
-    return normalized_tar.normalize_archive(held, path.parent / "cache", "sent.tar", find_upload_links(held, app))
+def prepare_upload(path, app=APP):
+    contents = find_application_root(path, app)
+    return normalized_tar.normalize_archive(
+        contents, path.parent / "cache", "sent.tar", find_upload_links(contents, app)
+    )
 
 
-def zipped(path, files, separator="/", mode=0o644):
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as out:
+def write_zip(path, files, separator="/", mode=0o644):
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in files.items():
             info = zipfile.ZipInfo("x")
             info.filename = name.replace("/", separator)
             info.create_system = 0 if separator == "\\" else 3
             info.external_attr = 0 if separator == "\\" else (0o755 if text.startswith("#!") else mode) << 16
-            out.writestr(info, text)
+            archive.writestr(info, text)
     return path
 
 
@@ -38,27 +38,27 @@ def zipped(path, files, separator="/", mode=0o644):
 def test_site_is_found_in_an_archive_regardless_of_its_enclosing_directories(tmp_path, folder):
     path = tar(tmp_path / "site.gz", below(folder, DRUPAL))
     assert read_archive_version(path) == "11.1.9"
-    assert unpacked(sent(path)) == DRUPAL
+    assert unpacked(prepare_upload(path)) == DRUPAL
 
 
 @pytest.mark.parametrize("suffix", ["tar", "gz", "bz2", "xz"])
 def test_tar_archive_in_a_format_the_nodes_can_read_is_uploaded_without_repacking(tmp_path, suffix):
     path = tar(tmp_path / f"site.{suffix}", below("mysite/", DRUPAL))
-    assert sent(path) == path
+    assert prepare_upload(path) == path
 
 
 def test_zip_archive_of_a_site_is_accepted_with_unix_or_windows_path_separators(tmp_path):
     for number, separator in enumerate("/\\"):
-        path = zipped(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
+        path = write_zip(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
         assert read_archive_version(path) == "11.1.9"
-        assert unpacked(sent(path)) == DRUPAL
+        assert unpacked(prepare_upload(path)) == DRUPAL
         (tmp_path / "cache" / "sent.tar.unpacked").rename(tmp_path / f"before{number}")
 
 
 def test_executable_file_in_a_zip_archive_stays_executable_after_repacking(tmp_path):
-    path = sent(zipped(tmp_path / "site.zip", below("mysite/", DRUPAL)))
+    path = prepare_upload(write_zip(tmp_path / "site.zip", below("mysite/", DRUPAL)))
     with tarfile.open(path) as archive:
-        assert {one.name: one.mode for one in archive if "vendor" in one.name} == {
+        assert {member.name: member.mode for member in archive if "vendor" in member.name} == {
             "site/vendor/autoload.php": 0o644,
             "site/vendor/bin/drush": 0o755,
         }
@@ -68,36 +68,36 @@ def test_zstd_and_doubly_gzipped_site_archives_are_accepted_unless_truncated(tmp
     plain = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
     twice = tmp_path / "twice.tar.gz"
     twice.write_bytes(gzip.compress(gzip.compress(plain.read_bytes())))
-    assert unpacked(sent(twice)) == DRUPAL
+    assert unpacked(prepare_upload(twice)) == DRUPAL
     if shutil.which("zstd") is None:
         pytest.skip("no zstd here")
     subprocess.run(["zstd", "-q", plain, "-o", tmp_path / "site.tar.zst"], check=True)
     shutil.rmtree(tmp_path / "cache")
-    assert unpacked(sent(tmp_path / "site.tar.zst")) == DRUPAL
+    assert unpacked(prepare_upload(tmp_path / "site.tar.zst")) == DRUPAL
     (tmp_path / "cut.tar.zst").write_bytes((tmp_path / "site.tar.zst").read_bytes()[:-30])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
-        sent(tmp_path / "cut.tar.zst")
+        prepare_upload(tmp_path / "cut.tar.zst")
 
 
 def test_macos_metadata_files_are_removed_from_a_site_archive(tmp_path):
     files = below("mysite/", DRUPAL)
-    notes = {
+    metadata = {
         "._mysite": "\x00",
         "mysite/web/._index.php": "\x00",
         "mysite/.DS_Store": "x",
         "__MACOSX/mysite/._web": "x",
     }
-    assert unpacked(sent(tar(tmp_path / "site.gz", notes | files))) == DRUPAL
+    assert unpacked(prepare_upload(tar(tmp_path / "site.gz", metadata | files))) == DRUPAL
     own = {"mysite/web/._kept": "nothing is called kept"}
-    assert "web/._kept" in unpacked(sent(tar(tmp_path / "own.gz", files | own)))
+    assert "web/._kept" in unpacked(prepare_upload(tar(tmp_path / "own.gz", files | own)))
 
 
 def test_hard_link_in_a_site_archive_becomes_a_file_and_is_refused_if_its_target_is_missing(tmp_path):
     path = tar(tmp_path / "site.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "mysite/web/index.php"})
-    assert unpacked(sent(path)) == DRUPAL | {"web/again.php": "<?php"}
+    assert unpacked(prepare_upload(path)) == DRUPAL | {"web/again.php": "<?php"}
     lost = tar(tmp_path / "lost.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "elsewhere/index.php"})
     with pytest.raises(ReleaseError, match=r"only as a hard link to elsewhere/index\.php"):
-        sent(lost)
+        prepare_upload(lost)
 
 
 @pytest.mark.parametrize("form", ["gnu", "posix"])
@@ -109,7 +109,7 @@ def test_sparse_file_in_a_site_archive_is_unpacked_with_its_full_content(tmp_pat
         file.seek(1 << 20)
         file.write(b"end")
     subprocess.run(["tar", "-S", f"--format={form}", "-czf", "site.tgz", "./mysite"], cwd=tmp_path, check=True)
-    assert unpacked(sent(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
+    assert unpacked(prepare_upload(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
 
 
 def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
@@ -117,7 +117,7 @@ def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
     (tmp_path / "mysite").mkdir()
     (tmp_path / "mysite" / "composer.json").write_text("newer")
     subprocess.run(["tar", "-rf", path, "mysite/composer.json"], cwd=tmp_path, check=True)
-    assert unpacked(sent(path)) == DRUPAL | {"composer.json": "newer"}
+    assert unpacked(prepare_upload(path)) == DRUPAL | {"composer.json": "newer"}
 
 
 def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outside_symlinks(tmp_path):
@@ -125,10 +125,10 @@ def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outs
     path = tar(
         tmp_path / "site.gz", files, links={"mysite/web/sites/default/files": "/srv/files", "mysite/web/a": "index.php"}
     )
-    assert unpacked(sent(path)) == DRUPAL | {"web/a": "<?php"}
+    assert unpacked(prepare_upload(path)) == DRUPAL | {"web/a": "<?php"}
     path = tar(tmp_path / "out.gz", files, links={"mysite/web/libraries": "../../shared/libraries"})
     with pytest.raises(ReleaseError, match=r"web/libraries is a link that leads out of the site, to \.\./\.\./shared"):
-        sent(path)
+        prepare_upload(path)
 
 
 def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_outside_symlinks(tmp_path):
@@ -138,14 +138,14 @@ def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_out
         (folder / name).write_text(text)
     (folder / "web/sites/default/files").symlink_to("/nowhere/files")
     (folder / "web/sites/default/private").symlink_to("/nowhere/private")
-    assert unpacked(sent(pack_project(folder, tmp_path / "cache"))) == DRUPAL
+    assert unpacked(prepare_upload(pack_project(folder, tmp_path / "cache"))) == DRUPAL
     (folder / "web/libraries").symlink_to("/nowhere/libraries")
     with pytest.raises(ReleaseError, match="web/libraries is a link that leads out of the site, to /nowhere/libraries"):
         pack_project(folder, tmp_path / "cache")
 
 
 @pytest.mark.parametrize(
-    ("content", "words"),
+    ("content", "message"),
     [
         (b"<!DOCTYPE html><title>404</title>", "is a web page"),
         (b"\xef\xbb\xbf\n<html>", "is a web page"),
@@ -160,27 +160,27 @@ def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_out
         (b"something else" * 100, "is not an archive of a known format"),
     ],
 )
-def test_file_that_is_not_a_supported_archive_is_refused_with_its_detected_type(tmp_path, content, words):
+def test_file_that_is_not_a_supported_archive_is_refused_with_its_detected_type(tmp_path, content, message):
     (tmp_path / "brought").write_bytes(content)
-    with pytest.raises(ReleaseError, match=words):
+    with pytest.raises(ReleaseError, match=message):
         find_application_root(tmp_path / "brought")
 
 
 def test_truncated_or_password_protected_zip_is_refused_with_the_reason(tmp_path):
-    path = zipped(tmp_path / "site.zip", below("mysite/", DRUPAL))
+    path = write_zip(tmp_path / "site.zip", below("mysite/", DRUPAL))
     (tmp_path / "cut.zip").write_bytes(path.read_bytes()[:-40])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
         find_application_root(tmp_path / "cut.zip")
     locked = bytearray(path.read_bytes())
-    locked[locked.index(b"PK\x01\x02") + 8] |= 1  # the flag of a password in the list at the end
+    locked[locked.index(b"PK\x01\x02") + 8] |= 1  # the encryption flag in the central directory
     (tmp_path / "locked.zip").write_bytes(locked)
     with pytest.raises(ReleaseError, match="has a password"):
         find_application_root(tmp_path / "locked.zip")
 
 
 def test_tar_archive_that_is_truncated_or_has_a_corrupt_header_is_refused_as_damaged(tmp_path):
-    whole = tar(tmp_path / "site.tar", below("mysite/", DRUPAL)).read_bytes()
-    for number, content in enumerate((whole[: 512 * 8], whole[: 512 * 8] + b"\xff" * 512 + whole[512 * 9 :])):
+    intact = tar(tmp_path / "site.tar", below("mysite/", DRUPAL)).read_bytes()
+    for number, content in enumerate((intact[: 512 * 8], intact[: 512 * 8] + b"\xff" * 512 + intact[512 * 9 :])):
         (tmp_path / str(number)).write_bytes(content)
         with pytest.raises(ReleaseError, match="damaged or not complete"):
             find_application_root(tmp_path / str(number))
@@ -203,6 +203,6 @@ def test_tar_archive_that_is_truncated_or_has_a_corrupt_header_is_refused_as_dam
 )
 def test_wordpress_and_plain_php_sites_are_found_in_an_archive_but_not_accepted_as_drupal(tmp_path, app, files):
     path = tar(tmp_path / "site.gz", below("./public_html/", files))
-    assert unpacked(sent(path, app)) == files
+    assert unpacked(prepare_upload(path, app)) == files
     with pytest.raises(ReleaseError, match=r"is (PHP|WordPress)|has no"):
         find_application_root(path)

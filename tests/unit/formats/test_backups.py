@@ -1,4 +1,4 @@
-"""Hosters' backups and other archives that hold more than one part of a site."""
+"""Backups from hosting providers, and other archives that hold more than one part of a site."""
 
 import gzip
 import io
@@ -26,8 +26,14 @@ def nest(folder, names):
     return tuple(f"{folder}/{name}" for name in names)
 
 
-HOSTER = ("homedir/mail/a/cur/1", "homedir/.ssh/id_rsa", "ssl/private/site.key", "mysql.sql", "mysql/roundcube.sql")
-CPANEL = nest("backup-1", (*nest("homedir/public_html", WP), *HOSTER, "mysql/user_wp.sql"))
+HOSTING_FILES = (
+    "homedir/mail/a/cur/1",
+    "homedir/.ssh/id_rsa",
+    "ssl/private/site.key",
+    "mysql.sql",
+    "mysql/roundcube.sql",
+)
+CPANEL = nest("backup-1", (*nest("homedir/public_html", WP), *HOSTING_FILES, "mysql/user_wp.sql"))
 PROJECT = (*nest("web", CORE), "composer.json", "vendor/autoload.php")
 DRUSH = ("MANIFEST.yml", "code/composer.json", "database/database.sql", "files/2026/a.jpg")
 
@@ -116,11 +122,11 @@ def test_hosting_backup_with_several_sites_upload_directories_or_dumps_is_refuse
 
 
 @pytest.mark.parametrize(
-    ("names", "words"),
+    ("names", "message"),
     [(CPANEL, "is WordPress in "), (nest("wordpress", WP), "set it to 'wordpress'"), (DRUSH, "composer install")],
 )
-def test_archive_without_a_complete_drupal_site_is_refused_with_a_hint_about_its_contents(pack, names, words):
-    with pytest.raises(ReleaseError, match=words):
+def test_archive_without_a_complete_drupal_site_is_refused_with_a_hint_about_its_contents(pack, names, message):
+    with pytest.raises(ReleaseError, match=message):
         find_application_root(pack(names), DRUPAL)
 
 
@@ -135,16 +141,16 @@ def test_packing_an_unpacked_backup_keeps_theme_node_modules_but_drops_build_too
 
 
 @pytest.mark.parametrize(
-    ("limit", "words"),
+    ("limit", "message"),
     [
         ("MAX_MEMBERS", "more than 2 files"),
         ("MAX_UNPACKED_BYTES", "split it"),
         ("MAX_DEPTH", "nested more than 2 deep"),
     ],
 )
-def test_archive_with_too_many_files_bytes_or_directory_levels_is_refused(pack, monkeypatch, limit, words):
+def test_archive_with_too_many_files_bytes_or_directory_levels_is_refused(pack, monkeypatch, limit, message):
     monkeypatch.setattr(normalized_tar, limit, 2)
-    with pytest.raises(ReleaseError, match=words):
+    with pytest.raises(ReleaseError, match=message):
         read_uploads_archive(pack(CPANEL))
 
 
@@ -154,7 +160,7 @@ HEADER = (
 
 
 @pytest.mark.parametrize(
-    ("content", "words"),
+    ("content", "message"),
     [
         (TABLE % "Peña".encode().decode("cp850").encode(), "where 'ñ' was meant"),
         (TABLE % "Привет".encode().decode("cp437").encode(), "where 'Привет' was meant"),
@@ -166,10 +172,10 @@ HEADER = (
     ],
     ids=range(7),
 )
-def test_garbled_truncated_or_oversized_database_dump_is_refused(tmp_path, monkeypatch, content, words):
+def test_garbled_truncated_or_oversized_database_dump_is_refused(tmp_path, monkeypatch, content, message):
     monkeypatch.setattr(dumps, "MAX_LINE_BYTES", 10_000)
     (tmp_path / "dump").write_bytes(content)
-    with pytest.raises(ReleaseError, match=words):
+    with pytest.raises(ReleaseError, match=message):
         dumps.prepare_dump(tmp_path / "dump", tmp_path)
 
 

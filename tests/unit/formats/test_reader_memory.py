@@ -24,25 +24,25 @@ from webha.site.transfer.uploads import describe_filename_problems, read_uploads
 from webha_node.site import release_store
 
 FEW, MANY = 100, 500
-OF_ONE = 150  # bytes that may stay of a file, or of a row
+MAX_BYTES_PER_ITEM = 150  # memory that may be kept per file or row
 
 
-def archive(folder: Path, count: int) -> Path:
+def write_archive(folder: Path, count: int) -> Path:
     path = folder / f"{count}.tar"
-    with tarfile.open(path, "w") as out:
+    with tarfile.open(path, "w") as tar:
         for number in range(count):
             info = tarfile.TarInfo(f"files/2026-{number // 100:02}/a photo of something {number}.jpg")
             info.size = 1
-            out.addfile(info, io.BytesIO(b"x"))
-            out.members.clear()
+            tar.addfile(info, io.BytesIO(b"x"))
+            tar.members.clear()
     return path
 
 
-def look(folder: Path, path: Path) -> None:
-    found = read_uploads_archive(path)
-    assert found.file_count * normalized_tar.BLOCK_BYTES * 2 == found.unpacked_bytes
-    assert describe_filename_problems(found.held) == []
-    with found.prepare_for_transfer(folder) as sent:
+def inspect_archive(folder: Path, path: Path) -> None:
+    uploads = read_uploads_archive(path)
+    assert uploads.file_count * normalized_tar.BLOCK_BYTES * 2 == uploads.unpacked_bytes
+    assert describe_filename_problems(uploads.held) == []
+    with uploads.prepare_for_transfer(folder) as sent:
         assert sent == path
 
 
@@ -51,9 +51,9 @@ def repack(folder: Path, path: Path) -> None:
 
 
 def unpack(folder: Path, path: Path) -> None:
-    into = folder / f"{path.name}.unpacked"
-    into.mkdir()
-    release_store.unpack_archive(path, into, links=False)
+    destination = folder / f"{path.name}.unpacked"
+    destination.mkdir()
+    release_store.unpack_archive(path, destination, links=False)
 
 
 def write_dump(folder: Path, count: int) -> Path:
@@ -67,7 +67,7 @@ def filter_dump(folder: Path, path: Path) -> None:
     dumps.prepare_dump(path, folder / "cache")
 
 
-READERS = {"look": look, "repack": repack, "unpack": unpack, "dump": filter_dump}
+READERS = {"look": inspect_archive, "repack": repack, "unpack": unpack, "dump": filter_dump}
 
 
 def measure_peak(work: Callable[[], None]) -> int:
@@ -81,7 +81,7 @@ def measure_peak(work: Callable[[], None]) -> int:
 
 def measure_least_peak(reader: str, top: Path, count: int) -> int:
     """Return the least of three peaks, because Python sometimes enlarges its table of interned names by a megabyte."""
-    write_input = write_dump if reader == "dump" else archive
+    write_input = write_dump if reader == "dump" else write_archive
     folders = [Path(tempfile.mkdtemp(dir=top)) for _ in range(3)]
     return min(measure_peak(partial(READERS[reader], folder, write_input(folder, count))) for folder in folders)
 
@@ -90,7 +90,7 @@ def measure_least_peak(reader: str, top: Path, count: int) -> int:
 def test_memory_use_of_archive_and_dump_readers_barely_grows_with_the_number_of_files_or_rows(tmp_path, reader):
     command = [sys.executable, "-m", __name__, reader, tmp_path]
     few, many = map(int, subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout.split())
-    assert many - few < OF_ONE * (MANY - FEW)
+    assert many - few < MAX_BYTES_PER_ITEM * (MANY - FEW)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Runs of pyinfra that end with a refusal, on nodes that answer what real ones did but for what a test changes."""
+"""Runs of pyinfra that end with a refusal. The nodes replay captured output, except where a test overrides it."""
 
 import re
 import sys
@@ -27,76 +27,78 @@ from ..captured_facts import FACTS, text
 from ..stubs import NAMES, ROOT
 
 BARE, CONVERGED = "trixie-bare", "trixie"
-CLUSTER = {"confirm": "hacloud"}
+CONFIRMATION = {"confirm": "hacloud"}
 CONTROL = "@local"
-# A probe's questions as its script names them; those of a probe within a probe are quoted once more.
-_ASKED = re.compile(r"(?<!\")'@@webha-begin ([^']+)'")
-_ANSWERED = re.compile(r"^@@webha-begin (.+)$", re.MULTILINE)
+# The names of the queries in a probe's script. Those of a nested probe are quoted once more, and do not match.
+_QUERY_NAME = re.compile(r"(?<!\")'@@webha-begin ([^']+)'")
+_ANSWER_NAME = re.compile(r"^@@webha-begin (.+)$", re.MULTILINE)
 _NOT_CAPTURED = ("web tier", "site files", "table copies", "slow node", "evicted")  # optional queries of the status
 
 Questions = tuple[str, ...]
-Told = Mapping[str, Sequence[str]]  # node to what it answers otherwise
+AnswersByNode = Mapping[str, Sequence[str]]  # node name to the answers that replace the captured ones
 
 
 @cache
-def _captured(suite: str) -> dict[Questions, str]:
+def _load_captured(suite: str) -> dict[Questions, str]:
     answers = [text(suite, name) for name in FACTS]
     answers += map(prepared.frame_answers, prepared.PLAIN_SITE)
     answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER, {"paths": ""}))
-    return {tuple(_ANSWERED.findall(one)): one for one in answers}
+    return {tuple(_ANSWER_NAME.findall(output)): output for output in answers}
 
 
 def answer(
     fact: str, suite: str = BARE, within: str = "", instead: str | None = None, **changed: str | tuple[str, int]
 ) -> str:
-    """Return a captured output with other answers to some questions, each a text, or a text and its exit status.
+    """Return a captured output with some answers replaced, each by a text or by a text and an exit status.
 
-    Spaces in a question's name are written ``_``. ``within``: the probe inside this one whose questions they are.
-    ``instead``: what was captured but for changes before these.
+    Write ``_`` for a space in a query's name. ``within`` names the nested probe that has the queries. ``instead`` is an
+    already modified output to start from.
     """
-    found, margin = instead or text(suite, fact), "|" if within else ""
-    inner = "|" if fact in ("status", "belongings") else ""  # where each answer is a probe's, or is written like one
-    begin = found.index(f"@@webha-begin {within}\n") if within else 0
+    result, margin = instead or text(suite, fact), "|" if within else ""
+    inner = "|" if fact in ("status", "belongings") else ""  # these facts prefix each line, as for nested probes
+    begin = result.index(f"@@webha-begin {within}\n") if within else 0
     for question, value in changed.items():
         name = question.replace("_", " ")
-        words, status = value if isinstance(value, tuple) else (value, 0)
+        body, status = value if isinstance(value, tuple) else (value, 0)
         frame = re.compile(
             rf"^{re.escape(margin)}@@webha-begin {name}\n.*?^{re.escape(margin)}@@webha-end {name} \d+$",
             re.DOTALL | re.MULTILINE,
         )
-        place = frame.search(found, begin)
-        assert place is not None, f"{fact} has no question {name!r}"
+        match = frame.search(result, begin)
+        assert match is not None, f"{fact} has no question {name!r}"
         lines = [
             f"{margin}@@webha-begin {name}",
-            *(f"{inner}{line}" for line in words.splitlines()),
+            *(f"{inner}{line}" for line in body.splitlines()),
             margin,
             f"{margin}@@webha-end {name} {status}",
         ]
-        found = found[: place.start()] + "\n".join(lines) + found[place.end() :]
-    return found
+        result = result[: match.start()] + "\n".join(lines) + result[match.end() :]
+    return result
 
 
-def everywhere(*answers: str) -> Told:
-    """Return what all nodes answer alike."""
+def on_all_nodes(*answers: str) -> AnswersByNode:
+    """Return the same answers for all nodes."""
     return dict.fromkeys(NAMES, answers)
 
 
 class _Frame(NamedTuple):
-    """What pyinfra wants to know of a frame."""
+    """The attributes of a stack frame that pyinfra uses."""
 
     filename: str
     lineno: int
 
 
 class Nodes:
-    """What the nodes answer, and which commands reached them that are no questions."""
+    """Fake nodes that answer queries, and record every other command as a change."""
 
-    def __init__(self, suite: str, told: Told, programs: Mapping[str, str]) -> None:
-        """``programs``: what a command prints that has these words in it or in its standard input; with ``!``
-        before, it fails with the rest.
+    def __init__(self, suite: str, overrides: AnswersByNode, programs: Mapping[str, str]) -> None:
+        """``programs`` maps a fragment of a command or of its stdin to the command's output.
+
+        An output that starts with ``!`` makes the command fail with the rest as its error.
         """
         self.answers = {
-            name: _captured(suite) | {tuple(_ANSWERED.findall(one)): one for one in told.get(name, ())}
+            name: _load_captured(suite)
+            | {tuple(_ANSWER_NAME.findall(output)): output for output in overrides.get(name, ())}
             for name in (*NAMES, CONTROL)
         }
         self.programs = programs
@@ -104,52 +106,56 @@ class Nodes:
 
     def as_method(self) -> Callable[..., tuple[bool, CommandOutput]]:
         """Return :meth:`run` as a method of connectors."""
-        return lambda connector, *words, **more: self.run(connector, *words, **more)  # noqa: PLW0108 (a class binds it)
+        return lambda connector, *command_text, **kwargs: self.run(connector, *command_text, **kwargs)  # noqa: PLW0108 (a class binds it)
 
     def run(self, connector: FakeConnector, command: Any, *_: Any, **arguments: Any) -> tuple[bool, CommandOutput]:
-        """Answer in the place of :meth:`FakeConnector.run_shell_command`, after the other nodes were asked, too."""
+        """Replace :meth:`FakeConnector.run_shell_command`. Yield first, so that the other nodes are queried too."""
         gevent.sleep(0)
-        asked = command if isinstance(command, str) else command.get_raw_value()
-        questions = tuple(name for name in _ASKED.findall(asked) if name not in _NOT_CAPTURED)
-        if asked == "sh -s":  # many questions at once; who gets no answer asks again by itself
+        script = command if isinstance(command, str) else command.get_raw_value()
+        questions = tuple(name for name in _QUERY_NAME.findall(script) if name not in _NOT_CAPTURED)
+        if script == "sh -s":  # a prefetch batch; without an answer, each fact is queried separately
             return True, CommandOutput([])
         if questions:
-            found = self.answers[connector.host.name].get(questions) or _system(questions)
-            return True, _printed(found.replace("\n10.0.0.133\n", f"\n{connector.host.data.get('ssh_hostname')}\n"))
-        words = f"{asked} {arguments.get('_stdin') or ''}"
-        for part, said in self.programs.items():
-            if part in words:
-                return (False, _printed(said[1:], "stderr")) if said[:1] == "!" else (True, _printed(said))
-        if asked != "true":
-            self.changes.append(words)
+            result = self.answers[connector.host.name].get(questions) or _answer_distribution(questions)
+            return True, _build_output(
+                result.replace("\n10.0.0.133\n", f"\n{connector.host.data.get('ssh_hostname')}\n")
+            )
+        command_text = f"{script} {arguments.get('_stdin') or ''}"
+        for part, printed in self.programs.items():
+            if part in command_text:
+                return (
+                    (False, _build_output(printed[1:], "stderr"))
+                    if printed[:1] == "!"
+                    else (True, _build_output(printed))
+                )
+        if script != "true":
+            self.changes.append(command_text)
         return True, CommandOutput([])
 
 
-def _printed(words: str, stream: str = "stdout") -> CommandOutput:
-    return CommandOutput([OutputLine(stream, line) for line in words.splitlines()])
+def _build_output(output: str, stream: str = "stdout") -> CommandOutput:
+    return CommandOutput([OutputLine(stream, line) for line in output.splitlines()])
 
 
-def _frames() -> list[tuple[_Frame]]:
-    """Return the stack as :func:`inspect.stack` does, as far as pyinfra looks at it: that one reads all sources each
-    time.
-    """
-    found, frame = [], sys._getframe(1)
+def _get_stack() -> list[tuple[_Frame]]:
+    """Return the parts of :func:`inspect.stack` that pyinfra uses, without reading any source file."""
+    result, frame = [], sys._getframe(1)
     while frame is not None:
-        found.append((_Frame(frame.f_code.co_filename, frame.f_lineno),))
+        result.append((_Frame(frame.f_code.co_filename, frame.f_lineno),))
         frame = frame.f_back  # type: ignore[assignment]
-    return found
+    return result
 
 
-def _system(questions: Questions) -> str:
+def _answer_distribution(questions: Questions) -> str:
     return prepared.SYSTEM.format(release=13) if questions == ("distribution",) else ""
 
 
 @contextmanager
-def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[None]:
-    """Have pyinfra's run reach these ``nodes``, and go on after its preparation with the operations ``at``."""
+def _use_nodes(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[None]:
+    """Connect pyinfra to ``nodes``. After the preparation, execute the operations whose names contain ``at``."""
     load = prepared.load_deploy_file
 
-    def loaded(state: State, file: str) -> None:
+    def load_and_execute(state: State, file: str) -> None:
         if limit:
             state.limit_hosts = [state.inventory.get_host(name) for name in limit]
         load(state, file)
@@ -158,8 +164,8 @@ def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[Non
 
     with (
         patch.object(FakeConnector, "run_shell_command", nodes.as_method()),
-        patch.object(prepared, "load_deploy_file", loaded),
-        patch.object(util, "stack", _frames),
+        patch.object(prepared, "load_deploy_file", load_and_execute),
+        patch.object(util, "stack", _get_stack),
         patch.object(util, "getframeinfo", lambda frame: frame),
         patch.dict(cloud._project_cache, clear=True),
         patch.object(prepared, "State", partial(State, check_for_changes=False)),  # as with -y
@@ -170,15 +176,15 @@ def _reached(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[Non
 def _execute(state: State, at: str) -> None:
     state.set_stage(StateStage.Execute)
     state.is_executing = True
-    for identity in state.get_op_order():
-        (name,) = state.get_op_meta(identity).names
+    for op_hash in state.get_op_order():
+        (name,) = state.get_op_meta(op_hash).names
         if at not in name:
             continue
         failed = []
         for host in state.inventory:
             with ctx_host.use(host):
-                if identity in state.ops[host] and not run_host_op(state, host, identity):
-                    error = state.ops[host][identity].operation_meta.stderr
+                if op_hash in state.ops[host] and not run_host_op(state, host, op_hash):
+                    error = state.ops[host][op_hash].operation_meta.stderr
                     failed.append(f"{host.name}: {re.sub('^(refused|failed): ', '', error)}")
         if failed:
             raise PyinfraError("\n".join(failed))
@@ -186,7 +192,7 @@ def _execute(state: State, at: str) -> None:
 
 def refused(
     file: str,
-    told: Told | None = None,
+    overrides: AnswersByNode | None = None,
     *,
     suite: str = BARE,
     at: str | None = None,
@@ -195,18 +201,18 @@ def refused(
     root: Path = ROOT,
     **data: Any,
 ) -> str:
-    """Run a deploy file, which must be refused before any node was changed; return what it said.
+    """Run a deploy file, which must be refused before any node is changed; return its output and error.
 
-    ``at``: (part of) the name of the operation that refuses; "" for the first one that does. None: it is refused before
-    any.
+    ``at`` is part of the name of the operation that refuses, "" for the first one that does, or None if the refusal
+    comes before any operation.
     """
-    nodes, screen = Nodes(suite, told or {}, programs or {}), StringIO()
+    nodes, screen = Nodes(suite, overrides or {}, programs or {}), StringIO()
     with (
-        _reached(nodes, at, limit),
+        _use_nodes(nodes, at, limit),
         redirect_stdout(screen),
         redirect_stderr(StringIO()),
-        pytest.raises(PyinfraError) as stopped,
+        pytest.raises(PyinfraError) as refusal,
     ):
         prepared.prepare(file, root=root, **data)
     assert nodes.changes == []
-    return f"{screen.getvalue()}{stopped.value}"
+    return f"{screen.getvalue()}{refusal.value}"

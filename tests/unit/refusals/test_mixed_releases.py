@@ -1,4 +1,4 @@
-"""Nodes with different Debian releases: what is refused, and what runs all the same."""
+"""Nodes with different Debian releases: which tasks are refused, and which still run."""
 
 import sys
 
@@ -9,37 +9,37 @@ from webha.machine.decisions import find_mixed_release_problems
 from ..stubs import NAMES
 from .nodes import answer, refused
 
-SAID = "nodoha runs Debian 13, nodoha2 runs Debian 12, nodoha3 runs Debian 13: "
-TWELVE = "@@webha-begin distribution\ndebian 12 bookworm\n\n@@webha-end distribution 0"
+MISMATCH_MESSAGE = "nodoha runs Debian 13, nodoha2 runs Debian 12, nodoha3 runs Debian 13: "
+DEBIAN_12 = "@@webha-begin distribution\ndebian 12 bookworm\n\n@@webha-end distribution 0"
 UPGRADE = "@@webha-begin upgrade\n{}\n\n@@webha-end upgrade 0"
-PASSED = "has 1983 MB of memory"  # the refusal that a test asks for, so that the run is over
+PASSED = "has 1983 MB of memory"  # a refusal that a test provokes to end the run
 
 
-def told(upgrade=""):
+def build_answers(upgrade=""):
     return {
-        name: [UPGRADE.format(upgrade), *([answer("machine", os="debian 12"), TWELVE] if name == "nodoha2" else ())]
+        name: [UPGRADE.format(upgrade), *([answer("machine", os="debian 12"), DEBIAN_12] if name == "nodoha2" else ())]
         for name in NAMES
     }
 
 
 def test_deploy_refuses_nodes_with_different_debian_releases_before_any_change():
-    assert SAID in refused("deploy.py", told())
+    assert MISMATCH_MESSAGE in refused("deploy.py", build_answers())
 
 
 @pytest.mark.parametrize("step", ["cluster", "gluster", "vip"])
 def test_cluster_gluster_and_vip_steps_refuse_nodes_with_different_debian_releases(step):
-    assert SAID in refused(f"tasks/{step}.py", told())
+    assert MISMATCH_MESSAGE in refused(f"tasks/{step}.py", build_answers())
 
 
 def test_different_debian_releases_are_tolerated_while_an_upgrade_is_in_progress():
-    said = refused("tasks/guards.py", told("under way"), minimum_ram_mb=999999999)
-    assert "of memory" in said
-    assert "Debian" not in said
+    output = refused("tasks/guards.py", build_answers("under way"), minimum_ram_mb=999999999)
+    assert "of memory" in output
+    assert "Debian" not in output
 
 
 def test_different_debian_releases_are_tolerated_during_a_restore(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "inventory.py", "tasks/restore.py"])
-    assert "Debian" not in refused("tasks/guards.py", told(), minimum_ram_mb=999999999)
+    assert "Debian" not in refused("tasks/guards.py", build_answers(), minimum_ram_mb=999999999)
 
 
 def test_node_with_an_unknown_debian_release_does_not_count_as_a_release_mismatch():

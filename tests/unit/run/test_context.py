@@ -1,4 +1,4 @@
-"""Who the nodes are, in an inventory of ours or of somebody's, and what a failed one does to a run."""
+"""How the inventory's groups define the cluster's nodes, and how a failed node affects a run."""
 
 from types import SimpleNamespace
 
@@ -13,12 +13,12 @@ HOSTS = {name: SimpleNamespace(name=name) for name in (*NAMES, "other", "@local"
 
 
 @pytest.fixture
-def of(monkeypatch):
-    """An inventory with these groups, seen by a host with these data."""
+def use_inventory(monkeypatch):
+    """Return a function that installs an inventory with these groups, and a current host with these data."""
 
     def set_up(groups, **data):
-        found = {group: [HOSTS[name] for name in names] for group, names in groups.items()}
-        inventory = SimpleNamespace(get_group=lambda name, default=None: found.get(name, default))
+        hosts_by_group = {group: [HOSTS[name] for name in names] for group, names in groups.items()}
+        inventory = SimpleNamespace(get_group=lambda name, default=None: hosts_by_group.get(name, default))
         monkeypatch.setattr(context, "inventory", inventory)
         monkeypatch.setattr(context, "host", SimpleNamespace(name=NAMES[1], data=SimpleNamespace(dict=lambda: data)))
         return context
@@ -29,40 +29,40 @@ def of(monkeypatch):
 @pytest.mark.parametrize(
     ("groups", "data"), [({"nodes": NAMES}, {}), ({"web": NAMES, "nodes": ["other"]}, {"nodes_group": "web"})]
 )
-def test_cluster_nodes_come_from_the_inventory_group_named_by_nodes_group(of, groups, data):
-    assert [one.name for one in of(groups, **data).get_cluster_hosts()] == list(NAMES)
+def test_cluster_nodes_come_from_the_inventory_group_named_by_nodes_group(use_inventory, groups, data):
+    assert [node.name for node in use_inventory(groups, **data).get_cluster_hosts()] == list(NAMES)
     assert (context.is_first_node(), context.is_second_node()) == (False, True)
 
 
 @pytest.mark.parametrize("data", [{}, {"nodes_group": "web"}])
-def test_inventory_without_the_nodes_group_is_refused_with_the_groups_name(of, data):
+def test_inventory_without_the_nodes_group_is_refused_with_the_groups_name(use_inventory, data):
     with pytest.raises(PyinfraError, match=f"no group '{data.get('nodes_group', 'nodes')}'"):
-        of({"others": NAMES}, **data).get_cluster_hosts()
+        use_inventory({"others": NAMES}, **data).get_cluster_hosts()
 
 
-def test_control_machine_comes_from_the_inventory_group_named_by_control_group(of):
-    assert of({"control": ["@local"]}).get_control_hosts() == [HOSTS["@local"]]
-    assert of({"me": ["@local"]}, control_group="me").get_control_hosts() == [HOSTS["@local"]]
-    assert of({}).get_control_hosts() == []
+def test_control_machine_comes_from_the_inventory_group_named_by_control_group(use_inventory):
+    assert use_inventory({"control": ["@local"]}).get_control_hosts() == [HOSTS["@local"]]
+    assert use_inventory({"me": ["@local"]}, control_group="me").get_control_hosts() == [HOSTS["@local"]]
+    assert use_inventory({}).get_control_hosts() == []
 
 
 @pytest.mark.parametrize(("failed", "percent"), [([NAMES[0]], 0), (NAMES, 0), (["other"], None)])
 def test_failed_cluster_node_stops_the_whole_run_but_a_failed_host_outside_the_cluster_does_not(
     monkeypatch, failed, percent
 ):
-    seen = []
+    failures = []
     state = SimpleNamespace(config=SimpleNamespace(FAIL_PERCENT=None))
-    state.fail_hosts = lambda hosts, _count=None: seen.append((len(hosts), state.config.FAIL_PERCENT))
+    state.fail_hosts = lambda hosts, _count=None: failures.append((len(hosts), state.config.FAIL_PERCENT))
     monkeypatch.setattr(context, "state", state)
-    nodes = [Hashable(name) for name in NAMES]
-    for _ in range(3):  # once a run, whichever host comes
+    nodes = [FakeHost(name) for name in NAMES]
+    for _ in range(3):  # every host calls it, but it patches only once
         context._abort_run_on_node_failure(nodes)
-    state.fail_hosts({one for one in [*nodes, Hashable("other")] if one.name in failed})
-    assert seen == [(len(failed), percent)]
+    state.fail_hosts({node for node in [*nodes, FakeHost("other")] if node.name in failed})
+    assert failures == [(len(failed), percent)]
 
 
-class Hashable:
-    """A host that can be in a set, as pyinfra's."""
+class FakeHost:
+    """A host that is hashable, like pyinfra's."""
 
     def __init__(self, name):
         self.name = name

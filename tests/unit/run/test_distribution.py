@@ -1,4 +1,4 @@
-"""Which Debian a machine runs, told apart from what its login has to say."""
+"""Detecting a node's Debian release and reading its secret files, despite a login banner."""
 
 import subprocess
 from types import SimpleNamespace
@@ -13,12 +13,12 @@ from webha.run.distribution import Distribution, OsRelease
 BANNER = ["Authorised users only", "---", f"{probe.END_MARKER} nothing 0"]
 
 
-def framed(question, words, status=0):
-    return [f"{probe.BEGIN_MARKER} {question}", *words, "", f"{probe.END_MARKER} {question} {status}"]
+def frame_answer(question, lines, status=0):
+    return [f"{probe.BEGIN_MARKER} {question}", *lines, "", f"{probe.END_MARKER} {question} {status}"]
 
 
 @pytest.mark.parametrize(
-    ("said", "system"),
+    ("output", "system"),
     [
         ("debian 13 trixie", OsRelease("debian", 13, "trixie")),
         ("debian - forky", OsRelease("debian", None, "forky")),
@@ -26,55 +26,55 @@ def framed(question, words, status=0):
         ("alpine - ", OsRelease("alpine", None, "")),
     ],
 )
-def test_distribution_fact_parses_the_os_release_despite_a_login_banner(said, system):
-    assert Distribution().process([*BANNER, *framed("distribution", [said])]) == system
+def test_distribution_fact_parses_the_os_release_despite_a_login_banner(output, system):
+    assert Distribution().process([*BANNER, *frame_answer("distribution", [output])]) == system
 
 
-@pytest.mark.parametrize("lines", [BANNER, framed("distribution", ["cannot open /etc/os-release"], 2)])
+@pytest.mark.parametrize("lines", [BANNER, frame_answer("distribution", ["cannot open /etc/os-release"], 2)])
 def test_distribution_fact_fails_if_os_release_is_missing_from_the_output(lines):
     with pytest.raises(FactProcessError):
         Distribution().process(lines)
 
 
 def test_distribution_fact_command_reports_a_distribution_name_on_the_local_machine():
-    done = subprocess.run(["sh", "-c", Distribution().command()], capture_output=True, text=True, check=True)
-    assert Distribution().process(done.stdout.splitlines()).name
+    result = subprocess.run(["sh", "-c", Distribution().command()], capture_output=True, text=True, check=True)
+    assert Distribution().process(result.stdout.splitlines()).name
 
 
 @pytest.fixture
-def on(monkeypatch):
-    def is_a(system):
+def use_system(monkeypatch):
+    def set_system(system):
         monkeypatch.setattr(context, "host", SimpleNamespace(name="nodoha2", get_fact=lambda _fact: system))
 
-    return is_a
+    return set_system
 
 
-def test_debian_12_is_accepted_but_debian_11_ubuntu_and_unknown_systems_are_refused(on):
-    on(OsRelease("debian", 12, "bookworm"))
+def test_debian_12_is_accepted_but_debian_11_ubuntu_and_unknown_systems_are_refused(use_system):
+    use_system(OsRelease("debian", 12, "bookworm"))
     assert (context.get_debian_release(), context.get_debian_codename()) == (12, "bookworm")
-    for system, words in (
+    for system, message in (
         (OsRelease("debian", 11, "bullseye"), "nodoha2 runs debian 11, not Debian 12 or 13"),
         (OsRelease("ubuntu", None, "noble"), "nodoha2 runs ubuntu, not"),
         (None, "nodoha2 runs an unknown system, not"),
     ):
-        on(system)
-        with pytest.raises(PyinfraError, match=words):
+        use_system(system)
+        with pytest.raises(PyinfraError, match=message):
             context.get_debian_release()
 
 
-def test_os_release_without_version_codename_is_an_error_naming_the_node(on):
-    on(OsRelease("debian", None, ""))
+def test_os_release_without_version_codename_is_an_error_naming_the_node(use_system):
+    use_system(OsRelease("debian", None, ""))
     with pytest.raises(PyinfraError, match="nodoha2: /etc/os-release has no VERSION_CODENAME"):
         context.get_debian_codename()
 
 
-class TestASecretOfAnotherHost:
+class TestReadSecretFile:
     @pytest.fixture
-    def read(self, monkeypatch):
+    def read_secret(self, monkeypatch):
         def run(lines, errors=""):
             output = SimpleNamespace(stdout_lines=lines, stderr=errors)
-            other = SimpleNamespace(run_shell_command=lambda *_words, **_arguments: (not errors, output))
-            monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda _name: other))
+            node = SimpleNamespace(run_shell_command=lambda *_command, **_arguments: (not errors, output))
+            monkeypatch.setattr(remote, "inventory", SimpleNamespace(get_host=lambda _name: node))
             monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({}, None))
             monkeypatch.setattr(remote, "get_operation_privileges", dict)
             monkeypatch.setattr(remote, "state", None)
@@ -82,12 +82,12 @@ class TestASecretOfAnotherHost:
 
         return run
 
-    def test_secret_file_is_read_from_a_node_without_the_login_banner(self, read):
-        assert read([*BANNER, *framed("secret", ["c2VjcmV0"]), "bye"]) == "c2VjcmV0"
+    def test_secret_file_is_read_from_a_node_without_the_login_banner(self, read_secret):
+        assert read_secret([*BANNER, *frame_answer("secret", ["c2VjcmV0"]), "bye"]) == "c2VjcmV0"
 
     @pytest.mark.parametrize(
-        "lines", [BANNER, framed("secret", []), framed("secret", ["base64: Permission denied"], 1)]
+        "lines", [BANNER, frame_answer("secret", []), frame_answer("secret", ["base64: Permission denied"], 1)]
     )
-    def test_unreadable_secret_file_is_an_error_naming_the_node_and_the_path(self, read, lines):
+    def test_unreadable_secret_file_is_an_error_naming_the_node_and_the_path(self, read_secret, lines):
         with pytest.raises(PyinfraError, match="nodoha: /etc/corosync/authkey cannot be read"):
-            read(lines)
+            read_secret(lines)

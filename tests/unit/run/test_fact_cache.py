@@ -1,4 +1,4 @@
-"""One look at a node serves every operation until something changes, and no change rests on an old answer."""
+"""Cached facts serve every operation until something changes, and no change is based on a cached fact."""
 
 import inspect
 import subprocess
@@ -22,7 +22,7 @@ from ..stubs import NAMES
 
 @pytest.fixture(scope="module")
 def cluster():
-    """A cluster that a run has nothing to change of."""
+    """A fully deployed cluster, on which a deploy changes nothing."""
     return learned()
 
 
@@ -32,39 +32,39 @@ def converged(cluster):
     return cluster
 
 
-def changed(state):
-    """Which operations changed something, and where."""
+def list_changes(state):
+    """Return the operations that changed something, as pairs of name and host."""
     return {
-        (next(iter(state.get_op_meta(one).names)).rpartition("| ")[2], host.name)
+        (next(iter(state.get_op_meta(op_hash).names)).rpartition("| ")[2], host.name)
         for host in state.inventory
-        for one, data in state.ops[host].items()
+        for op_hash, data in state.ops[host].items()
         if data.operation_meta.did_change()
     }
 
 
 @pytest.mark.parametrize("yes", [True, False])
 def test_deploy_without_changes_sends_at_most_12_commands_to_each_node(converged, yes):
-    assert changed(run(converged, yes=yes)) == set()
-    trips = Counter(name for name, _ in converged.sent)
-    assert set(trips) == set(NAMES)
-    assert max(trips.values()) <= 12, trips
+    assert list_changes(run(converged, yes=yes)) == set()
+    commands_by_node = Counter(name for name, _ in converged.sent)
+    assert set(commands_by_node) == set(NAMES)
+    assert max(commands_by_node.values()) <= 12, commands_by_node
 
 
 def test_deploy_without_yes_gets_through_change_detection_on_machines_without_packages(converged):
-    """What only a program tells that the run installs counts as a change."""
-    converged.bare, begun = True, []
+    """An operation counts as a change if its fact needs a program that the run has yet to install."""
+    converged.bare, started = True, []
 
-    def begins(name):
+    def on_operation_start(name):
         converged.bare = False
-        begun.append(name)
+        started.append(name)
 
-    run(converged, yes=False, begins=begins)
-    assert begun
+    run(converged, yes=False, begins=on_operation_start)
+    assert started
 
 
 def test_package_missing_on_one_node_is_installed_only_on_that_node(converged):
     converged.missing = {(NAMES[1], "corosync")}
-    assert changed(run(converged, "tasks/cluster.py")) == {("Cluster: packages", NAMES[1])}
+    assert list_changes(run(converged, "tasks/cluster.py")) == {("Cluster: packages", NAMES[1])}
     (sent,) = [text for _, text in converged.sent if INSTALL in text]
     assert sent.rstrip().endswith("corosync")
 
@@ -78,65 +78,67 @@ DEFECTS = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "what"), DEFECTS)
-def test_deploy_changes_nothing_if_a_defect_is_repaired_by_hand_just_before_its_operation(converged, kind, what):
-    """Somebody mends a node behind the run's back, at the last moment: as the operation begins that would do so."""
-    defect = {(NAMES[1], what)}
+@pytest.mark.parametrize(("kind", "item"), DEFECTS)
+def test_deploy_changes_nothing_if_a_defect_is_repaired_by_hand_just_before_its_operation(converged, kind, item):
+    """The repair happens at the last moment: just as the operation that would make it starts."""
+    defect = {(NAMES[1], item)}
     setattr(converged, kind, defect)
-    first = []
-    run(converged, "tasks/cluster.py", begins=lambda name: converged.changes() or first.append(name))
+    names_until_change = []
+    run(converged, "tasks/cluster.py", begins=lambda name: converged.changes() or names_until_change.append(name))
     assert converged.changes()
     converged.forget()
     setattr(converged, kind, defect)
-    run(converged, "tasks/cluster.py", begins=lambda name: name == first[-1] and setattr(converged, kind, set()))
+    run(
+        converged,
+        "tasks/cluster.py",
+        begins=lambda name: name == names_until_change[-1] and setattr(converged, kind, set()),
+    )
     assert converged.changes() == []
 
 
 @pytest.mark.parametrize("point", range(9))
 def test_deploy_does_not_install_a_package_that_was_installed_by_hand_during_the_checks(converged, point):
-    """At each command that is sent to a node before it would be changed."""
+    """The package appears at each of the commands that are sent before it would be installed."""
     converged.missing = {(NAMES[1], "corosync")}
 
-    def somebody(_name, _text):
+    def install_by_hand(_name, _text):
         if len(converged.sent) == point:
             converged.missing = set()
 
-    converged.before = somebody
+    converged.before = install_by_hand
     run(converged, "tasks/cluster.py")
     assert converged.changes() == []
 
 
 def test_deploy_discards_cached_facts_of_all_nodes_after_a_change_on_one_node(converged):
-    """Whoever places one file takes another one away with it, on another node: a later step of the same run sees
-    that.
-    """
-    first, then = "/etc/apache2/webha-site.pem", GLUSTERD_DROP_IN
+    """Writing one file also removes another on a different node. A later step of the same run must notice."""
+    first, second = "/etc/apache2/webha-site.pem", GLUSTERD_DROP_IN
     converged.absent = {(NAMES[0], first)}
 
-    def takes_away(_name, text):
-        if "base64 -d" in text and (first in text or then in text):
-            converged.absent = {(NAMES[2], then)} if first in text else set()
+    def remove_other_file(_name, text):
+        if "base64 -d" in text and (first in text or second in text):
+            converged.absent = {(NAMES[2], second)} if first in text else set()
 
-    converged.before = takes_away
-    assert ("Gluster: systemd drop-in for glusterd", NAMES[2]) in changed(run(converged))
+    converged.before = remove_other_file
+    assert ("Gluster: systemd drop-in for glusterd", NAMES[2]) in list_changes(run(converged))
 
 
 def test_batched_fact_queries_return_separate_results_even_if_one_query_hangs():
-    asked = [
+    scripts = [
         probe.build_script({"word": "echo it\\'s; echo; printf '%s\\n' \"$((1 + 1))\""}),
         "sleep 9",
         Packages().command("x"),
     ]
-    done = subprocess.run(
-        ["sh", "-s"], input=probe.build_batch_script(asked, 1), capture_output=True, text=True, check=True
+    result = subprocess.run(
+        ["sh", "-s"], input=probe.build_batch_script(scripts, 1), capture_output=True, text=True, check=True
     )
-    said = probe.split_batch_output(done.stdout.splitlines())
-    assert sorted(said) == [0, 2]
-    assert probe.parse_answers(said[0])["word"].text == "it's\n\n2"
+    outputs = probe.split_batch_output(result.stdout.splitlines())
+    assert sorted(outputs) == [0, 2]
+    assert probe.parse_answers(outputs[0])["word"].text == "it's\n\n2"
 
 
 def test_fast_stack_inspection_gives_pyinfra_the_same_operation_order_as_the_standard_library(monkeypatch):
-    def lines():
+    def get_call_order():
         class State:
             current_deploy_filename = __file__
             current_op_file_number = 0
@@ -145,11 +147,11 @@ def test_fast_stack_inspection_gives_pyinfra_the_same_operation_order_as_the_sta
 
     monkeypatch.setattr(util, "stack", inspect.stack)
     monkeypatch.setattr(util, "getframeinfo", inspect.getframeinfo)
-    found = []
-    for short in (False, True):
-        if short:
+    results = []
+    for is_patched in (False, True):
+        if is_patched:
             monkeypatch.setattr(util, "stack", pyinfra_patches.get_stack)
             monkeypatch.setattr(util, "getframeinfo", pyinfra_patches.get_frame_location)
-        found.append(lines())
-    assert found[0] == found[1]
-    assert len(found[0][0]) > 1
+        results.append(get_call_order())
+    assert results[0] == results[1]
+    assert len(results[0][0]) > 1

@@ -52,16 +52,16 @@ def control(tmp_path):
 
 
 def test_successful_run_prints_its_summary_last(control):
-    done = control.run(SUMMARY)
-    assert done.code == 0
-    assert done.err.endswith("next        tasks/status.py\na note\n")
+    run = control.run(SUMMARY)
+    assert run.code == 0
+    assert run.err.endswith("next        tasks/status.py\na note\n")
 
 
 def test_failed_run_prints_its_error_last_and_no_summary(control):
-    done = control.run(f'{SUMMARY}refuses(name="The last step")\n')
-    assert done.code == 1
-    assert "tasks/status.py" not in done.err
-    before, _, end = done.err.rpartition("--> Failed in The last step:\n")
+    run = control.run(f'{SUMMARY}refuses(name="The last step")\n')
+    assert run.code == 1
+    assert "tasks/status.py" not in run.err
+    before, _, end = run.err.rpartition("--> Failed in The last step:\n")
     assert "a note" in before
     assert len(end.splitlines()) == 3
     assert all(line.endswith("refused: it is somebody's") for line in end.splitlines())
@@ -73,7 +73,7 @@ def test_failed_run_prints_its_error_last_and_no_summary(control):
     [("echo many", "unexpected output 'many'"), ("echo no such table >&2; exit 2", "exit status 2: no such table")],
 )
 def test_unreadable_fact_is_reported_with_node_command_and_cause_and_no_traceback(control, command, detail, lasting):
-    done = control.run(FACT.format(command=command, lasting=lasting))
-    assert done.code == 1
-    assert f"cannot read `{command}` on nodoha2: {detail}" in done.err.rpartition("--> Failed in Counting:")[2]
-    assert "Traceback" not in done.err
+    run = control.run(FACT.format(command=command, lasting=lasting))
+    assert run.code == 1
+    assert f"cannot read `{command}` on nodoha2: {detail}" in run.err.rpartition("--> Failed in Counting:")[2]
+    assert "Traceback" not in run.err

@@ -1,4 +1,4 @@
-"""What pyinfra's own command line makes of a run: nodes of its @fake connector, and a person who only presses Enter."""
+"""Runs of pyinfra's real command line against @fake nodes, with a user who answers every prompt with Enter."""
 
 import sys
 from pathlib import Path
@@ -11,9 +11,9 @@ from webha.settings.schema import Settings, find_invalid_value_problems
 
 from ..lock.control import Ended, Run, ended
 
-AT_ONCE = {"fake_delay": 0, "fake_delay_jitter": 0}
-FAILS = {"fake_responses": {"step-one": {"success": False}}} | AT_ONCE
-INVENTORY = f"nodes = [('@fake/one', {FAILS}), ('@fake/two', {AT_ONCE}), ('@fake/three', {AT_ONCE})]\n"
+NO_DELAY = {"fake_delay": 0, "fake_delay_jitter": 0}
+FAILING_NODE = {"fake_responses": {"step-one": {"success": False}}} | NO_DELAY
+INVENTORY = f"nodes = [('@fake/one', {FAILING_NODE}), ('@fake/two', {NO_DELAY}), ('@fake/three', {NO_DELAY})]\n"
 DEPLOY = """
 from pyinfra.operations import server
 from webha.run import context
@@ -24,18 +24,18 @@ server.shell(name="two", commands=["step-two"])
 """
 
 
-def pyinfra(folder: Path, *words: str) -> Ended:
-    return ended(Run(folder, folder, *words), "\n" * 9)
+def run_pyinfra(folder: Path, *arguments: str) -> Ended:
+    return ended(Run(folder, folder, *arguments), "\n" * 9)
 
 
 @pytest.mark.parametrize("yes", [[], ["-y"]])
 def test_failure_on_one_node_stops_the_run_on_all_nodes_even_if_the_user_presses_enter(tmp_path, yes):
     (tmp_path / "inventory.py").write_text(INVENTORY)
     (tmp_path / "deploy.py").write_text(DEPLOY)
-    run = pyinfra(tmp_path, *yes, "inventory.py", "deploy.py")
-    said = run.out + run.err
-    assert "Starting operation: one" in said
-    assert "Starting operation: two" not in said
+    run = run_pyinfra(tmp_path, *yes, "inventory.py", "deploy.py")
+    output = run.out + run.err
+    assert "Starting operation: one" in output
+    assert "Starting operation: two" not in output
     assert run.code != 0
 
 
@@ -56,7 +56,7 @@ def test_status_task_runs_alone_but_is_refused_together_with_a_deploy_file(tmp_p
     (tmp_path / "inventory.py").write_text("nodes = [('@fake/one', {})]")
     (tmp_path / "deploy.py").write_text(CHANGES)
     (tmp_path / "status.py").write_text(HEALTHY)
-    run = pyinfra(tmp_path, "-y", "inventory.py", *files)
+    run = run_pyinfra(tmp_path, "-y", "inventory.py", *files)
     assert not (tmp_path / "changed").exists()
     assert (run.code == 0) == (len(files) == 1)
     assert len(files) == 1 or "the status ended the run before deploy.py" in run.err
@@ -85,15 +85,24 @@ def test_text_setting_on_the_command_line_stays_text_even_if_it_looks_like_a_num
 
 
 def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their_types(monkeypatch):
-    words = ("site_keep=3", "drupal_install=False", 'point="01234567"', "floating_ip=null")
-    monkeypatch.setattr(sys, "argv", ["pyinfra", *(one for word in words for one in ("--data", word)), "a", "b.py"])
-    data = {key: parse_cli_arg(text) for key, _, text in (one.partition("=") for one in words)}
-    found = Settings(data, command_line.get_raw_cli_data())
-    assert (found.site_keep, found.drupal_install, found.point, found.floating_ip) == (3, False, "01234567", None)
+    arguments = ("site_keep=3", "drupal_install=False", 'point="01234567"', "floating_ip=null")
+    monkeypatch.setattr(
+        sys,
+        "argv",
+        ["pyinfra", *(argument for assignment in arguments for argument in ("--data", assignment)), "a", "b.py"],
+    )
+    data = {key: parse_cli_arg(text) for key, _, text in (argument.partition("=") for argument in arguments)}
+    settings = Settings(data, command_line.get_raw_cli_data())
+    assert (settings.site_keep, settings.drupal_install, settings.point, settings.floating_ip) == (
+        3,
+        False,
+        "01234567",
+        None,
+    )
 
 
 @pytest.mark.parametrize(
-    ("words", "looks"),
+    ("arguments", "is_status_run"),
     [
         (["inventory.py", "tasks/status.py"], True),
         (["-y", "--data", "report=status.py", "inventory.py", "deploy.py"], False),
@@ -101,6 +110,6 @@ def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their
         (["inventory.py", "deploy.py", "tasks/status.py"], False),
     ],
 )
-def test_run_counts_as_a_status_run_only_if_status_py_is_its_sole_deploy_file(monkeypatch, words, looks):
-    monkeypatch.setattr(sys, "argv", ["pyinfra", *words])
-    assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == looks
+def test_run_counts_as_a_status_run_only_if_status_py_is_its_sole_deploy_file(monkeypatch, arguments, is_status_run):
+    monkeypatch.setattr(sys, "argv", ["pyinfra", *arguments])
+    assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == is_status_run

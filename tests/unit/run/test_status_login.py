@@ -1,4 +1,4 @@
-"""How long the status waits for a node that takes the connection and does not let it in."""
+"""How long the status waits for a node that accepts the connection but never completes the login."""
 
 import os
 import shutil
@@ -12,7 +12,7 @@ import pytest
 from ..lock.control import Run, ended
 from ..stubs import ROOT
 
-TIMED = 'from pathlib import Path\nfrom time import monotonic\nPath("{}").write_text(str(monotonic()))\n'
+RECORD_TIME = 'from pathlib import Path\nfrom time import monotonic\nPath("{}").write_text(str(monotonic()))\n'
 
 
 @pytest.fixture
@@ -34,12 +34,14 @@ def agent(tmp_path: Path) -> Iterator[Path]:
 
 
 def test_status_login_timeout_for_a_silent_sshd_does_not_grow_with_the_number_of_ssh_agent_keys(agent, tmp_path):
-    with socket.create_server(("127.0.0.1", 0)) as silent:  # the kernel takes connections, and nobody says a word
-        login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent.getsockname()[1], "ssh_look_for_keys": False}
+    with socket.create_server(("127.0.0.1", 0)) as silent_server:  # accepts connections, but never answers
+        login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent_server.getsockname()[1], "ssh_look_for_keys": False}
         (tmp_path / "inventory.py").write_text(f"nodes = [('silent', {login})]\ncontrol = ['@local']\n")
-        own = f"import os\nos.environ['SSH_AUTH_SOCK'] = {str(agent)!r}\n"
-        (tmp_path / "config.py").write_text(own + TIMED.format("begun") + (ROOT / "config.py").read_text())
-        (tmp_path / "status.py").write_text(TIMED.format("asked"))
+        agent_setup = f"import os\nos.environ['SSH_AUTH_SOCK'] = {str(agent)!r}\n"
+        (tmp_path / "config.py").write_text(
+            agent_setup + RECORD_TIME.format("begun") + (ROOT / "config.py").read_text()
+        )
+        (tmp_path / "status.py").write_text(RECORD_TIME.format("asked"))
         run = ended(Run(tmp_path, tmp_path, "inventory.py", "status.py"))
     assert "[silent]" in run.err
     seconds = [float((tmp_path / name).read_text()) for name in ("begun", "asked")]
@@ -47,11 +49,13 @@ def test_status_login_timeout_for_a_silent_sshd_does_not_grow_with_the_number_of
 
 
 def test_status_prints_no_traceback_after_abandoning_a_timed_out_ssh_login(tmp_path):
-    """The status goes on for longer than paramiko waits for sshd's first word."""
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent.getsockname()[1], "ssh_look_for_keys": False}
-        patience = {"ssh_paramiko_connect_kwargs": {"banner_timeout": 6}}
-        (tmp_path / "inventory.py").write_text(f"nodes = [('silent', {login | patience})]\ncontrol = ['@local']\n")
+    """The status run lasts longer than paramiko's timeout for sshd's banner."""
+    with socket.create_server(("127.0.0.1", 0)) as silent_server:
+        login = {"ssh_hostname": "127.0.0.1", "ssh_port": silent_server.getsockname()[1], "ssh_look_for_keys": False}
+        banner_timeout = {"ssh_paramiko_connect_kwargs": {"banner_timeout": 6}}
+        (tmp_path / "inventory.py").write_text(
+            f"nodes = [('silent', {login | banner_timeout})]\ncontrol = ['@local']\n"
+        )
         shutil.copy(ROOT / "config.py", tmp_path)
         (tmp_path / "status.py").write_text("import gevent\ngevent.sleep(3)\n")
         run = ended(Run(tmp_path, tmp_path, "inventory.py", "status.py"))

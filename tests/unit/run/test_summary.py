@@ -1,4 +1,4 @@
-"""What a run says at its end."""
+"""The summary that is printed at the end of a run."""
 
 from types import SimpleNamespace
 
@@ -10,8 +10,8 @@ from webha.secrets import credentials
 
 
 @pytest.fixture(autouse=True)
-def end(monkeypatch):
-    """A run that has said nothing yet; what it registered for its end."""
+def exit_handlers(monkeypatch):
+    """Start with an empty summary, and return the exit handlers that get registered."""
     registered = []
     monkeypatch.setattr(summary, "_notes", [])
     monkeypatch.setattr(summary, "_rows", {})
@@ -20,14 +20,14 @@ def end(monkeypatch):
     return registered
 
 
-def test_run_summary_lists_the_virtual_ip_first_and_prints_a_repeated_note_once(end, capsys):
+def test_run_summary_lists_the_virtual_ip_first_and_prints_a_repeated_note_once(exit_handlers, capsys):
     summary.set_summary_rows(at_risk="two owners")
     summary.set_summary_rows(page="http://10.0.0.250/", log_in="as admin", status="as webha", next="tasks/status.py")
     summary.report_page_served("10.0.0.250", "nodoha2")
     summary.add_final_note("the cloud step is skipped")
     summary.add_final_note("the cloud step is skipped")
-    (say,) = end
-    say()
+    (print_summary,) = exit_handlers
+    print_summary()
     assert capsys.readouterr().err == (
         "\n"
         "virtual IP  10.0.0.250, at nodoha2 now\n"
@@ -52,15 +52,15 @@ def test_run_summary_shows_only_risks_if_the_run_did_not_check_the_page():
     assert summary.list_summary_lines() == ["", "at risk     two owners"]
 
 
-@pytest.mark.parametrize("given", [None, "hidden"])
-def test_run_summary_says_where_the_admin_password_is_stored_without_printing_it(monkeypatch, given):
-    if given:
-        monkeypatch.setenv("WEBHA_DRUPAL_ADMIN_PASSWORD", given)
+@pytest.mark.parametrize("password", [None, "hidden"])
+def test_run_summary_says_where_the_admin_password_is_stored_without_printing_it(monkeypatch, password):
+    if password:
+        monkeypatch.setenv("WEBHA_DRUPAL_ADMIN_PASSWORD", password)
     else:
         monkeypatch.delenv("WEBHA_DRUPAL_ADMIN_PASSWORD", raising=False)
-    said = credentials.describe_password_location("drupal_admin_password")
-    assert said == (
+    description = credentials.describe_password_location("drupal_admin_password")
+    assert description == (
         "with the password of WEBHA_DRUPAL_ADMIN_PASSWORD"
-        if given
+        if password
         else "with the password in secrets/drupal_admin_password"
     )

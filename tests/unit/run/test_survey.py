@@ -1,6 +1,4 @@
-"""All nodes looked at while pyinfra loads a task: nobody is waited for longer than the limit, and nobody stops the
-others.
-"""
+"""Queries of all nodes while pyinfra loads a task: each has a timeout, and a broken node does not stop the others."""
 
 import json
 import time
@@ -24,8 +22,8 @@ CONTROL = "@local"
 FRAMES = [f"{probe.BEGIN_MARKER} word", "hello", f"{probe.END_MARKER} word 0"]
 
 
-class Word(Probe[str]):
-    """One word."""
+class WordFact(Probe[str]):
+    """A fact whose value is one word."""
 
     def command(self, prefix):
         return f"echo {prefix}"
@@ -35,14 +33,14 @@ class Word(Probe[str]):
 
 
 @pytest.fixture
-def look(monkeypatch):
-    """Return a look from a host by its name; ``answers``: what each host's shell does; ``active``: who is connected."""
-    asked = []
+def prepare_query(monkeypatch):
+    """Return a function that sets up the hosts. ``answers``: each host's shell output; ``active``: connected hosts."""
+    commands = []
     hosts = {}
 
     def shell(name, behaviour):
         def run(command, **arguments):
-            asked.append((name, str(command), arguments))
+            commands.append((name, str(command), arguments))
             return True, SimpleNamespace(stdout_lines=[*echo_marker(command), *behaviour()])
 
         return run
@@ -62,60 +60,60 @@ def look(monkeypatch):
         monkeypatch.setattr(survey, "inventory", inventory)
         for function in ("get_cluster_hosts", "get_run_hosts"):
             monkeypatch.setattr(survey, function, lambda: [hosts[name] for name in NAMES])
-        monkeypatch.setattr(survey, "state", SimpleNamespace(is_host_in_limit=lambda one: one.name in limit))
+        monkeypatch.setattr(survey, "state", SimpleNamespace(is_host_in_limit=lambda node: node.name in limit))
         monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({"_sudo": True, "name": "x"}, []))
         monkeypatch.setattr(survey, "_collected_answers", {})
 
         def from_host(name, seconds=5):
             monkeypatch.setattr(survey, "host", hosts[name])
-            return survey.collect_from_nodes(Word(), seconds, prefix="it")
+            return survey.collect_from_nodes(WordFact(), seconds, prefix="it")
 
         return from_host
 
-    prepare.asked = asked
+    prepare.commands = commands
     return prepare
 
 
-def raising(error):
+def raise_on_call(error):
     def behaviour():
         raise error
 
     return behaviour
 
 
-def test_query_of_all_nodes_returns_the_answers_only_to_the_last_host_that_finishes(look):
-    from_host = look({})
+def test_query_of_all_nodes_returns_the_answers_only_to_the_last_host_that_finishes(prepare_query):
+    from_host = prepare_query({})
     assert [from_host(name) for name in (NAMES[0], CONTROL, NAMES[2])] == [None] * 3
     assert from_host(NAMES[1]) == dict.fromkeys(NAMES, "hello")
 
 
-def test_query_of_all_nodes_waits_for_the_control_machine_but_runs_no_command_on_it(look):
-    from_host = look({})
+def test_query_of_all_nodes_waits_for_the_control_machine_but_runs_no_command_on_it(prepare_query):
+    from_host = prepare_query({})
     assert [from_host(name) for name in NAMES] == [None] * 3
     assert from_host(CONTROL) == dict.fromkeys(NAMES, "hello")
-    assert [name for name, _, _ in look.asked] == list(NAMES)
+    assert [name for name, _, _ in prepare_query.commands] == list(NAMES)
 
 
-def test_query_of_all_nodes_uses_the_facts_arguments_and_each_hosts_sudo_setting(look):
-    look({})(NAMES[0])
-    ((_, command, arguments),) = look.asked
+def test_query_of_all_nodes_uses_the_facts_arguments_and_each_hosts_sudo_setting(prepare_query):
+    prepare_query({})(NAMES[0])
+    ((_, command, arguments),) = prepare_query.commands
     assert command == "echo @@webha-output; echo it"
     assert arguments == {"print_output": False, "print_input": False, "_sudo": True}
 
 
-@pytest.mark.parametrize("without", [{"active": NAMES[:2]}, {"limit": NAMES[:2]}])
-def test_query_of_all_nodes_does_not_wait_for_a_disconnected_or_excluded_node(look, without):
-    from_host = look({}, **{"active": NAMES} | without)
+@pytest.mark.parametrize("reachable", [{"active": NAMES[:2]}, {"limit": NAMES[:2]}])
+def test_query_of_all_nodes_does_not_wait_for_a_disconnected_or_excluded_node(prepare_query, reachable):
+    from_host = prepare_query({}, **{"active": NAMES} | reachable)
     assert from_host(NAMES[0]) is None
     assert from_host(NAMES[1]) == {NAMES[0]: "hello", NAMES[1]: "hello", NAMES[2]: None}
 
 
-def test_query_of_all_nodes_reports_every_node_as_unknown_if_none_is_connected(look):
-    assert look({}, active=(CONTROL,))(CONTROL) == dict.fromkeys(NAMES)
+def test_query_of_all_nodes_reports_every_node_as_unknown_if_none_is_connected(prepare_query):
+    assert prepare_query({}, active=(CONTROL,))(CONTROL) == dict.fromkeys(NAMES)
 
 
-def test_query_of_all_nodes_reports_a_hanging_node_as_unknown_after_the_timeout(look):
-    from_host = look({NAMES[0]: lambda: gevent.sleep(scale_timeout(20))}, active=NAMES[:2])
+def test_query_of_all_nodes_reports_a_hanging_node_as_unknown_after_the_timeout(prepare_query):
+    from_host = prepare_query({NAMES[0]: lambda: gevent.sleep(scale_timeout(20))}, active=NAMES[:2])
     start = time.monotonic()
     assert from_host(NAMES[0], 0.3) is None
     assert time.monotonic() - start < scale_timeout(3)
@@ -124,7 +122,7 @@ def test_query_of_all_nodes_reports_a_hanging_node_as_unknown_after_the_timeout(
 
 @pytest.mark.parametrize(("session_timeout", "answer"), [(30, "hello"), (0.01, None)])
 def test_query_of_all_nodes_waits_for_a_slow_ssh_login_session_up_to_the_session_timeout(
-    look, monkeypatch, session_timeout, answer
+    prepare_query, monkeypatch, session_timeout, answer
 ):
     def answer_late(*_, **__):
         gevent.sleep(1)
@@ -133,28 +131,30 @@ def test_query_of_all_nodes_waits_for_a_slow_ssh_login_session_up_to_the_session
     transport = SimpleNamespace(global_request=answer_late, is_active=lambda: True)
     monkeypatch.setattr(survey, "get_ssh_transport", lambda _: transport)
     monkeypatch.setattr(survey, "_SESSION_TIMEOUT_SECONDS", session_timeout)
-    assert look({NAMES[0]: answer_late}, active=NAMES[:1])(NAMES[0], 0.6)[NAMES[0]] == answer
+    assert prepare_query({NAMES[0]: answer_late}, active=NAMES[:1])(NAMES[0], 0.6)[NAMES[0]] == answer
 
 
 @pytest.mark.parametrize(
     "behaviour",
     [
-        raising(OSError("Socket is closed")),
-        raising(TimeoutError()),
-        raising(ConnectionResetError()),
-        raising(EOFError()),
-        raising(PyinfraError("x")),
-        raising(ConnectError("x")),
-        raising(FactProcessError("x")),
+        raise_on_call(OSError("Socket is closed")),
+        raise_on_call(TimeoutError()),
+        raise_on_call(ConnectionResetError()),
+        raise_on_call(EOFError()),
+        raise_on_call(PyinfraError("x")),
+        raise_on_call(ConnectError("x")),
+        raise_on_call(FactProcessError("x")),
         list,
         lambda: ["Welcome to Debian"],
         pytest.param(
-            raising(SSHException("SSH session not active")),
+            raise_on_call(SSHException("SSH session not active")),
         ),
     ],
 )
-def test_broken_connection_or_garbled_output_of_one_node_does_not_stop_the_query_of_the_others(look, behaviour):
-    from_host = look({NAMES[0]: behaviour}, active=NAMES[:2])
+def test_broken_connection_or_garbled_output_of_one_node_does_not_stop_the_query_of_the_others(
+    prepare_query, behaviour
+):
+    from_host = prepare_query({NAMES[0]: behaviour}, active=NAMES[:2])
     assert from_host(NAMES[0]) is None
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
@@ -185,10 +185,10 @@ def test_status_writes_no_file_unless_a_report_path_is_given(capsys, tmp_path, m
     assert list(tmp_path.iterdir()) == []
 
 
-def test_query_of_all_nodes_waits_past_the_timeout_for_a_slow_node_whose_sshd_still_answers(look, monkeypatch):
+def test_query_of_all_nodes_waits_past_the_timeout_for_a_slow_node_whose_sshd_still_answers(prepare_query, monkeypatch):
     """Even a command that does nothing takes this node longer than the limit, as it does through sudo on a busy VM."""
     transport = SimpleNamespace(global_request=lambda *_, **__: None, is_active=lambda: True)
     monkeypatch.setattr(survey, "get_ssh_transport", lambda _: transport)
-    from_host = look({NAMES[0]: lambda: gevent.sleep(1.5) or FRAMES}, active=NAMES[:2])
+    from_host = prepare_query({NAMES[0]: lambda: gevent.sleep(1.5) or FRAMES}, active=NAMES[:2])
     from_host(NAMES[0], 0.6)
     assert from_host(NAMES[1])[NAMES[0]] == "hello"

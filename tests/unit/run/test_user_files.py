@@ -1,4 +1,4 @@
-"""An inventory or group_data that Python cannot read is named with its line, and no run begins."""
+"""An inventory or group_data file that Python cannot read is reported with its line, and no run starts."""
 
 import shutil
 
@@ -7,29 +7,32 @@ import pytest
 from webha.run.user_files import describe_file_problem
 
 from ..stubs import ROOT
-from .test_real_command_line import pyinfra
+from .test_real_command_line import run_pyinfra
 
-GOOD = 'nodes = [("@fake/one", {})]\ntitle = "Año"\n'
+VALID_INVENTORY = 'nodes = [("@fake/one", {})]\ntitle = "Año"\n'
 
 
 @pytest.mark.parametrize(
-    ("raw", "words"),
+    ("raw", "message"),
     [
-        (GOOD.encode(), ""),
-        (GOOD.replace("\n", "\r\n").encode(), ""),
-        (GOOD.encode("cp1252"), "line 2: its letter 'ñ' is not written in UTF-8"),
-        (GOOD.encode("utf-8-sig"), "line 1: it begins with a byte-order mark"),
-        (GOOD.encode() + 'x = "1"\n'.encode("utf-16-le"), "line 3: it is UTF-16 from there on"),
-        (GOOD.encode("utf-16"), "line 1: it is UTF-16 from there on"),
-        (GOOD.encode() + "vip = “10.0.0.250”\n".encode(), "line 3: invalid character '“' (U+201C)"),
-        (GOOD.encode() + b'vip = "10.0.0.250\n', "line 3: unterminated string literal"),
-        (GOOD.encode() + "\N{NO-BREAK SPACE}vip = 1\n".encode(), "line 3: invalid non-printable character U+00A0"),
+        (VALID_INVENTORY.encode(), ""),
+        (VALID_INVENTORY.replace("\n", "\r\n").encode(), ""),
+        (VALID_INVENTORY.encode("cp1252"), "line 2: its letter 'ñ' is not written in UTF-8"),
+        (VALID_INVENTORY.encode("utf-8-sig"), "line 1: it begins with a byte-order mark"),
+        (VALID_INVENTORY.encode() + 'x = "1"\n'.encode("utf-16-le"), "line 3: it is UTF-16 from there on"),
+        (VALID_INVENTORY.encode("utf-16"), "line 1: it is UTF-16 from there on"),
+        (VALID_INVENTORY.encode() + "vip = “10.0.0.250”\n".encode(), "line 3: invalid character '“' (U+201C)"),
+        (VALID_INVENTORY.encode() + b'vip = "10.0.0.250\n', "line 3: unterminated string literal"),
+        (
+            VALID_INVENTORY.encode() + "\N{NO-BREAK SPACE}vip = 1\n".encode(),
+            "line 3: invalid non-printable character U+00A0",
+        ),
     ],
 )
-def test_settings_file_with_an_encoding_or_syntax_error_is_reported_with_the_line_number(tmp_path, raw, words):
+def test_settings_file_with_an_encoding_or_syntax_error_is_reported_with_the_line_number(tmp_path, raw, message):
     (tmp_path / "all.py").write_bytes(raw)
-    said = describe_file_problem(tmp_path / "all.py")
-    assert said.startswith(f"{tmp_path}/all.py, {words}") if words else said == ""
+    problem = describe_file_problem(tmp_path / "all.py")
+    assert problem.startswith(f"{tmp_path}/all.py, {message}") if message else problem == ""
 
 
 @pytest.mark.parametrize("file", ["inventory.py", "group_data/all.py", "group_data/nodes.py", "more/x.py"])
@@ -37,11 +40,11 @@ def test_inventory_or_group_data_file_that_is_not_utf8_stops_the_run_without_a_t
     (tmp_path / "group_data").mkdir()
     (tmp_path / "more").mkdir()
     shutil.copy(ROOT / "config.py", tmp_path)
-    (tmp_path / "inventory.py").write_text(GOOD)
-    words = ("--group-data", "more", "inventory.py", "debug-inventory")
-    assert pyinfra(tmp_path, *words).code == 0
-    (tmp_path / file).write_bytes(GOOD.encode("cp1252"))
-    run = pyinfra(tmp_path, *words)
+    (tmp_path / "inventory.py").write_text(VALID_INVENTORY)
+    arguments = ("--group-data", "more", "inventory.py", "debug-inventory")
+    assert run_pyinfra(tmp_path, *arguments).code == 0
+    (tmp_path / file).write_bytes(VALID_INVENTORY.encode("cp1252"))
+    run = run_pyinfra(tmp_path, *arguments)
     assert run.code != 0
     assert f"{file}, line 2: " in run.err
     assert "Traceback" not in run.err
