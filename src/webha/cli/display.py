@@ -132,20 +132,20 @@ def _print_operations(label: str, operations: Mapping[str, Iterable[str]]) -> No
         click.echo(f"{label:12}{name} ({', '.join(hosts)})", err=True)
 
 
-def _set_up_logging() -> None:
+def _set_up_logging(_original: object, *_levels: int | None) -> None:
     logger.setLevel(logging.INFO)
     logger.addHandler(_handler)
     logger.propagate = False
 
 
-def _print_plan(state: State) -> None:
+def _print_plan(_original: object, state: State) -> None:
     planned = list_planned_changes(state)
     _print_operations("to change", planned)
     if not planned and "--dry" in sys.argv:
         click.echo("Nothing would change.", err=True)
 
 
-def _print_results(state: State) -> None:
+def _print_results(_original: object, state: State) -> None:
     if state.failed_hosts:  # only with a config.py of the user's own, which lets the run go on
         print_error(f"the run did not finish on {', '.join(sorted(map(str, state.failed_hosts)))}", is_refusal=False)
         return

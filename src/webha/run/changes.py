@@ -82,8 +82,7 @@ def has_refused(meta: OperationMeta) -> bool:
 
 def get_operation_name(state: State, op_hash: str) -> str:
     """Return an operation's name without the deploy file's prefix."""
-    (name,) = list(state.get_op_meta(op_hash).names)[:1] or ["without a name"]
-    return name.split(" | ")[-1]
+    return next(iter(state.get_op_meta(op_hash).names), "without a name").split(" | ")[-1]
 
 
 def _group_hosts_by_operation(

@@ -123,8 +123,7 @@ def allow_membership_change(new: Iterable[str]) -> None:
     """
     names = {*get_new_node_names(), *new}
     for node in get_cluster_hosts():
-        untyped_node: Any = node
-        untyped_node.is_new = node.name in names
+        cast("Any", node).is_new = node.name in names
 
 
 def can_change_membership() -> bool:
@@ -275,8 +274,7 @@ def _abort_run_on_node_failure(hosts: list[Host]) -> None:
 
     def fail_whole_run(fail: Callable[..., None], failed: set[Host], activated_count: int | None = None) -> None:
         if failed & set(hosts):
-            state.config.FAIL_PERCENT = 0
-            state.should_raise_failed_hosts = None
+            state.config.FAIL_PERCENT, state.should_raise_failed_hosts = 0, None
         fail(failed, activated_count)
 
     pyinfra_patches.FAIL_HOSTS.wrap(fail_whole_run, state)

@@ -42,8 +42,7 @@ def require_cluster_lock(hosts: list[Host]) -> None:
     Only the first call in a run checks the lock. Later calls just record the task's name.
     """
     task = str(state.current_deploy_filename)
-    deploy_lock = _get_deploy_lock()
-    if deploy_lock is None:
+    if (deploy_lock := _get_deploy_lock()) is None:
         # Never read this from group_data: a takeover refers to one particular lock that the user has seen.
         override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
         deploy_lock = DeployLock(hosts, takeover=override_data.get("takeover") is True)
@@ -57,8 +56,7 @@ def require_cluster_lock(hosts: list[Host]) -> None:
 
 def remove_journal_on_success() -> None:
     """Remove the journal along with the lock from every node if this run ends successfully."""
-    deploy_lock = _get_deploy_lock()
-    if deploy_lock is not None:
+    if (deploy_lock := _get_deploy_lock()) is not None:
         deploy_lock.should_remove_journal = True
 
 

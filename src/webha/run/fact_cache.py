@@ -120,8 +120,7 @@ def defer_output(callback: Callable[[], None]) -> bool:
 
     Outside an evaluation, return False: the caller can then produce its output immediately.
     """
-    evaluation = _current_evaluation.get()
-    if evaluation is None:
+    if (evaluation := _current_evaluation.get()) is None:
         return False
     evaluation.deferred_output.append(callback)
     return True
@@ -229,8 +228,7 @@ def _read_uncached(read: Callable[[], T]) -> T:
 
 
 def _raise_if_cache_only() -> None:
-    evaluation = _current_evaluation.get()
-    if evaluation and evaluation.cache_only:
+    if (evaluation := _current_evaluation.get()) and evaluation.cache_only:
         raise CacheMiss
 
 
@@ -244,12 +242,10 @@ def install_cache(hosts: list[Host]) -> FactCache:
 
     Further calls return the same cache.
     """
-    cache = get_cache(hosts[0])
-    if cache is None:
+    if (cache := get_cache(hosts[0])) is None:
         cache = FactCache()
         for node in hosts:
-            untyped_node: Any = node
-            untyped_node.fact_cache = cache
+            cast("Any", node).fact_cache = cache
             pyinfra_patches.wrap_host_access(
                 node, partial(cache.get_fact, node), partial(cache.send_and_invalidate, node)
             )

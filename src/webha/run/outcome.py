@@ -27,7 +27,14 @@ def require_nodes(reports_failed_logins: bool = False) -> None:
     """
 
     def connect_or_stop(connect: Callable[[State], None], state: State) -> None:
-        _connect_or_stop(connect, state)
+        if state.limit_hosts is not None and not any(map(state.is_host_in_limit, _list_nodes(state))):
+            raise PyinfraError("nothing was changed, because --limit leaves out every node: run without it")
+        try:
+            connect(state)
+        except PyinfraError as error:
+            if not state.failed_hosts:
+                raise
+            raise PyinfraError(describe_failed_logins(state)) from error
         # Otherwise the tasks would run for the other hosts alone, where they do nothing and succeed.
         if state.failed_hosts and not has_reached_a_node(state) and not reports_failed_logins:
             raise PyinfraError(describe_failed_logins(state))
@@ -66,18 +73,6 @@ def _list_nodes(state: State) -> list[Host]:
     """Return the cluster's nodes. Without their group, which the tasks report, return all remote hosts."""
     hosts = [host for host in state.inventory if host.name != "@local"]
     return [host for host in hosts if host.data.get("nodes_group", Settings.nodes_group) in host.groups] or hosts
-
-
-def _connect_or_stop(connect: Callable[[State], None], state: State) -> None:
-    """Connect to the hosts; raise PyinfraError if ``--limit`` leaves no node, or if too many logins fail."""
-    if state.limit_hosts is not None and not any(map(state.is_host_in_limit, _list_nodes(state))):
-        raise PyinfraError("nothing was changed, because --limit leaves out every node: run without it")
-    try:
-        connect(state)
-    except PyinfraError as error:
-        if not state.failed_hosts:
-            raise
-        raise PyinfraError(describe_failed_logins(state)) from error
 
 
 def _execute_and_verify(execute: Callable[..., None], state: State, **options: Any) -> None:

@@ -28,8 +28,7 @@ class Progress(BaseStateCallback):
         self.busy_hosts: set[str] = set()
 
     def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
-        (name,) = list(state.get_op_meta(op_hash).names)[:1] or [""]
-        self.operation, self.start_time = name, time.monotonic()
+        self.operation, self.start_time = next(iter(state.get_op_meta(op_hash).names), ""), time.monotonic()
         self.next_report_seconds = FIRST_REPORT_SECONDS
         self.busy_hosts = set()
         Progress.detail = ""
@@ -59,8 +58,7 @@ class Progress(BaseStateCallback):
 
     def report(self) -> None:
         """Print a progress line if one is due. Called every second."""
-        line = self.format_line_if_due(time.monotonic())
-        if line is not None:
+        if (line := self.format_line_if_due(time.monotonic())) is not None:
             print(line, file=sys.stderr, flush=True)
 
 

@@ -37,7 +37,7 @@ def _get_attribute(owner: Any, name: str) -> Any:
         ) from None
 
 
-def _format_signature(function: Callable[..., Any]) -> str:
+def _format_signature(function: Any) -> str:
     """Return the signature of ``function`` without annotations, such as ``(state, serial=False)``."""
     parameters = inspect.signature(function).parameters.values()
     return str(inspect.Signature([parameter.replace(annotation=parameter.empty) for parameter in parameters]))
@@ -88,10 +88,9 @@ EXECUTE = Patch("pyinfra_cli.cli", "run_ops", "(state, serial=False, no_wait=Fal
 DISCONNECT = Patch("pyinfra_cli.cli", "disconnect_all", "(state)")
 CONFIRM = Patch("pyinfra_cli.cli", "_do_confirm", "(msg)")  # asks all of the command line's questions
 SET_FAIL_PROMPTS = Patch("pyinfra_cli.cli", "_set_fail_prompts", "(state, config)")  # "go on without failed hosts?"
-PRINT_PLAN = Patch("pyinfra_cli.cli", "print_meta", "(state)")
 # One of these is called before anything reads a run's proposed changes (cli.py, _main).
 CHANGE_REPORTS = (
-    PRINT_PLAN,
+    Patch("pyinfra_cli.cli", "print_meta", "(state)"),
     Patch("pyinfra_cli.cli", "print_run_json", "(state, dry)"),
     Patch("pyinfra_cli.cli", "print_state_operations_json", "(state)"),
 )
@@ -99,15 +98,19 @@ INCLUDE = Patch("pyinfra.local", "include", "(filename, data=None)")
 SSH_LOGIN = Patch("pyinfra.connectors.ssh", "connect", "(self)", "SSHConnector")
 FAIL_HOSTS = Patch("pyinfra.api.state", "fail_hosts", "(self, hosts_to_fail, activated_count=None)", "State")
 _COMMAND_LINE = Patch("pyinfra_cli.main", "cli", "(*args, **kwargs)")
-_GET_FACT = Patch("pyinfra.api.host", "get_fact", "(self, name_or_cls, *args, **kwargs)", "Host")
-_SEND_METHODS = tuple(
-    Patch("pyinfra.api.host", name, "(self, *args, **kwargs)", "Host")
-    for name in ("run_shell_command", "put_file", "rsync")
+_HOST_METHODS = (
+    Patch("pyinfra.api.host", "get_fact", "(self, name_or_cls, *args, **kwargs)", "Host"),
+    Patch("pyinfra.api.host", "run_shell_command", "(self, *args, **kwargs)", "Host"),
+    Patch("pyinfra.api.host", "put_file", "(self, *args, **kwargs)", "Host"),
+    Patch("pyinfra.api.host", "rsync", "(self, *args, **kwargs)", "Host"),
 )
 
 # Patches that only affect output.
-_SET_UP_LOGGING = Patch("pyinfra_cli.cli", "setup_logging", "(log_level, other_log_level=None)")
-_PRINT_RESULTS = Patch("pyinfra_cli.cli", "print_results", "(state)")
+_LOG_AND_TABLES = (
+    Patch("pyinfra_cli.cli", "setup_logging", "(log_level, other_log_level=None)"),
+    Patch("pyinfra_cli.cli", "print_meta", "(state)"),
+    Patch("pyinfra_cli.cli", "print_results", "(state)"),
+)
 # Not CliError: pyinfra raises it only before it connects, when there is nothing to add to it.
 _SHOW_METHODS = tuple(
     Patch("pyinfra_cli.exceptions", "show", "(self, file=None)", class_name)
@@ -153,13 +156,12 @@ def replace_output(set_up_logging: Wrapper, print_plan: Wrapper, print_results: 
     """
     try:
         click = _get_attribute("pyinfra_cli.cli", "click")
-        for patch in (_SET_UP_LOGGING, PRINT_PLAN, _PRINT_RESULTS):
+        for patch in _LOG_AND_TABLES:
             patch.check()
     except PyinfraError:
         return False
-    _SET_UP_LOGGING.wrap(lambda _original, *_levels: set_up_logging())
-    PRINT_PLAN.wrap(lambda _original, state: print_plan(state))
-    _PRINT_RESULTS.wrap(lambda _original, state: print_results(state))
+    for patch, wrapper in zip(_LOG_AND_TABLES, (set_up_logging, print_plan, print_results), strict=True):
+        patch.wrap(wrapper)
     vars(import_module("pyinfra_cli.cli"))["click"] = SimpleNamespace(**vars(click) | {"echo": lambda *_, **__: None})
     return True
 
@@ -176,8 +178,9 @@ def wrap_error_display(wrapper: Wrapper) -> None:
 
 def wrap_host_access(host: Host, fact_wrapper: Wrapper, command_wrapper: Wrapper) -> None:
     """Wrap the method by which ``host`` reads facts, and those by which it sends commands and files."""
-    for patch, wrapper in {_GET_FACT: fact_wrapper, **dict.fromkeys(_SEND_METHODS, command_wrapper)}.items():
+    for patch in _HOST_METHODS:
         patch.check()
+        wrapper = fact_wrapper if patch.name == "get_fact" else command_wrapper
         setattr(host, patch.name, partial(wrapper, _get_attribute(host, patch.name)))
 
 

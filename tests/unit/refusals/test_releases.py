@@ -64,4 +64,4 @@ def test_site_release_is_refused_if_a_node_has_no_free_disk_space(release, tmp_p
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
     result = execute(require_free_space({SCRATCH_DIR: release.stat().st_size}, "the release"), env={"PATH": path})
     assert result.returncode == 1
-    assert f"{SCRATCH_DIR} has 0 MB free" in get_refusal(release, {"what=$1; shift": f"!{result.stderr}"})
+    assert f"{SCRATCH_DIR} has 0 MB free" in get_refusal(release, {"purpose=$1\nshift": f"!{result.stderr}"})
