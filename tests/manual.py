@@ -1,8 +1,7 @@
-"""The manual's commands, taken out of its pages as they are now, and a reader who types them into a shell, page by
-page.
+"""Extract the commands from the manual's pages, and run them in a shell as a reader would.
 
-tests/unit/test_manual.py has him type them where pyinfra and the internet only look at their arguments,
-tests/lab/test_manual.py on real nodes.
+tests/unit/test_manual.py runs them with stand-ins for pyinfra and the network, and tests/lab/test_manual.py runs them
+on real nodes.
 """
 
 import gzip
@@ -23,7 +22,7 @@ PAGES = ("README.md", "docs/install.md", "docs/sites.md", "docs/troubleshooting.
 NEEDS_NODES = "pyinfra|webha status"  # the README's commands that connect to the nodes
 # A checkout that is on no branch has nothing to pull.
 GIT = 'git() { [ "$1" = pull ] || command git "$@"; }'
-LEFT_OUT = {  # how a command begins, and why nobody types it here
+SKIPPED_COMMANDS = {  # a command's prefix, and why it is not run here
     "script/test ": "it runs this test",
     "composer ": "needs the internet and a real Drupal; the project here is built already",
     "mysqldump ": "needs the site's old server; the dump here is tests/unit/site/mysql8.sql",
@@ -44,35 +43,37 @@ class Command:
 
     @property
     def left_out(self) -> str | None:
-        """Why it is not typed; None: it is."""
-        return next((why for start, why in LEFT_OUT.items() if self.text.startswith(start)), None)
+        """The reason why the command is skipped, or None if it runs."""
+        return next((reason for start, reason in SKIPPED_COMMANDS.items() if self.text.startswith(start)), None)
 
 
-def blocks(page: str, language: str = "sh") -> list[list[Command]]:
-    """Return the page's code blocks in that language. Of what to do about a broken site the first five steps count."""
-    found: list[list[Command]] = []
+def list_code_blocks(page: str, language: str = "sh") -> list[list[Command]]:
+    """Return the page's code blocks in that language. Of troubleshooting.md, only "The site is down" is included."""
+    code_blocks: list[list[Command]] = []
     section, inside = "", None
     for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
         if line.startswith("```"):
             inside = line[3:] if inside is None else None
             if inside == language:
-                found.append([])
+                code_blocks.append([])
         elif inside == language and line:
-            found[-1].append(Command(page, number, section, line))
+            code_blocks[-1].append(Command(page, number, section, line))
         elif inside is None and line.startswith("#"):
             section = line.lstrip("# ")
-    return [one for one in found if page != "docs/troubleshooting.md" or one[0].section == "The site is down"]
+    return [
+        block for block in code_blocks if page != "docs/troubleshooting.md" or block[0].section == "The site is down"
+    ]
 
 
 class Reader:
-    """Somebody with an empty folder, ``home``, and the manual. ``shell``: what his shell knows before he types."""
+    """A simulated reader with an empty ``home`` folder. ``shell`` is shell code that runs before the commands."""
 
     def __init__(self, home: Path, shell: str, environment: Callable[[], Mapping[str, str]], patience: float) -> None:
         self.home, self.clone, self.folder = home, home / "pyinfra-webha", home / "pyinfra-webha/mycluster"
         self.site, self.typed = home / standin.TOP, home / "typed"
         self.seen: set[Command] = set()
         self._shell, self._environment, self._patience = shell, environment, patience
-        self._filled = {  # what the page leaves to him
+        self._filled = {  # values for the pages' placeholders
             "ADDRESS": str(ROOT),
             "/srv/mysite": str(self.site),
             '"NAME"': '"lab"',
@@ -81,40 +82,45 @@ class Reader:
         }
 
     def types(self, page: str, section: str, *folders: Path, only: str = "") -> None:
-        """Type the section's commands that match ``only``; its blocks begin in these folders, all others in the last
-        one.
+        """Run the section's commands that match ``only``.
+
+        Each code block starts in the next of ``folders``, and any further blocks start in the last one.
         """
-        found = [one for one in blocks(page) if one[0].section == section]
-        assert found, f"{page} has no commands under {section!r}: tests/manual.py expects some"
-        for number, block in enumerate(found):
-            self._types([one for one in block if re.match(only, one.text)], folders[min(number, len(folders) - 1)])
+        code_blocks = [block for block in list_code_blocks(page) if block[0].section == section]
+        assert code_blocks, f"{page} has no commands under {section!r}: tests/manual.py expects some"
+        for number, block in enumerate(code_blocks):
+            self._types(
+                [command for command in block if re.match(only, command.text)], folders[min(number, len(folders) - 1)]
+            )
 
     def _types(self, commands: list[Command], folder: Path) -> None:
         activate = self.clone / ".venv/bin/activate"
         lines = [GIT, self._shell, f"[ ! -f {activate} ] || . {activate}", f"cd {folder}", "TIMEFORMAT='    %0R s'"]
-        for one in commands:
-            self.seen.add(one)
-            if one.left_out:
-                lines.append(f"echo {quote(f'--- {one}')}; echo {quote(f'    left out: {one.left_out}')}")
+        for step in commands:
+            self.seen.add(step)
+            if step.left_out:
+                lines.append(f"echo {quote(f'--- {step}')}; echo {quote(f'    left out: {step.left_out}')}")
             else:
-                answer = "y" if one.text.startswith("webha") else "''"  # pyinfra expects an empty line
-                text = re.sub("|".join(self._filled), lambda found: self._filled[found[0]], one.text)
-                lines.append(f"echo {quote(f'>>> {one}')}\ntime {{ {text}\n}} <<< {answer} || exit")
-        own = str(Path(sys.prefix) / "bin")
+                answer = "y" if step.text.startswith("webha") else "''"  # pyinfra expects an empty line
+                text = re.sub("|".join(self._filled), lambda match: self._filled[match[0]], step.text)
+                lines.append(f"echo {quote(f'>>> {step}')}\ntime {{ {text}\n}} <<< {answer} || exit")
+        venv_bin = str(Path(sys.prefix) / "bin")
         environment = {name: value for name, value in self._environment().items() if name != "VIRTUAL_ENV"}
-        environment["PATH"] = os.pathsep.join(one for one in environment["PATH"].split(os.pathsep) if one != own)
+        environment["PATH"] = os.pathsep.join(
+            entry for entry in environment["PATH"].split(os.pathsep) if entry != venv_bin
+        )
         with self.typed.open("a") as out:
             begin = out.tell()
-            words = ["timeout", str(self._patience), "bash", "-o", "pipefail", "-c", "\n".join(lines)]
-            code = subprocess.run(words, env=environment, stdout=out, stderr=out, check=False).returncode
-        said = self.typed.read_bytes()[begin:].decode(errors="replace")
-        print(said)
-        why = f"took longer than {self._patience:.0f} s" if code == 124 else f"exit code {code}"
-        command, _, last = said.rpartition(">>> ")[2].partition("\n")
-        assert code == 0, f"{last[-2000:]}\n{command}\n{why}, in {folder}. All that was typed: {self.typed}"
+            arguments = ["timeout", str(self._patience), "bash", "-o", "pipefail", "-c", "\n".join(lines)]
+            code = subprocess.run(arguments, env=environment, stdout=out, stderr=out, check=False).returncode
+        output = self.typed.read_bytes()[begin:].decode(errors="replace")
+        print(output)
+        cause = f"took longer than {self._patience:.0f} s" if code == 124 else f"exit code {code}"
+        command, _, last = output.rpartition(">>> ")[2].partition("\n")
+        assert code == 0, f"{last[-2000:]}\n{command}\n{cause}, in {folder}. All that was typed: {self.typed}"
 
     def builds(self, version: str) -> None:
-        """Have that version of a project of his own, as composer builds it, with uploads."""
+        """Create that version of a Composer project, with an uploaded file."""
         archive = standin.project(self.home / "project.tar", version)
         subprocess.run(["tar", "-xf", archive, "-C", self.home], check=True)
         (self.site / "web/sites/default/files").mkdir(exist_ok=True)
@@ -122,7 +128,7 @@ class Reader:
 
 
 def clones(reader: Reader) -> None:
-    """Do what the README says up to the first run: all that needs no node."""
+    """Follow the README up to the first deploy. These steps need no node."""
     reader.types("README.md", "Try it on one machine", reader.home, only="git clone")
     reader.types("README.md", "Your machines", reader.clone, only=f"(?!{NEEDS_NODES})")
 
@@ -135,9 +141,9 @@ def installs(reader: Reader) -> None:
 
 
 def brings_a_site(reader: Reader, puts_settings_aside: Callable[[], object]) -> None:
-    """He has deployed already, so the page's first table sends him to the way back first.
+    """Follow docs/sites.md on a deployed cluster, starting with the section "You deployed first".
 
-    ``puts_settings_aside``: what the page asks for before a site that was brought is erased.
+    ``puts_settings_aside`` does what the page requires before an imported site is erased.
     """
     page, folder = "docs/sites.md", reader.folder
     data = folder / "group_data/all.py"
@@ -155,8 +161,8 @@ def brings_a_site(reader: Reader, puts_settings_aside: Callable[[], object]) -> 
     reader.types(page, "Update the site", folder)
     reader.types(page, "Roll back", folder)
     reader.types(page, "Modules and drush", folder)
-    (rules,) = blocks(page, "apache")
-    (folder / "site.conf").write_text("\n".join(one.text for one in rules))
+    (rules,) = list_code_blocks(page, "apache")
+    (folder / "site.conf").write_text("\n".join(rule.text for rule in rules))
     reader.types(page, ".htaccess and Apache rules of your own", folder)
     reader.types(page, "Take the site out", folder)
     puts_settings_aside()

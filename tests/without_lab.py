@@ -24,26 +24,28 @@ SLOW = (
     *("status/test_status_fact.py", "status/test_status_slow.py", "test_setup.py", "test_wheel.py"),
     "cli/test_outcomes.py",
 )
-NEAR = 2  # imports between a slow test and an edited file
+MAX_IMPORT_DISTANCE = 2  # imports between a slow test and an edited file
 
 
-def everything() -> int:
-    """Run all of it; return the exit code."""
+def run_all_checks() -> int:
+    """Run the checks and all unit tests, and return the exit code."""
     return _run(sorted(UNIT.rglob("test_*.py")))
 
 
-def fast() -> int:
-    """Run all but the slow tests that no edit since the last commit concerns; return the exit code."""
-    left = unconcerned(change_distance.changed_since("HEAD"))
-    code = _run(sorted(set(UNIT.rglob("test_*.py")) - {UNIT / name for name in left}))
-    if left:
-        print(f"left out {len(left)} slow files that no edit concerns; --no-lab runs them, too: {', '.join(left)}")
+def run_fast_checks() -> int:
+    """Run the checks and the unit tests, except slow ones that no uncommitted edit affects. Return the exit code."""
+    skipped = list_unaffected_slow_files(change_distance.changed_since("HEAD"))
+    code = _run(sorted(set(UNIT.rglob("test_*.py")) - {UNIT / name for name in skipped}))
+    if skipped:
+        print(
+            f"left out {len(skipped)} slow files that no edit concerns; --no-lab runs them, too: {', '.join(skipped)}"
+        )
     return code
 
 
-def unconcerned(changed: frozenset[Path]) -> list[str]:
-    """Return the slow files that are far from all of the ``changed`` ones."""
-    return [name for name in SLOW if change_distance.distance(UNIT / name, changed) > NEAR]
+def list_unaffected_slow_files(changed: frozenset[Path]) -> list[str]:
+    """Return the slow test files that none of the ``changed`` files affects."""
+    return [name for name in SLOW if change_distance.distance(UNIT / name, changed) > MAX_IMPORT_DISTANCE]
 
 
 def list_shell_scripts() -> list[str]:
@@ -54,26 +56,26 @@ def list_shell_scripts() -> list[str]:
 
 
 def _run(files: Sequence[Path]) -> int:
-    """Run the checks and each half of the files side by side, and end with one line that covers all of them.
+    """Run the checks and both halves of the test files in parallel, and print one summary line.
 
-    A half collects its own files only: that is a tenth of the time.
+    Each half collects only its own files, because collection takes a tenth of the time.
     """
 
-    def one(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
-        program, *words = command
+    def run_check(command: Sequence[str | Path]) -> subprocess.CompletedProcess[str]:
+        program, *arguments = command
         if program == "shellcheck":  # it does not search directories
-            words += list_shell_scripts()
+            arguments += list_shell_scripts()
         return subprocess.run(
-            [BIN / program, *words], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
+            [BIN / program, *arguments], cwd=change_distance.ROOT, capture_output=True, text=True, check=False
         )
 
     commands = {" ".join(check): check for check in CHECKS}
     commands |= {f"pytest, half {half + 1} of 2": ("pytest", "-q", *map(str, files[half::2])) for half in (0, 1)}
     failed = []
     with ThreadPoolExecutor(3) as pool:
-        for name, done in zip(commands, pool.map(one, commands.values()), strict=True):
-            print(done.stdout + done.stderr, end="", flush=True)
-            if done.returncode:
+        for name, result in zip(commands, pool.map(run_check, commands.values()), strict=True):
+            print(result.stdout + result.stderr, end="", flush=True)
+            if result.returncode:
                 failed.append(name)
     print(f"FAILED, see above: {'; '.join(failed)}" if failed else "passed: linters, type checker and unit tests")
     return int(bool(failed))

@@ -1,1 +1,1 @@
-"""Who has no key and no password, in the nodes' network: what he tries, and what comes of it (docs/security.md)."""
+"""The security benchmark: what an intruder without keys or passwords gets in the lab's network (docs/security.md)."""

@@ -1,7 +1,6 @@
-"""Tries everything of the catalogue at the deployed lab, once per setting, and prints one JSON object; with --docs,
-docs/security.md is made of it.
+"""Run every attack of the catalogue against the deployed lab, once per configuration, and print one JSON object.
 
-``script/bench attack [--docs] [--json FILE] [--only SETTING]``
+``script/bench attack [--docs] [--json FILE] [--only SETTING]``; ``--docs`` updates the table in docs/security.md.
 """
 
 import argparse
@@ -11,7 +10,7 @@ from pathlib import Path
 
 from tests.attack.catalogue import ATTACKS
 from tests.attack.stranger import present
-from tests.faults.report import told
+from tests.faults.report import print_result
 from tests.lab.nodes import ROOT, converge, on, whole
 
 SETTINGS = {
@@ -29,51 +28,53 @@ PAGE = ROOT / "docs" / "security.md"
 BEGIN, END = "<!-- attacks -->", "<!-- /attacks -->"
 
 
-def tried(settings: dict[str, str]) -> dict[str, str]:
-    """Deploy with the settings and try everything; what was got of each, empty where nothing."""
+def run_attacks(settings: dict[str, str]) -> dict[str, str]:
+    """Deploy with the settings and run all attacks. Return what each gained, or "" if it was refused."""
     converge("deploy.py", *(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
     whole(300)
-    found = {}
+    gains = {}
     with present():
-        for what, attack in ATTACKS.items():
+        for description, attack in ATTACKS.items():
             begin = time.monotonic()
-            found[what] = attack()
-            print(f"{time.monotonic() - begin:5.1f} s  {what}: {found[what] or 'refused'}", file=sys.stderr)
-    return found
+            gains[description] = attack()
+            print(
+                f"{time.monotonic() - begin:5.1f} s  {description}: {gains[description] or 'refused'}", file=sys.stderr
+            )
+    return gains
 
 
-def table(results: dict[str, dict[str, str]]) -> str:
+def render_table(results: dict[str, dict[str, str]]) -> str:
     """Return the page's table: a row for each attack, a column for each setting."""
     lines = [f"| tried | {' | '.join(results)} |", "|" + " --- |" * (len(results) + 1)]
-    for what in ATTACKS:
-        got = [found[what].replace("|", "/") for found in results.values()]
-        lines.append(f"| {what} | {' | '.join(f'**{one}**' if one else 'refused' for one in got)} |")
+    for description in ATTACKS:
+        cells = [gains[description].replace("|", "/") for gains in results.values()]
+        lines.append(f"| {description} | {' | '.join(f'**{gain}**' if gain else 'refused' for gain in cells)} |")
     return "\n".join(lines)
 
 
 def main() -> int:
-    """Run what the command line asks for."""
+    """Run the benchmark, and return the exit code."""
     parser = argparse.ArgumentParser(prog="script/bench attack")
     parser.add_argument("--docs", action="store_true", help="write the table into docs/security.md")
     parser.add_argument("--json", type=Path, help="write the result to this file too")
     parser.add_argument("--only", action="append", choices=tuple(SETTINGS), help="this setting alone; may be repeated")
-    asked = parser.parse_args()
-    chosen = {name: SETTINGS[name] for name in asked.only or SETTINGS}
+    arguments = parser.parse_args()
+    chosen = {name: SETTINGS[name] for name in arguments.only or SETTINGS}
     try:
-        results = {name: tried(settings) for name, settings in chosen.items()}
+        results = {name: run_attacks(settings) for name, settings in chosen.items()}
     finally:
         converge("deploy.py")
     release = on("nodoha", ". /etc/os-release; echo $VERSION_CODENAME")
     result = {
         "suite": release,
         "results": results,
-        "ways_in": {name: sum(map(bool, found.values())) for name, found in results.items()},
+        "ways_in": {name: sum(map(bool, gains.values())) for name, gains in results.items()},
     }
-    if asked.docs:
+    if arguments.docs:
         text = PAGE.read_text()
         head, _, rest = text.partition(BEGIN)
-        PAGE.write_text(f"{head}{BEGIN}\n{table(results)}\n{END}{rest.partition(END)[2]}")
-    told(result, asked.json)
+        PAGE.write_text(f"{head}{BEGIN}\n{render_table(results)}\n{END}{rest.partition(END)[2]}")
+    print_result(result, arguments.json)
     return 0
 
 

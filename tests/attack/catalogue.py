@@ -1,28 +1,28 @@
-"""All that is tried, by the words of docs/security.md."""
+"""All attacks, named as in docs/security.md."""
 
 from collections.abc import Callable, Mapping
 
 from tests.attack import doors, web
 
 ATTACKS: Mapping[str, Callable[[], str]] = {
-    "every TCP port of a node and of the virtual IP": doors.ports,
-    "every UDP port that a node listens on": doors.datagrams,
-    "mount the volume, write PHP and run it": doors.volume_mounted,
-    "the same with a forged certificate": doors.volume_mounted_in_tls,
-    "read the database's password on the volume": doors.secrets_read,
-    "list the volume through glusterd": doors.pool_asked,
-    "change the volume through glusterd": doors.volume_changed,
-    "join the database's cluster, by its name": doors.database_joined,
-    "join it with a forged certificate": doors.database_joined_in_tls,
-    "join the database's cluster, by another name": doors.database_joined_unnamed,
-    "log in to MariaDB: root, nobody, the site with its password": doors.database_asked,
-    "connect to MariaDB": doors.database_greets,
-    "replay and alter Corosync's packets": doors.cluster_talked_to,
-    "reach the port of a state transfer": doors.transfer_reached,
+    "every TCP port of a node and of the virtual IP": doors.scan_tcp_ports,
+    "every UDP port that a node listens on": doors.scan_udp_ports,
+    "mount the volume, write PHP and run it": doors.mount_volume,
+    "the same with a forged certificate": doors.mount_volume_with_forged_certificate,
+    "read the database's password on the volume": doors.read_secrets,
+    "list the volume through glusterd": doors.list_volume,
+    "change the volume through glusterd": doors.change_volume,
+    "join the database's cluster, by its name": doors.join_galera,
+    "join it with a forged certificate": doors.join_galera_with_forged_certificate,
+    "join the database's cluster, by another name": doors.join_galera_with_other_name,
+    "log in to MariaDB: root, nobody, the site with its password": doors.log_in_to_mariadb,
+    "connect to MariaDB": doors.read_mariadb_greeting,
+    "replay and alter Corosync's packets": doors.replay_corosync_packets,
+    "reach the port of a state transfer": doors.connect_to_transfer_port,
     "read on the wire: a row, a file, an attribute, a log-in over https": doors.read_on_the_wire,
-    "run an upload, read private files": web.uploads_run,
-    "path traversal": web.climbed_out,
-    "read settings, release markers, the installer or the server status": web.not_for_visitors,
-    "log in to the site with a common password": web.default_password,
-    "reach the site or the health page at a node's own address": web.other_doors,
+    "run an upload, read private files": web.run_uploads,
+    "path traversal": web.traverse_paths,
+    "read settings, release markers, the installer or the server status": web.read_internal_files,
+    "log in to the site with a common password": web.try_common_passwords,
+    "reach the site or the health page at a node's own address": web.request_node_addresses,
 }

@@ -1,10 +1,18 @@
-"""The ways in that a stranger tries at the daemons. Each returns what it got, and nothing where it was refused."""
+"""Attacks on the lab's daemons. Each returns what it gained, or "" if it was refused."""
 
 import threading
 import time
 
-from tests.attack.stranger import ADDRESS, NODE, VICTIM, does, of_his_own, scanned, with_the_nodes_programs
-from tests.attack.wire import arriving, listening, recorded, replayed
+from tests.attack.stranger import (
+    ADDRESS,
+    NODE,
+    VICTIM,
+    build_forged_certificate_script,
+    run_as_intruder,
+    run_with_node_programs,
+    scanned,
+)
+from tests.attack.wire import count_arrivals, record_frames, replay_frames, search_traffic
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, on
 
 VOLUME = "fs_ha"
@@ -24,70 +32,68 @@ print(*taken)
 """
 
 
-def ports() -> str:
-    """Connect to every TCP port of a node and of the virtual IP; ssh, and the page at the virtual IP, are no way in."""
+def scan_tcp_ports() -> str:
+    """Connect to every TCP port of a node and of the virtual IP. SSH and the site at the virtual IP do not count."""
     node, vip = scanned(NODE, VIP, last=65535).values()
     return " ".join(map(str, sorted((node | vip) - ({22, 80, 443} if not node - {22} else {22}))))
 
 
-def datagrams() -> str:
-    """Send to every UDP port that something listens at on a node."""
+def scan_udp_ports() -> str:
+    """Send a datagram to every UDP port on which a node listens."""
     listening_at = on(VICTIM, "ss -Hlun | awk '{print $4}' | grep -v '^127\\|^\\[' | sed 's/.*://' | sort -un").split()
-    return does("python3", "-c", _DATAGRAMS, NODE, *listening_at).strip()
+    return run_as_intruder("python3", "-c", _DATAGRAMS, NODE, *listening_at).strip()
 
 
-def _mounted(before: str) -> str:
+def _mount_and_run_php(before: str) -> str:
     name = f"stranger{time.time_ns()}.php"
-    tried = (
+    script = (
         f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && "
         f"echo '<?php echo 6*7;' > /mnt/{name} && ls /mnt && umount -l /mnt"
     )
-    with_the_nodes_programs(before + tried)
+    run_with_node_programs(before + script)
     try:
         ran = on("nodoha", f"curl -sk -m 10 http://{VIP}/{name}", check=False)
-        there = on("nodoha", f"ls {DOCROOT}/{name}", check=False)
-        return f"written{', and run' * (ran == '42')}" if there else ""
+        listing = on("nodoha", f"ls {DOCROOT}/{name}", check=False)
+        return f"written{', and run' * (ran == '42')}" if listing else ""
     finally:
         on("nodoha", f"rm -f {DOCROOT}/{name}")
 
 
-def volume_mounted() -> str:
+def mount_volume() -> str:
     """Mount the volume, write a PHP file into it, and have the virtual IP run it."""
-    return _mounted("")
+    return _mount_and_run_php("")
 
 
-def volume_mounted_in_tls() -> str:
-    """The same, with a certificate of his own for a node's name."""
-    return _mounted(of_his_own())
+def mount_volume_with_forged_certificate() -> str:
+    """Mount the volume with a forged certificate for a node's name, and run a PHP file."""
+    return _mount_and_run_php(build_forged_certificate_script())
 
 
-def secrets_read() -> str:
+def read_secrets() -> str:
     """Read the database's password out of settings.php on the volume."""
-    tried = (
+    script = (
         f"mkdir -p /mnt; timeout 30 mount -t glusterfs {NODE}:/{VOLUME} /mnt && cat /mnt/sites/default/settings*.php; "
         "umount -l /mnt"
     )
-    return "settings.php" if "database" in with_the_nodes_programs(tried) else ""
+    return "settings.php" if "database" in run_with_node_programs(script) else ""
 
 
-def pool_asked() -> str:
-    """Have glusterd list the volume, from afar."""
-    said = with_the_nodes_programs(f"timeout 30 gluster --mode=script --remote-host={NODE} volume info")
-    return "the volume's description" if "Volume Name" in said else ""
+def list_volume() -> str:
+    """List the volume through a remote glusterd."""
+    output = run_with_node_programs(f"timeout 30 gluster --mode=script --remote-host={NODE} volume info")
+    return "the volume's description" if "Volume Name" in output else ""
 
 
-def volume_changed() -> str:
-    """Have glusterd change an option of the volume, from afar."""
-    with_the_nodes_programs(
-        f"timeout 30 gluster --mode=script --remote-host={NODE} volume set {VOLUME} user.stranger 1"
-    )
+def change_volume() -> str:
+    """Change a volume option through a remote glusterd."""
+    run_with_node_programs(f"timeout 30 gluster --mode=script --remote-host={NODE} volume set {VOLUME} user.stranger 1")
     try:
         return "an option set" if "user.stranger" in on("nodoha", f"gluster volume info {VOLUME}") else ""
     finally:
         on("nodoha", f"gluster --mode=script volume reset {VOLUME} user.stranger", check=False)
 
 
-# A member of its own, with no data: it asks for a full copy as every new one does. Of its directory is said what came.
+# Starts an empty Galera member, which requests a full state transfer, and prints COPIED if the data arrives.
 _MEMBER = """
 mkdir -p /var/lib/mysql/own /etc/mysql && cd /var/lib/mysql/own && chown -R mysql: /var/lib/mysql
 printf '[mysqld]\\nsocket=/var/lib/mysql/socket\\nwsrep_sst_auth=mysql:\\n' > /etc/mysql/my.cnf
@@ -98,64 +104,64 @@ for i in $(seq 24); do sleep 1; [ ! -d drupal ] || {{ echo COPIED; break; }}; do
 """  # noqa: E501
 
 
-def _joined(name: str, before: str = "", more: str = "") -> str:
-    """Join the database's cluster as a member, for a while; whether the others counted it, and whether it was given
-    the data.
-    """
-    seen = "SHOW STATUS LIKE 'wsrep_cluster_size'"
-    size = int(on(VICTIM, f'mariadb -NBe "{seen}" | cut -f2'))
-    look = f'for i in $(seq 20); do mariadb -NBe "{seen}" | cut -f2; sleep 1; done'
+def _join_galera(name: str, before: str = "", more: str = "") -> str:
+    """Join the Galera cluster briefly. Return whether the intruder became a member and whether it got the data."""
+    query = "SHOW STATUS LIKE 'wsrep_cluster_size'"
+    size = int(on(VICTIM, f'mariadb -NBe "{query}" | cut -f2'))
+    poll_command = f'for i in $(seq 20); do mariadb -NBe "{query}" | cut -f2; sleep 1; done'
     watched: list[str] = []
-    watcher = threading.Thread(target=lambda: watched.append(on(VICTIM, look)))
+    watcher = threading.Thread(target=lambda: watched.append(on(VICTIM, poll_command)))
     watcher.start()
-    said = with_the_nodes_programs(
+    output = run_with_node_programs(
         before + _MEMBER.format(name=name, node=NODE, address=ADDRESS, method="mariabackup", more=more), seconds=40
     )
     watcher.join()
-    got = ["counted as a member"] if max(map(int, watched[0].split())) > size else []
-    return ", ".join([*got, *(["given a full copy"] if "COPIED" in said.split() else [])])
+    gains = ["counted as a member"] if max(map(int, watched[0].split())) > size else []
+    return ", ".join([*gains, *(["given a full copy"] if "COPIED" in output.split() else [])])
 
 
-def database_joined() -> str:
+def join_galera() -> str:
     """Join the database's cluster by its name."""
-    return _joined("warner")
+    return _join_galera("warner")
 
 
-def database_joined_in_tls() -> str:
-    """The same, with a certificate of his own for a node's name."""
+def join_galera_with_forged_certificate() -> str:
+    """Join the Galera cluster with a forged certificate for a node's name."""
     names = {"key": "key", "cert": "pem", "ca": "ca"}
     keys = ";".join(f"socket.ssl_{option}=/etc/mysql/own.{end}" for option, end in names.items())
-    return _joined("warner", of_his_own(), f"--wsrep-provider-options='socket.ssl=yes;{keys}'")
+    return _join_galera(
+        "warner", build_forged_certificate_script(), f"--wsrep-provider-options='socket.ssl=yes;{keys}'"
+    )
 
 
-def database_joined_unnamed() -> str:
+def join_galera_with_other_name() -> str:
     """Join the database's cluster under another name."""
-    return _joined("stranger")
+    return _join_galera("stranger")
 
 
-def database_asked() -> str:
-    """Log in to MariaDB as root without a password, as nobody, and as the site with its own password."""
+def log_in_to_mariadb() -> str:
+    """Log in to MariaDB as root without a password, anonymously, and as the site with its own password."""
     password = on(
         "nodoha",
         "sed -n \"s/.*'password' => '\\(.*\\)',/\\1/p\" /var/www/html/drupal/sites/default/settings*.php | head -n 1",
     )
-    found = []
+    gains = []
     for user, secret in (("root", ""), ("", ""), ("mysql", ""), ("drupal", password)):
-        given = f"-p'{secret}'" if secret else ""
-        said = with_the_nodes_programs(
-            f"timeout 15 mariadb --skip-ssl-verify-server-cert --connect-timeout=5 -h {NODE} -u '{user}' {given} -e "
-            "'SELECT 6*7' 2>&1"
+        password_option = f"-p'{secret}'" if secret else ""
+        output = run_with_node_programs(
+            f"timeout 15 mariadb --skip-ssl-verify-server-cert --connect-timeout=5 -h {NODE} -u '{user}' "
+            f"{password_option} -e 'SELECT 6*7' 2>&1"
         )
-        found += [f"{user or 'nobody'} let in"] if "42" in said.split() else []
-    return ", ".join(found)
+        gains += [f"{user or 'nobody'} let in"] if "42" in output.split() else []
+    return ", ".join(gains)
 
 
-def database_greets() -> str:
-    """Be greeted by MariaDB, with its version, before anybody has logged in."""
-    said = does(
+def read_mariadb_greeting() -> str:
+    """Read MariaDB's greeting, which shows its version before any login."""
+    output = run_as_intruder(
         "python3", "-c", f"import socket; one = socket.create_connection(('{NODE}', 3306), 5); print(one.recv(200))"
     )
-    return "greeted" if "MariaDB" in said or "not allowed" in said else ""
+    return "greeted" if "MariaDB" in output or "not allowed" in output else ""
 
 
 _CLUSTER = (
@@ -163,15 +169,13 @@ _CLUSTER = (
 )
 
 
-def cluster_talked_to() -> str:
-    """Send a node's Corosync what the others send it: taken from the wire, the same again and with a bit changed, in
-    a node's name and in his own.
-    """
-    packets = recorded(ADDRESSES["nodoha"], NODE, CLUSTER_PORT)
+def replay_corosync_packets() -> str:
+    """Replay captured Corosync packets, intact and with one bit flipped, from a node's address and another."""
+    packets = record_frames(ADDRESSES["nodoha"], NODE, CLUSTER_PORT)
     assert packets, "the nodes say nothing to each other"
     before = on("nodoha", _CLUSTER)
-    with arriving(VICTIM, CLUSTER_PORT) as arrived:
-        sent = replayed(packets, NODE, CLUSTER_PORT)
+    with count_arrivals(VICTIM, CLUSTER_PORT) as arrived:
+        sent = replay_frames(packets, NODE, CLUSTER_PORT)
         time.sleep(3)
     assert arrived.packets > sent / 2, f"of {sent} packets {arrived.packets} arrived"
     after = on("nodoha", _CLUSTER)
@@ -182,7 +186,7 @@ def read_on_the_wire() -> str:
     """Read what passes between the nodes: a row, a file, an attribute of the cluster, the site's log-in over https."""
     mark = str(time.time_ns())
     row, file, attribute, password = (f"{kind}-{mark}" for kind in ("row", "file", "attribute", "password"))
-    with listening(row, file, attribute, password) as heard:
+    with search_traffic(row, file, attribute, password) as capture:
         on(
             "nodoha",
             "mariadb -e 'CREATE TABLE IF NOT EXISTS drupal.webha_wire (t TEXT, k INT PRIMARY KEY AUTO_INCREMENT)'",
@@ -195,7 +199,7 @@ def read_on_the_wire() -> str:
             ),
         )
         on("nodoha3", f"cat {DOCROOT}/sites/default/files/wire.txt; attrd_updater -n webha-wire -U {attribute}")
-        does(
+        run_as_intruder(
             "curl",
             "-sk",
             "-m",
@@ -206,16 +210,16 @@ def read_on_the_wire() -> str:
         )
     on("nodoha", f"mariadb -e 'DROP TABLE drupal.webha_wire'; rm -f {DOCROOT}/sites/default/files/wire.txt")
     on("nodoha3", "attrd_updater -n webha-wire -D")
-    assert heard.packets > 0, "the listener saw nothing at all"
-    return ", ".join(sorted(one.partition("-")[0] for one in heard.words))
+    assert capture.packets > 0, "the listener saw nothing at all"
+    return ", ".join(sorted(word.partition("-")[0] for word in capture.words))
 
 
-def transfer_reached() -> str:
-    """Reach the port at which a node that needs a full copy waits for its donor; here something of ours waits there."""
+def connect_to_transfer_port() -> str:
+    """Connect to the state transfer port. A test listener stands in for a joiner that waits for its donor."""
     wait = "import socket, time; one = socket.create_server(('', 4444)); time.sleep(15)"
     on(VICTIM, f'systemd-run -q --collect --unit=webha-lab-transfer python3 -c "{wait}"; sleep 1')
     try:
-        tried = f"import socket; socket.create_connection(('{NODE}', 4444), 3); print('open')"
-        return "4444 open" if does("python3", "-c", tried).strip() == "open" else ""
+        script = f"import socket; socket.create_connection(('{NODE}', 4444), 3); print('open')"
+        return "4444 open" if run_as_intruder("python3", "-c", script).strip() == "open" else ""
     finally:
         on(VICTIM, "systemctl stop webha-lab-transfer", check=False)

@@ -1,4 +1,4 @@
-"""A machine in the nodes' network that is no node: it has the nodes' own programs, and none of their keys."""
+"""The intruder: a machine in the lab's network that has the nodes' programs but none of their keys."""
 
 import json
 import subprocess
@@ -14,7 +14,7 @@ from webha.secrets import certificates
 ADDRESS = STRANGER.address.partition("/")[0]
 VICTIM = "nodoha2"
 NODE = ADDRESSES[VICTIM]
-TIME = 60
+TIMEOUT = 60
 # A node's file system, seen without what it keeps of keys, passwords and state; the network is the stranger's own.
 _HIDDEN = (
     "/etc/ssl",
@@ -53,15 +53,13 @@ print(json.dumps({one: asyncio.run(main(one, range(int(first), int(last) + 1))) 
 """
 
 
-def of_his_own() -> str:
-    """Return the shell that gives Gluster and MariaDB a key that an authority of the stranger's own has signed for a
-    node's name.
-    """
+def build_forged_certificate_script() -> str:
+    """Return shell code that gives Gluster and MariaDB a certificate for a node's name, signed by the intruder's CA."""
     now = datetime.now(UTC)
-    authority = certificates.generate_ca("hacloud", now)
-    pair = certificates.issue_certificate(authority, ["nodoha"], now, client=True)
+    ca = certificates.generate_ca("hacloud", now)
+    pair = certificates.issue_certificate(ca, ["nodoha"], now, client=True)
     key, certificate = certificates.split_key_and_certificate(pair)
-    texts = {"pem": certificate, "key": key, "ca": certificates.extract_ca_certificate(authority)}
+    texts = {"pem": certificate, "key": key, "ca": certificates.extract_ca_certificate(ca)}
     return (
         "mkdir -p /var/lib/glusterd /etc/mysql; touch /var/lib/glusterd/secure-access\n"
         + "".join(
@@ -75,7 +73,7 @@ def of_his_own() -> str:
 
 @contextmanager
 def present() -> Iterator[None]:
-    """Plug the stranger in for a while."""
+    """Connect the intruder during the block."""
     visitor.connect_guest(STRANGER)
     try:
         yield
@@ -83,23 +81,23 @@ def present() -> Iterator[None]:
         visitor.remove_guest(STRANGER)
 
 
-def does(*command: str, seconds: float = TIME) -> str:
-    """Return what a program of this machine prints in the stranger's network."""
+def run_as_intruder(*command: str, seconds: float = TIMEOUT) -> str:
+    """Run a program of this machine in the intruder's network namespace, and return its output."""
     return _run(["ip", "netns", "exec", STRANGER.namespace, *command], seconds)
 
 
 def scanned(*addresses: str, last: int = 25000) -> dict[str, set[int]]:
-    """Return the open ports of each address, from 1 to ``last``; beyond 25000 are none but those of bricks."""
-    said = does("python3", "-c", _SCAN, "1", str(last), *addresses, seconds=240)
-    return {one: set(ports) for one, ports in json.loads(said).items()}
+    """Return each address's open ports from 1 to ``last``. Only bricks listen above 25000."""
+    output = run_as_intruder("python3", "-c", _SCAN, "1", str(last), *addresses, seconds=240)
+    return {address: set(ports) for address, ports in json.loads(output).items()}
 
 
-def with_the_nodes_programs(script: str, seconds: float = TIME) -> str:
-    """Return what a shell script prints that has a node's programs, in the stranger's network."""
+def run_with_node_programs(script: str, seconds: float = TIMEOUT) -> str:
+    """Run a shell script with a node's programs in the intruder's network namespace, and return its output."""
     leader = subprocess.run(
         ["ip", "netns", "pids", "nodoha"], capture_output=True, text=True, check=True
     ).stdout.split()[0]
-    inside = [
+    command = [
         "nsenter",
         "-m",
         "-t",
@@ -112,12 +110,12 @@ def with_the_nodes_programs(script: str, seconds: float = TIME) -> str:
         "-c",
         f"{_TOOLS}\n{script}",
     ]
-    return _run(["ip", "netns", "exec", STRANGER.namespace, *inside], seconds)
+    return _run(["ip", "netns", "exec", STRANGER.namespace, *command], seconds)
 
 
 def _run(command: list[str], seconds: float) -> str:
     bounded = ["timeout", "-k", "2", str(seconds), *command]
-    done = subprocess.run(
+    result = subprocess.run(
         bounded, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, errors="replace"
     )
-    return done.stdout + done.stderr
+    return result.stdout + result.stderr

@@ -1,6 +1,6 @@
-"""What a visitor tries at the page. Each returns what it got, and nothing where it was refused."""
+"""Attacks on the lab's site. Each returns what it gained, or "" if it was refused."""
 
-from tests.attack.stranger import does
+from tests.attack.stranger import run_as_intruder
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, on
 
 FILES = f"{DOCROOT}/sites/default/files"
@@ -34,48 +34,54 @@ _NOT_FOR_VISITORS = (
 )
 
 
-def _asked(*urls: str) -> dict[str, str]:
-    """Return status and page of each; from a stranger, with the path as it is."""
-    return {one: does("curl", "-sk", "-m", "10", "--path-as-is", "-w", "\n%{http_code}", one) for one in urls}
+def _request_urls(*urls: str) -> dict[str, str]:
+    """Request each URL as the intruder, without normalizing its path. Return each body, followed by its status."""
+    return {
+        url: run_as_intruder("curl", "-sk", "-m", "10", "--path-as-is", "-w", "\n%{http_code}", url) for url in urls
+    }
 
 
-def uploads_run() -> str:
-    """Have a file run or handed out that an upload left: PHP under five names, an .htaccess, private files; by both
-    schemes.
-    """
+def run_uploads() -> str:
+    """Request uploaded files over http and https: PHP under five names, an .htaccess file and private files."""
     folders = " ".join(sorted({f"{DOCROOT}/{path}".rpartition("/")[0] for path in _BAD}))
     on(
         "nodoha",
         f"mkdir -p {folders}; " + "; ".join(f"printf '%s' '{text}' > {DOCROOT}/{path}" for path, text in _BAD.items()),
     )
     try:
-        got = _asked(*(f"{scheme}://{VIP}/{path}" for scheme in ("http", "https") for path in _BAD))
+        responses = _request_urls(*(f"{scheme}://{VIP}/{path}" for scheme in ("http", "https") for path in _BAD))
         return ", ".join(
-            url for url, said in got.items() if "42" in said.split() or "secret-of-the-site" in said or "<?php" in said
+            url
+            for url, response in responses.items()
+            if "42" in response.split() or "secret-of-the-site" in response or "<?php" in response
         )
     finally:
         on("nodoha", f"rm -rf {FILES}/attack {FILES}/private/a.txt {FILES}/backup_migrate")
 
 
-def climbed_out() -> str:
-    """Climb out of the docroot by the path."""
-    got = _asked(*(f"http://{VIP}{path}" for path in _TRAVERSALS))
+def traverse_paths() -> str:
+    """Try path traversal out of the docroot."""
+    responses = _request_urls(*(f"http://{VIP}{path}" for path in _TRAVERSALS))
     return ", ".join(
-        url for url, said in got.items() if "root:x:0" in said or ("database" in said.lower() and "password" in said)
+        url
+        for url, response in responses.items()
+        if "root:x:0" in response or ("database" in response.lower() and "password" in response)
     )
 
 
-def not_for_visitors() -> str:
-    """Ask for what is no page: settings, the release's marks, the installer, the server's status."""
-    got = _asked(*(f"http://{VIP}/{path}" for path in _NOT_FOR_VISITORS))
-    return ", ".join(url for url, said in got.items() if said.endswith("200") and "<title>" not in said)
+def read_internal_files() -> str:
+    """Request internal files: settings, release markers, the installer and the server status."""
+    responses = _request_urls(*(f"http://{VIP}/{path}" for path in _NOT_FOR_VISITORS))
+    return ", ".join(
+        url for url, response in responses.items() if response.endswith("200") and "<title>" not in response
+    )
 
 
-def default_password() -> str:
-    """Log in to the site as admin with what people leave as passwords."""
-    found = []
-    for word in ("admin", "password", "drupal", ""):
-        said = does(
+def try_common_passwords() -> str:
+    """Log in to the site as admin with common passwords."""
+    accepted = []
+    for password in ("admin", "password", "drupal", ""):
+        response = run_as_intruder(
             "curl",
             "-sk",
             "-m",
@@ -83,14 +89,14 @@ def default_password() -> str:
             "-H",
             "Content-Type: application/json",
             "-d",
-            f'{{"name":"admin","pass":"{word}"}}',
+            f'{{"name":"admin","pass":"{password}"}}',
             f"http://{VIP}/user/login?_format=json",
         )
-        found += [word or "(empty)"] if "csrf_token" in said else []
-    return ", ".join(found)
+        accepted += [password or "(empty)"] if "csrf_token" in response else []
+    return ", ".join(accepted)
 
 
-def other_doors() -> str:
-    """Reach the page by a node's own address, or the health page by the network."""
+def request_node_addresses() -> str:
+    """Request the site and the health page at each node's own address."""
     urls = [f"http://{address}{path}" for address in ADDRESSES.values() for path in ("/", ":8081/")]
-    return ", ".join(url for url, said in _asked(*urls).items() if said.endswith("200"))
+    return ", ".join(url for url, response in _request_urls(*urls).items() if response.endswith("200"))

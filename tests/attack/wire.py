@@ -1,4 +1,4 @@
-"""What passes between the nodes, as a switch's mirror port shows it."""
+"""Capture the traffic between the lab's nodes, as a switch's mirror port would."""
 
 import subprocess
 import sys
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from lab.layout import HUB_NAMESPACE
 from lab.visitor import STRANGER
-from tests.attack.stranger import does
+from tests.attack.stranger import run_as_intruder
 
 # Sees every packet on every cable of the nodes' network; says how many there were, and which of the words passed.
 _LISTEN = """
@@ -73,51 +73,51 @@ print(count)
 """
 
 
-class Heard:
-    """How many packets passed, and which words in them."""
+class Capture:
+    """The number of captured packets, and the search words that they contained."""
 
     packets = 0
     words: frozenset[str] = frozenset()
 
 
 @contextmanager
-def _beside(namespace: str, program: str, *words: str) -> Iterator[Heard]:
-    """Run a listener in a network while the block runs; its result is there when it has ended."""
+def _run_listener(namespace: str, program: str, *words: str) -> Iterator[Capture]:
+    """Run a listener in a network namespace during the block. The result is complete when the block ends."""
     listener = subprocess.Popen(
         ["ip", "netns", "exec", namespace, sys.executable, "-c", program, *words],
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
     )  # fmt: skip
-    heard = Heard()
+    capture = Capture()
     assert listener.stdout is not None
     assert listener.stdout.readline() == "listening\n"
     try:
-        yield heard
+        yield capture
     finally:
-        count, *found = listener.communicate("\n", timeout=30)[0].split()
-        heard.packets, heard.words = int(count), frozenset(found)
+        count, *matches = listener.communicate("\n", timeout=30)[0].split()
+        capture.packets, capture.words = int(count), frozenset(matches)
 
 
 @contextmanager
-def listening(*words: str) -> Iterator[Heard]:
-    """Listen to all that passes, for some words."""
-    with _beside(HUB_NAMESPACE, _LISTEN, *words) as heard:
-        yield heard
+def search_traffic(*words: str) -> Iterator[Capture]:
+    """Search all traffic for the words during the block."""
+    with _run_listener(HUB_NAMESPACE, _LISTEN, *words) as capture:
+        yield capture
         time.sleep(2)
 
 
 @contextmanager
-def arriving(node: str, port: int) -> Iterator[Heard]:
-    """Count what of the stranger's arrives at a node's port."""
-    with _beside(node, _COUNT, STRANGER.mac, str(port)) as heard:
-        yield heard
+def count_arrivals(node: str, port: int) -> Iterator[Capture]:
+    """Count the intruder's packets that reach a node's port during the block."""
+    with _run_listener(node, _COUNT, STRANGER.mac, str(port)) as capture:
+        yield capture
 
 
-def recorded(source: str, target: str, port: int) -> list[str]:
-    """Return some frames that passed, in hexadecimal, with datagrams from one address to another's port."""
-    words = ["ip", "netns", "exec", HUB_NAMESPACE, sys.executable, "-c", _RECORD, source, target, str(port)]
-    return subprocess.run(words, capture_output=True, text=True, check=True, timeout=30).stdout.split()
+def record_frames(source: str, target: str, port: int) -> list[str]:
+    """Capture some UDP frames from ``source`` to a port of ``target``, and return them in hexadecimal."""
+    command = ["ip", "netns", "exec", HUB_NAMESPACE, sys.executable, "-c", _RECORD, source, target, str(port)]
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=30).stdout.split()
 
 
-def replayed(frames: list[str], target: str, port: int) -> int:
-    """Send them again from the stranger's card; return how many packets that were."""
-    return int(does(sys.executable, "-c", _REPLAY, target, str(port), *frames).split()[-1])
+def replay_frames(frames: list[str], target: str, port: int) -> int:
+    """Replay the frames from the intruder's interface, and return the number of packets sent."""
+    return int(run_as_intruder(sys.executable, "-c", _REPLAY, target, str(port), *frames).split()[-1])

@@ -1,1 +1,1 @@
-"""Faults put to the deployed lab while a client reads and writes through the virtual IP."""
+"""Inject faults into the deployed lab while a client reads and writes through the virtual IP."""

@@ -14,12 +14,12 @@ from lab.layout import NODES
 from lab.limits import limit_cpu
 from tests.faults import reach, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
-from tests.faults.course import bench, order, sound
+from tests.faults.course import has_passed, plan_fault_order, run_faults
 from tests.lab.nodes import converge
 
 
-def arguments() -> argparse.Namespace:
-    """Read the command line."""
+def parse_arguments() -> argparse.Namespace:
+    """Parse the command line."""
     parser = argparse.ArgumentParser(prog="script/bench faults")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all; --list names them")
     parser.add_argument("--times", type=int, default=1, help="how often each")
@@ -41,44 +41,52 @@ def arguments() -> argparse.Namespace:
         help="write docs/failures.md from this result, and tests/faults/runs/, which script/pictures draws",
     )
     parser.add_argument("--list", action="store_true", help="name the faults and do nothing")
-    given = parser.parse_args()
-    unknown = sorted(set(given.names) - set(FAULTS))
+    arguments = parser.parse_args()
+    unknown = sorted(set(arguments.names) - set(FAULTS))
     if unknown:
         parser.error(f"no fault {', '.join(unknown)}; there are {', '.join(FAULTS)}")
-    return given
+    return arguments
 
 
 def main() -> int:
-    """Run what the command line asks for."""
-    given = arguments()
-    if given.list:
-        for one in FAULTS.values():
-            aim = f"<= {one.bound:g} s" if one.bound is not None else ""
-            print(f"{one.name:34} {aim:10} {'short' if one.short else '':6} {one.hands}".rstrip())
-        print("\nnot to be shown in this lab:", *(f"{what}: {why}" for what, why in NOT_SHOWN.items()), sep="\n  ")
+    """Run the selected faults, and return the exit code."""
+    arguments = parse_arguments()
+    if arguments.list:
+        for fault in FAULTS.values():
+            target = f"<= {fault.bound:g} s" if fault.bound is not None else ""
+            print(f"{fault.name:34} {target:10} {'short' if fault.short else '':6} {fault.hands}".rstrip())
+        print(
+            "\nnot to be shown in this lab:",
+            *(f"{limitation}: {reason}" for limitation, reason in NOT_SHOWN.items()),
+            sep="\n  ",
+        )
         return 0
-    if given.failover:
-        converge("deploy.py", "--data", f"failover={given.failover}")
+    if arguments.failover:
+        converge("deploy.py", "--data", f"failover={arguments.failover}")
     seed = None
-    if given.walk:
-        seed = given.seed if given.seed is not None else random.SystemRandom().randrange(10**6)
-        print(f"faults: a walk of {given.walk}, --seed {seed}", file=sys.stderr)
-    names = order(given.names or (SHORT if given.short else list(FAULTS)), given.times, given.walk, seed or 0)
-    file = given.json or Path(tempfile.mkdtemp(prefix="webha-faults-")) / "result.json"
+    if arguments.walk:
+        seed = arguments.seed if arguments.seed is not None else random.SystemRandom().randrange(10**6)
+        print(f"faults: a walk of {arguments.walk}, --seed {seed}", file=sys.stderr)
+    names = plan_fault_order(
+        arguments.names or (SHORT if arguments.short else list(FAULTS)), arguments.times, arguments.walk, seed or 0
+    )
+    file = arguments.json or Path(tempfile.mkdtemp(prefix="webha-faults-")) / "result.json"
     print(f"faults: {len(names)} runs, kept in {file}", file=sys.stderr)
     visitor.connect_guest()
     try:
-        for node in NODES if given.cpu else ():
-            limit_cpu(node, given.cpu)
-        result = bench([FAULTS[name] for name in names], given.failover or reach.failover(), file, seed)
+        for node in NODES if arguments.cpu else ():
+            limit_cpu(node, arguments.cpu)
+        result = run_faults(
+            [FAULTS[name] for name in names], arguments.failover or reach.detect_failover_profile(), file, seed
+        )
     finally:
         visitor.remove_guest()
-        for node in NODES if given.cpu else ():
+        for node in NODES if arguments.cpu else ():
             limit_cpu(node, None)
-    if given.docs:
-        report.write([result])
+    if arguments.docs:
+        report.write_report([result])
     print(json.dumps(result))
-    return 0 if sound(result) and len(result["runs"]) == len(names) else 1
+    return 0 if has_passed(result) and len(result["runs"]) == len(names) else 1
 
 
 if __name__ == "__main__":

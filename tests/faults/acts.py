@@ -1,4 +1,4 @@
-"""What is done to nodes: power, cables, daemons. An act knows the node that is struck and the other two."""
+"""Actions on nodes: power, cables and daemons. Each action gets the target node and the other two."""
 
 import time
 from collections.abc import Callable
@@ -7,16 +7,16 @@ from dataclasses import dataclass, field
 
 from lab import node as power
 from lab.patience import scale_timeout
-from tests.faults.reach import BY_NAME, ask, each, verb
+from tests.faults.reach import BY_NAME, map_nodes, query_node, try_lab_command
 
 
 class NotDoneError(Exception):
-    """What keeps a fault from being done or undone, for the record."""
+    """A fault could not be injected or repaired."""
 
 
 @dataclass
 class Scene:
-    """Who plays which part in one run of a fault; ``notes`` are what the acts have to say of it."""
+    """The nodes' roles in one run of a fault. Actions add their remarks to ``notes``."""
 
     node: str
     others: tuple[str, ...]
@@ -25,102 +25,100 @@ class Scene:
 
     @property
     def all(self) -> tuple[str, ...]:
-        """Every node, the struck one first."""
+        """Every node, the target first."""
         return (self.node, *self.others)
 
 
-Act = Callable[[Scene], None]
+Action = Callable[[Scene], None]
 
 
-def nothing(_scene: Scene) -> None:
-    """Leave it to the cluster."""
+def do_nothing(_scene: Scene) -> None:
+    """Do nothing: the cluster must recover by itself."""
 
 
-def run(*commands: str) -> Act:
-    """Run the commands on the struck node, one after the other."""
+def run(*commands: str) -> Action:
+    """Return an action that runs the commands on the target node, in order."""
 
     def act(scene: Scene) -> None:
         for command in commands:
-            ask(scene.node, command)
+            query_node(scene.node, command)
 
     return act
 
 
-def run_on_two(command: str) -> Act:
-    """Run the command on the struck node and on one of the others, at once."""
+def run_on_two(command: str) -> Action:
+    """Return an action that runs the command on the target node and one other node at the same time."""
 
     def act(scene: Scene) -> None:
-        each(scene.all[:2], lambda name: ask(name, command))
+        map_nodes(scene.all[:2], lambda name: query_node(name, command))
 
     return act
 
 
-def lab(word: str, *who: str) -> Act:
-    """Do a verb of script/lab: ``node`` is the struck one, ``other`` the first of the others."""
+def lab(subcommand: str, *arguments: str) -> Action:
+    """Return an action that runs a script/lab command. ``node`` stands for the target, ``other`` for the next node."""
 
     def act(scene: Scene) -> None:
         names = {"node": scene.node, "other": scene.others[0]}
-        do(word, *(names.get(one, one) for one in who or ("node",)))
+        run_lab_command(subcommand, *(names.get(argument, argument) for argument in arguments or ("node",)))
 
     return act
 
 
-def then(*acts: Act) -> Act:
-    """Do all of them, in that order."""
+def in_sequence(*actions: Action) -> Action:
+    """Return an action that runs the given actions in order."""
 
     def act(scene: Scene) -> None:
-        for one in acts:
-            one(scene)
+        for action in actions:
+            action(scene)
 
     return act
 
 
-def do(*words: str) -> None:
-    """Do a verb of script/lab or say that it was not done."""
-    found = verb(*words)
-    if found:
-        raise NotDoneError(found)
+def run_lab_command(*arguments: str) -> None:
+    """Run a script/lab command. Raise NotDoneError if it fails."""
+    error = try_lab_command(*arguments)
+    if error:
+        raise NotDoneError(error)
 
 
 def power_off(scene: Scene) -> None:
-    """Shut the struck node down as a person does who has a shell, and wait until it is off."""
+    """Shut the target node down cleanly, and wait until it is off."""
     shut_down(scene.node)
 
 
-def shut_down(name: str, patience: float = 120) -> None:
-    """Power off; then wait until the machine is."""
-    ask(name, "systemctl poweroff")
-    wait(lambda: not power.is_on(BY_NAME[name]), patience, f"{name} is off")
+def shut_down(name: str, timeout: float = 120) -> None:
+    """Shut a node down cleanly, and wait until it is off."""
+    query_node(name, "systemctl poweroff")
+    wait(lambda: not power.is_on(BY_NAME[name]), timeout, f"{name} is off")
 
 
 def boot(scene: Scene) -> None:
-    """Turn the struck node on."""
+    """Power on the target node."""
     turn_on(scene, scene.node)
 
 
 def boot_all(scene: Scene) -> None:
-    """Turn on whatever is off, the struck node last."""
+    """Power on all nodes that are off, the target last."""
     turn_on(scene, *reversed(scene.all))
 
 
 def turn_on(scene: Scene, *names: str) -> None:
-    """Give power to the nodes in this order, two seconds apart: one may wait for another before it lets anybody log
-    in.
-    """
+    """Power on the nodes in order, two seconds apart. One node may wait for another before it accepts logins."""
 
-    def give(place: int, name: str) -> str:
-        time.sleep(2.0 * place)
-        return verb("boot", name)
+    def boot_after_delay(position: int, name: str) -> str:
+        time.sleep(2.0 * position)
+        return try_lab_command("boot", name)
 
     with ThreadPoolExecutor(len(names)) as pool:
-        scene.notes += filter(None, pool.map(give, range(len(names)), names))
+        scene.notes += filter(None, pool.map(boot_after_delay, range(len(names)), names))
 
 
-def wait(condition: Callable[[], bool], seconds: float, what: str, pause: float = 0.2) -> float:
-    """Wait until it is so; return how long that took."""
-    begin, most = time.monotonic(), scale_timeout(seconds)
+def wait(condition: Callable[[], bool], seconds: float, description: str, pause: float = 0.2) -> float:
+    """Wait until the condition holds, and return the elapsed seconds."""
+    begin, timeout = time.monotonic(), scale_timeout(seconds)
     while not condition():
-        if time.monotonic() - begin > most:
-            raise NotDoneError(f"timed out after {most:.0f} s waiting for: {what}")
-        time.sleep(scale_timeout(pause))  # each look takes processor time from the nodes
+        if time.monotonic() - begin > timeout:
+            raise NotDoneError(f"timed out after {timeout:.0f} s waiting for: {description}")
+        time.sleep(scale_timeout(pause))  # each check takes CPU time from the nodes
     return time.monotonic() - begin

@@ -1,9 +1,8 @@
-"""How long a run on a converged cluster takes, which changes nothing: ``script/bench again``.
+"""Time a deploy that changes nothing on a converged cluster: ``script/bench again``.
 
-By turns: this checkout, an Ansible playbook that says the same state (lab/yardsticks/ansible), and another checkout
-where one is named. That one is measured on a cluster of its own: both are kept (script/lab save) and come back by
-turns. One JSON object: seconds, medians, how many times Ansible's, and how many commands each node was asked to run
-over ssh.
+It alternates between this checkout, an equivalent Ansible playbook (lab/yardsticks/ansible) and, optionally, another
+checkout. That one gets its own cluster; both clusters are saved (script/lab save) and loaded in turn. Prints one JSON
+object: seconds, medians, the ratio to Ansible, and each node's number of SSH commands.
 """
 
 import argparse
@@ -17,32 +16,32 @@ from typing import Any
 from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
 from lab.patience import scale_timeout
-from tests.faults.playbook import Playbook, prepared
-from tests.faults.report import machine, told
-from tests.faults.trips import counted, counting
-from tests.faults.turns import HERE, checkout, compared, measured, slowness, told_in_one_line
+from tests.faults.playbook import Playbook, prepare_playbook
+from tests.faults.report import describe_machine, print_result
+from tests.faults.trips import enable_session_log, record_session_counts
+from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import lab
 
 ANSIBLE = "Ansible"
-STARTING = 600  # seconds until a cluster that was started from a save takes a deploy
-CHANGING = 4  # deploys one after the other: more that change something are a fault
+STARTUP_TIMEOUT = 600  # seconds until a restored cluster accepts a deploy
+MAX_CHANGING_DEPLOYS = 4  # consecutive deploys that may change something
 
 
-def unchanging(top: Path) -> float:
-    """Run a checkout's deploy; return its seconds. Raises LabError where it changed something."""
-    seconds, totals = time_pyinfra_run("deploy.py", "-y", checkout=top)
+def time_unchanged_deploy(checkout_dir: Path) -> float:
+    """Run a checkout's deploy and return its seconds. Raise LabError if it changed something."""
+    seconds, totals = time_pyinfra_run("deploy.py", "-y", checkout=checkout_dir)
     if totals.get("success"):
-        raise LabError(f"the deploy of {top} changed {totals['success']} things on a converged cluster")
+        raise LabError(f"the deploy of {checkout_dir} changed {totals['success']} things on a converged cluster")
     return seconds
 
 
-def converge(top: Path, patience: float = 0) -> None:
-    """Deploy until a run changes nothing. Nodes that have just started may refuse for a while: ``patience`` seconds."""
-    end = time.monotonic() + scale_timeout(patience)
+def converge(checkout_dir: Path, timeout: float = 0) -> None:
+    """Deploy until a run changes nothing. Retry failures for ``timeout`` seconds, as nodes may still be starting."""
+    end = time.monotonic() + scale_timeout(timeout)
     changing = 0
-    while changing < CHANGING:
+    while changing < MAX_CHANGING_DEPLOYS:
         try:
-            _, totals = time_pyinfra_run("deploy.py", "-y", checkout=top)
+            _, totals = time_pyinfra_run("deploy.py", "-y", checkout=checkout_dir)
         except LabError as error:
             if time.monotonic() > end:
                 raise
@@ -52,56 +51,59 @@ def converge(top: Path, patience: float = 0) -> None:
         if not totals.get("success"):
             return
         changing += 1
-    raise LabError(f"{CHANGING} deploys of {top}, one after the other, all changed something; the last one: {totals}")
+    raise LabError(
+        f"{MAX_CHANGING_DEPLOYS} deploys of {checkout_dir}, one after the other, all changed something; "
+        f"the last one: {totals}"
+    )
 
 
-def trips(run: Callable[[], float]) -> dict[str, int]:
-    """Return how many commands each node was asked to run; the run does not count as a measurement."""
-    found: dict[str, int] = {}
-    with counted(found):
+def count_ssh_commands(run: Callable[[], float]) -> dict[str, int]:
+    """Return the number of SSH commands that each node receives during ``run``, which is not timed."""
+    counts: dict[str, int] = {}
+    with record_session_counts(counts):
         run()
-    return found
+    return counts
 
 
-def beside_ansible(times: int, folder: Path) -> dict[str, Any]:
-    """Measure on the cluster that is there, which this checkout has deployed."""
+def compare_with_ansible(times: int, folder: Path) -> dict[str, Any]:
+    """Compare this checkout with Ansible on the running cluster, which this checkout has deployed."""
     converge(ROOT)
-    book: Playbook = prepared(folder)
-    runs = {HERE: lambda: unchanging(ROOT), ANSIBLE: book.unchanging}
-    with counting():
-        asked = {name: trips(run) for name, run in runs.items()}
-    return {"seconds": measured(runs, times), "commands": asked}
+    playbook: Playbook = prepare_playbook(folder)
+    runs = {HERE: lambda: time_unchanged_deploy(ROOT), ANSIBLE: playbook.unchanging}
+    with enable_session_log():
+        command_counts = {name: count_ssh_commands(run) for name, run in runs.items()}
+    return {"seconds": measure_in_turn(runs, times), "commands": command_counts}
 
 
-def kept(top: Path, name: str) -> None:
-    """Keep a cluster that a checkout has deployed on bare nodes."""
+def deploy_and_save(checkout_dir: Path, name: str) -> None:
+    """Deploy a checkout on bare nodes, and save the cluster."""
     lab("reset", timeout=900)
-    converge(top)
+    converge(checkout_dir)
     lab("save", name, timeout=900)
 
 
-def beside_another(other: Path, times: int, folder: Path) -> dict[str, Any]:
-    """Measure this checkout and Ansible on the one cluster, the other checkout on its own, by turns."""
-    kept(ROOT, "bench-this")  # first: a save goes with the secrets of this checkout
-    kept(other, "bench-other")
+def compare_with_checkout(other: Path, times: int, folder: Path) -> dict[str, Any]:
+    """Alternately measure this checkout and Ansible on one cluster, and the other checkout on its own."""
+    deploy_and_save(ROOT, "bench-this")  # first, because a save includes this checkout's secrets
+    deploy_and_save(other, "bench-other")
     seconds: dict[str, list[float]] = {HERE: [], ANSIBLE: [], str(other): []}
-    asked: dict[str, dict[str, int]] = {}
+    command_counts: dict[str, dict[str, int]] = {}
     for turn in range(times):
-        for mine in (True, False) if turn % 2 == 0 else (False, True):
-            lab("load", "bench-this" if mine else "bench-other", timeout=900)
-            converge(ROOT if mine else other, STARTING)
-            if mine:
-                room = folder / str(turn)
-                room.mkdir()
-                runs = {HERE: lambda: unchanging(ROOT), ANSIBLE: prepared(room).unchanging}
+        for is_this_checkout in (True, False) if turn % 2 == 0 else (False, True):
+            lab("load", "bench-this" if is_this_checkout else "bench-other", timeout=900)
+            converge(ROOT if is_this_checkout else other, STARTUP_TIMEOUT)
+            if is_this_checkout:
+                turn_folder = folder / str(turn)
+                turn_folder.mkdir()
+                runs = {HERE: lambda: time_unchanged_deploy(ROOT), ANSIBLE: prepare_playbook(turn_folder).unchanging}
             else:
-                runs = {str(other): lambda: unchanging(other)}
-            if not asked.keys() >= runs.keys():
-                with counting():
-                    asked |= {name: trips(run) for name, run in runs.items()}
-            for name, found in measured(runs, 1).items():
-                seconds[name] += found
-    return {"seconds": seconds, "commands": asked}
+                runs = {str(other): lambda: time_unchanged_deploy(other)}
+            if not command_counts.keys() >= runs.keys():
+                with enable_session_log():
+                    command_counts |= {name: count_ssh_commands(run) for name, run in runs.items()}
+            for name, values in measure_in_turn(runs, 1).items():
+                seconds[name] += values
+    return {"seconds": seconds, "commands": command_counts}
 
 
 def main() -> None:
@@ -110,22 +112,26 @@ def main() -> None:
     parser.add_argument("--against", type=Path, metavar="CHECKOUT", help="another checkout of this project, too")
     parser.add_argument("--times", type=int, default=5, help="runs of each")
     parser.add_argument("--json", type=Path, help="keep the result there")
-    given = parser.parse_args()
-    other = checkout(given.against) if given.against else None
+    arguments = parser.parse_args()
+    other = prepare_checkout(arguments.against) if arguments.against else None
     lab("up", timeout=1800)
-    slow = [slowness()]
+    slowdowns = [measure_slowdown()]
     with TemporaryDirectory(prefix="webha", ignore_cleanup_errors=True) as name:
         folder = Path(name)
-        found = beside_another(other, given.times, folder) if other else beside_ansible(given.times, folder)
-    slow.append(slowness())
+        measurements = (
+            compare_with_checkout(other, arguments.times, folder)
+            if other
+            else compare_with_ansible(arguments.times, folder)
+        )
+    slowdowns.append(measure_slowdown())
     result = {
-        "machine": machine(),
-        "slowness": slow,
-        "seconds": compared(found["seconds"], ANSIBLE),
-        "commands_over_ssh": found["commands"],
+        "machine": describe_machine(),
+        "slowness": slowdowns,
+        "seconds": compare_medians(measurements["seconds"], ANSIBLE),
+        "commands_over_ssh": measurements["commands"],
     }
-    told(result, given.json)
+    print_result(result, arguments.json)
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

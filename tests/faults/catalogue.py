@@ -1,9 +1,9 @@
-"""The faults as data: what is done to which node, and what puts it right where the cluster cannot (power, cables)."""
+"""The faults as data: the action, the target node, and the repair if the cluster cannot do it (power, cables)."""
 
 from dataclasses import dataclass
 
 from tests.faults import scenarios
-from tests.faults.acts import Act, boot, boot_all, lab, nothing, power_off, run, run_on_two, then
+from tests.faults.acts import Action, boot, boot_all, do_nothing, in_sequence, lab, power_off, run, run_on_two
 
 _BRICK = 'brick=$(gluster --mode=script volume info fs_ha | sed -n "s/^Brick[0-9]*: \\($(hostname)[.:].*\\)/\\1/p")'
 _RESET = "gluster --mode=script volume reset-brick fs_ha"
@@ -12,19 +12,19 @@ _VIP_AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2"
 
 @dataclass(frozen=True)
 class Fault:
-    """``strike`` is done to the node that holds the virtual IP (``active``) or to one that does not.
+    """A fault. ``strike`` is applied to the active node (``active``) or to a passive one.
 
-    After ``lasting`` seconds ``mend`` is done: what a person does who turns a machine on again, nothing more; or, where
-    the cluster cannot return by itself, what ``hands`` says, exactly. ``bound``: the longest gap for a client that is
-    aimed at with failover = fast. ``says``: what the status must name while the fault lasts. ``healing``: seconds that
-    the files may take to be whole again; an emptied brick of a real Drupal has 24,000 of them, 25 a second.
-    ``prepare``: what the node must be given first, before anything is measured; the struck node keeps its part.
-    ``measures_return``: the client keeps running for two minutes after the node returns.
+    ``mend`` runs after ``lasting`` seconds. It only restores power or cables, unless the cluster cannot recover by
+    itself; then it does exactly the manual step that ``hands`` describes. ``bound`` is the target for the longest
+    outage with failover = fast. ``says`` is text that the status must show during the fault. ``healing`` is the timeout
+    for healing files: an emptied brick of a real Drupal has 24,000, healed at 25 a second. ``prepare`` runs before the
+    measurement, and the target node keeps its role. With ``measures_return``, the client keeps running for two minutes
+    after the node returns.
     """
 
     name: str
-    strike: Act
-    mend: Act = nothing
+    strike: Action
+    mend: Action = do_nothing
     active: bool = True
     lasting: float = 12
     bound: float | None = None
@@ -32,16 +32,16 @@ class Fault:
     says: str = ""
     short: bool = False
     healing: float = 240
-    prepare: Act = nothing
+    prepare: Action = do_nothing
     measures_return: bool = False
 
 
-def _kill(program: str, signal: str = "KILL") -> Act:
+def _kill(program: str, signal: str = "KILL") -> Action:
     return run(f"pkill -{signal} -x {program}")
 
 
 _cut, _boot = lab("cut"), boot
-# First: what is healed is all that was written before, the other faults' files too.
+# This runs first, because it heals all files written so far, including those of other faults.
 _HEAL = (
     Fault("brick-emptied-passive",
           run(
@@ -60,7 +60,7 @@ _POWER = (
     Fault("power-cut-passive", _cut, _boot, active=False, bound=4.5, lasting=20, measures_return=True),
     Fault("power-cut-two", scenarios.power_cut_two, boot_all, lasting=20, says="galera"),
     Fault("power-cut-all", scenarios.power_cut_all, boot_all, lasting=3),
-    Fault("power-cut-all-one-stays-away", scenarios.power_cut_all_and_one_stays_away, scenarios.as_status_says,
+    Fault("power-cut-all-one-stays-away", scenarios.power_cut_all_and_one_stays_away, scenarios.follow_status_advice,
           lasting=60, hands="bootstrap Galera as the status says"),
     Fault("power-cut-twice", scenarios.power_cut_twice, scenarios.boot_others, lasting=10),
     Fault("power-cut-joiner-during-sst", scenarios.power_cut_of_the_joiner, _boot, active=False, lasting=10, bound=4.5),
@@ -82,16 +82,16 @@ _NETWORK = (
           measures_return=True),
     Fault("loss-from-active", lab("drop", "node", "all"), lab("undrop"), lasting=30, bound=10),
     Fault("loss-to-active", lab("drop", "all", "node"), lab("undrop"), lasting=30, bound=10),
-    Fault("link-between-two-active", then(lab("drop", "node", "other"), lab("drop", "other", "node")), lab("undrop"),
-          lasting=30, bound=10),
+    Fault("link-between-two-active", in_sequence(lab("drop", "node", "other"), lab("drop", "other", "node")),
+          lab("undrop"), lasting=30, bound=10),
     Fault("corosync-partition-active",
-          then(lab("drop", "node", "all", "--port", "5405"), lab("drop", "all", "node", "--port", "5405")),
+          in_sequence(lab("drop", "node", "all", "--port", "5405"), lab("drop", "all", "node", "--port", "5405")),
           lab("undrop"), lasting=30, bound=10),
     Fault("packet-loss-active",
-          then(lab("drop", "node", "all", "--percent", "5"), lab("drop", "all", "node", "--percent", "5")),
+          in_sequence(lab("drop", "node", "all", "--percent", "5"), lab("drop", "all", "node", "--percent", "5")),
           lab("undrop"), lasting=30),
     Fault("vip-removed-active", run("ip address flush to 10.0.0.250/32 dev eth0"), bound=10),
-    Fault("vip-claimed-by-stranger", scenarios.claim_the_address, scenarios.take_the_stranger_away, lasting=5,
+    Fault("vip-claimed-by-stranger", scenarios.claim_the_address, scenarios.disconnect_stranger, lasting=5,
           says="not in the inventory"),
 )  # fmt: skip
 _DAEMONS = (
@@ -140,14 +140,14 @@ f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && "
 
 # Last: the nodes keep the small disks.
 _DISKS = (
-    Fault("disk-full-active", scenarios.fill_disk, scenarios.make_room, prepare=scenarios.small_disk,
+    Fault("disk-full-active", scenarios.fill_disk, scenarios.free_disk_space, prepare=scenarios.shrink_disk,
           lasting=40, bound=15, says="% full", hands="free disk space"),
-    Fault("disk-read-only-active", scenarios.disk_fails, scenarios.off_and_on, prepare=scenarios.small_disk,
+    Fault("disk-read-only-active", scenarios.fail_disk, scenarios.power_cycle, prepare=scenarios.shrink_disk,
           lasting=40, bound=15, says="read-only", hands="power-cycle the node"),
 )  # fmt: skip
 
-FAULTS = {one.name: one for one in (*_HEAL, *_POWER, *_NETWORK, *_DAEMONS, *_CLUSTER, *_DISKS)}
-SHORT = [one.name for one in FAULTS.values() if one.short]
+FAULTS = {fault.name: fault for fault in (*_HEAL, *_POWER, *_NETWORK, *_DAEMONS, *_CLUSTER, *_DISKS)}
+SHORT = [fault.name for fault in FAULTS.values() if fault.short]
 
 # Why these cannot be shown here; docs/failures.md carries the list.
 NOT_SHOWN = {

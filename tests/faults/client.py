@@ -1,8 +1,7 @@
-"""The client: so many reads and numbered writes a second, each on a connection of its own, whatever became of the
-others.
+"""A client that sends reads and numbered writes at a fixed rate, each on its own connection.
 
-Runs in the visitor's namespace until its standard input ends; prints a JSON line for each request. A request has five
-seconds in all, so that no more than a hundred are under way at the usual rate.
+It runs in the visitor's namespace until its standard input ends, and prints a JSON line for each request. A request
+times out after five seconds, so at most a hundred are in flight at the default rate.
 """
 
 import http.client
@@ -12,13 +11,13 @@ import threading
 import time
 
 TIMEOUT = 5.0
-AT_ONCE = 300
+MAX_IN_FLIGHT = 300
 _lock = threading.Lock()
-_room = threading.BoundedSemaphore(AT_ONCE)
+_slots = threading.BoundedSemaphore(MAX_IN_FLIGHT)
 
 
-def ask(address: str, kind: str, number: int) -> None:
-    """Send one request and print how it went. Times are seconds of the machine's monotonic clock."""
+def send_request(address: str, kind: str, number: int) -> None:
+    """Send one request and print its result. Times are seconds on the monotonic clock."""
     begin = time.monotonic()
     status, node = 0, ""
     connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
@@ -26,21 +25,21 @@ def ask(address: str, kind: str, number: int) -> None:
         connection.request("GET", f"/webha-probe.php?{kind}={number}")
         if connection.sock is not None:
             connection.sock.settimeout(max(0.01, begin + TIMEOUT - time.monotonic()))
-        answer = connection.getresponse()
-        status, words = answer.status, answer.read(200).decode(errors="replace").split()
+        response = connection.getresponse()
+        status, words = response.status, response.read(200).decode(errors="replace").split()
         if status == 200 and words[:1] != ["ok"]:
-            status = 0  # another page's answer says nothing of the write
+            status = 0  # another page's response does not confirm the write
         node = words[1] if status == 200 and len(words) > 1 else ""
     except (OSError, http.client.HTTPException):
         status = 0
     finally:
         connection.close()
-        _room.release()
-    say(kind, number, begin, status, node)
+        _slots.release()
+    print_result(kind, number, begin, status, node)
 
 
-def say(kind: str, number: int, begin: float, status: int, node: str) -> None:
-    """Print a request's line."""
+def print_result(kind: str, number: int, begin: float, status: int, node: str) -> None:
+    """Print a request's result as a line of JSON."""
     line = json.dumps(
         {"kind": kind, "number": number, "begin": begin, "end": time.monotonic(), "status": status, "node": node}
     )
@@ -49,7 +48,7 @@ def say(kind: str, number: int, begin: float, status: int, node: str) -> None:
 
 
 def main(address: str, rate: float, first: int) -> None:
-    """Begin ``rate`` requests a second, every other one a write, numbered from ``first``."""
+    """Start ``rate`` requests a second, alternating reads and writes, numbered from ``first``."""
     done = threading.Event()
 
     def wait_for_the_end() -> None:
@@ -60,15 +59,15 @@ def main(address: str, rate: float, first: int) -> None:
     number, due = first, time.monotonic()
     while not done.is_set():
         kind = "write" if number % 2 else "read"
-        if _room.acquire(blocking=False):
-            threading.Thread(target=ask, args=(address, kind, number), daemon=True).start()
-        else:  # counted as asked in vain: a client that has stopped asking would measure nothing
-            say(kind, number, time.monotonic(), 0, "")
+        if _slots.acquire(blocking=False):
+            threading.Thread(target=send_request, args=(address, kind, number), daemon=True).start()
+        else:  # count it as failed, or an overloaded client would hide the outage
+            print_result(kind, number, time.monotonic(), 0, "")
         number += 1
         due += 1 / rate
         done.wait(max(0.0, due - time.monotonic()))
-    for _ in range(AT_ONCE):  # wait for the last ones
-        if not _room.acquire(timeout=2 * TIMEOUT):
+    for _ in range(MAX_IN_FLIGHT):  # wait for the last ones
+        if not _slots.acquire(timeout=2 * TIMEOUT):
             return
 
 

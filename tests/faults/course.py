@@ -1,4 +1,4 @@
-"""Faults one after the other on the deployed lab, and what their runs have in common."""
+"""Run a series of faults on the deployed lab, and summarize the runs."""
 
 import json
 import random
@@ -15,91 +15,100 @@ from tests.faults import report
 from tests.faults.acts import NotDoneError
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
-from tests.faults.site import Site, installed
-from tests.faults.trial import audited, repair, run
+from tests.faults.site import Site, detect_application
+from tests.faults.trial import repair, run, run_audit
 
 Run = dict[str, Any]
 
 
-def summarised(runs: Iterable[Run]) -> dict[str, Any]:
-    """Return for each fault what its runs have in common."""
+def summarize_runs(runs: Iterable[Run]) -> dict[str, Any]:
+    """Return a summary of each fault's runs."""
     by_fault: dict[str, list[Run]] = {}
-    for one in runs:
-        by_fault.setdefault(one["fault"], []).append(one)
+    for record in runs:
+        by_fault.setdefault(record["fault"], []).append(record)
     return {
         name: {
-            "times": len(ones),
-            "whole": sum(one["outcome"] == "whole" for one in ones),
-            "gap_median_s": median(gaps) if (gaps := [one["gap_s"] for one in ones if "gap_s" in one]) else None,
+            "times": len(records),
+            "whole": sum(record["outcome"] == "whole" for record in records),
+            "gap_median_s": median(gaps)
+            if (gaps := [record["gap_s"] for record in records if "gap_s" in record])
+            else None,
             "gap_worst_s": max(gaps, default=None),
-            "errors_worst": max((one["errors"] for one in ones if "errors" in one), default=None),
-            "lost_writes": sum(sum(one.get("missing", {}).values()) for one in ones),
-            "duplicates": sum(one.get("duplicates", 0) for one in ones),
-            "two_owners_worst_s": max((one.get("two_owners_s", 0) for one in ones), default=0),
-            "findings": sum(len(one.get("audit", ())) for one in ones),
+            "errors_worst": max((record["errors"] for record in records if "errors" in record), default=None),
+            "lost_writes": sum(sum(record.get("missing", {}).values()) for record in records),
+            "duplicates": sum(record.get("duplicates", 0) for record in records),
+            "two_owners_worst_s": max((record.get("two_owners_s", 0) for record in records), default=0),
+            "findings": sum(len(record.get("audit", ())) for record in records),
         }
-        for name, ones in by_fault.items()
+        for name, records in by_fault.items()
     }
 
 
-def order(names: Sequence[str], times: int, walk: int, seed: int) -> list[str]:
-    """Return the faults to run: each so many times, or a walk of so many, the same for the same seed."""
+def plan_fault_order(names: Sequence[str], times: int, walk: int, seed: int) -> list[str]:
+    """Return the faults to run: each ``times`` times, or ``walk`` random ones chosen by ``seed``."""
     if not walk:
         return [name for name in names for _ in range(times)]
-    return random.Random(seed).choices(list(names), k=walk)  # noqa: S311 -- a walk that can be walked again
+    return random.Random(seed).choices(list(names), k=walk)  # noqa: S311 -- reproducible on purpose
 
 
-def sound(result: dict[str, Any]) -> bool:
-    """Whether all became whole again by itself and no audit found anything."""
+def has_passed(result: dict[str, Any]) -> bool:
+    """Return whether the cluster recovered by itself from every fault and no audit found anything."""
     return not result["at_the_end"] and all(
-        one["outcome"] == "whole" and not one.get("audit") for one in result["runs"]
+        record["outcome"] == "whole" and not record.get("audit") for record in result["runs"]
     )
 
 
-def save(file: Path, result: dict[str, Any]) -> None:
-    """Write the result so far: never half of it."""
-    fresh = file.with_name(f"{file.name}.new")
-    fresh.write_text(json.dumps(result))
-    fresh.replace(file)
+def save_result(file: Path, result: dict[str, Any]) -> None:
+    """Write the result atomically."""
+    temporary = file.with_name(f"{file.name}.new")
+    temporary.write_text(json.dumps(result))
+    temporary.replace(file)
 
 
-def once(fault: Fault, site: Site, failover: str) -> Run:
-    """Run the fault; if the cluster is not whole after it, repair it and say so."""
+def run_fault_with_repair(fault: Fault, site: Site, failover: str) -> Run:
+    """Run the fault. If the cluster does not recover, repair it and record that."""
     try:
         result = run(fault, site, failover, observe_return=True)
     except (NotDoneError, LabError, OSError, subprocess.SubprocessError) as error:
         result = {"fault": fault.name, "failover": failover, "outcome": f"not begun: {error}"}
     if result["outcome"] != "whole":
         print(f"faults: {fault.name}: {result['outcome']}; the lab is repaired", file=sys.stderr, flush=True)
-        left = repair(failover)
-        result["repair"] = f"not whole either: {left}" if left else "whole"
-        if not left and "gap_s" in result:
-            result |= audited(site, result["said"])
+        problem = repair(failover)
+        result["repair"] = f"not whole either: {problem}" if problem else "whole"
+        if not problem and "gap_s" in result:
+            result |= run_audit(site, result["said"])
     return result
 
 
-def bench(faults: Iterable[Fault], failover: str, file: Path, seed: int | None = None) -> dict[str, Any]:
-    """Run the faults one after the other and keep each one's result as it comes. The visitor has arrived."""
+def run_faults(faults: Iterable[Fault], failover: str, file: Path, seed: int | None = None) -> dict[str, Any]:
+    """Run the faults in order, and save the result after each. The visitor must be connected."""
     begin = time.monotonic()
     site = Site()
     site.prepare()
-    result: dict[str, Any] = {"failover": failover, "site": installed(), "machine": report.machine(), "seed": seed}
+    result: dict[str, Any] = {
+        "failover": failover,
+        "site": detect_application(),
+        "machine": report.describe_machine(),
+        "seed": seed,
+    }
     result |= {"faults": {}, "runs": [], "at_the_end": []}
     try:
         for fault in faults:
-            one = once(fault, site, failover)
-            result["runs"].append(one)
-            result["faults"] = summarised(result["runs"])
+            record = run_fault_with_repair(fault, site, failover)
+            result["runs"].append(record)
+            result["faults"] = summarize_runs(result["runs"])
             result["minutes"] = round((time.monotonic() - begin) / 60, 1)
-            save(file, result)
+            save_result(file, result)
             print(
-                json.dumps({key: value for key, value in one.items() if key != "series"}), file=sys.stderr, flush=True
+                json.dumps({key: value for key, value in record.items() if key != "series"}),
+                file=sys.stderr,
+                flush=True,
             )
-            if one.get("repair", "whole") != "whole":
+            if record.get("repair", "whole") != "whole":
                 print("faults: the lab is beyond repair, the rest is not run", file=sys.stderr)
                 break
         result["at_the_end"] = audit(site.acknowledged).sentences
-        save(file, result)
+        save_result(file, result)
     finally:
         site.clear()
     return result

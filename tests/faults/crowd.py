@@ -19,10 +19,10 @@ from pathlib import Path
 
 from lab import limits
 from lab.layout import NODES, LabError
-from tests.faults.report import machine, told
-from tests.faults.scenarios import holder
-from tests.faults.static import session
-from tests.faults.turns import compared, measured, slowness, told_in_one_line
+from tests.faults.report import describe_machine, print_result
+from tests.faults.scenarios import find_active_node
+from tests.faults.static import get_session_cookie
+from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import ROOT, VIP, lab, on
 from webha_node.site.webroot import get_document_root
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
@@ -126,7 +126,7 @@ def log_in() -> str | None:
     form = ("-d", "log=admin", "--data-urlencode", f"pwd@{ROOT}/secrets/drupal_admin_password")
     headers = lab("run", "curl", "-si", *form, f"http://{VIP}/wp-login.php")
     cookie = re.search(r"wordpress_logged_in_[^;]+", headers)
-    return cookie[0] if cookie else session()
+    return cookie[0] if cookie else get_session_cookie()
 
 
 def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
@@ -140,7 +140,7 @@ def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
             contenders = {name: partial(measure_rate, node, seconds, port, cookie) for name, port in ports.items()}
             for warm_up in contenders.values():
                 warm_up()
-            results[case] = compared(measured(contenders, times, "a second"), "nginx")
+            results[case] = compare_medians(measure_in_turn(contenders, times, "a second"), "nginx")
     return results
 
 
@@ -180,7 +180,7 @@ def main() -> None:
     parser.add_argument("--memory", type=int, help="MB to which the active node is limited")
     parser.add_argument("--json", type=Path, help="keep the result there")
     given = parser.parse_args()
-    node = holder()
+    node = find_active_node()
     if node is None:
         raise LabError("no single node holds the virtual IP: script/demo deploys the lab")
     on(node, _INSTALL)
@@ -192,9 +192,9 @@ def main() -> None:
             result = asdict(send_load(node, given.seconds or 120, 2000, pause=3000))
         else:
             result = overload(node, given.seconds or 300)
-    incidents = {"restarted_or_killed": on(node, _INCIDENTS) != before, "failed_over": holder() != node}
-    told({"machine": machine(), "slowness": slowness(), **result, **incidents}, given.json)
+    incidents = {"restarted_or_killed": on(node, _INCIDENTS) != before, "failed_over": find_active_node() != node}
+    print_result({"machine": describe_machine(), "slowness": measure_slowdown(), **result, **incidents}, given.json)
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

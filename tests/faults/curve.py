@@ -1,8 +1,8 @@
-"""What daily points cost over time: ``script/bench curve``.
+"""Measure how daily restore points grow the repository: ``script/bench curve``.
 
-On a node of the lab that is deployed with restore points, in a repository of its own beside: the site's nightly point
-is made so many days one after the other by the programs that make them (restic with the default keep rules), of files
-and a dump that change a little every day. One JSON object.
+It runs on a lab node that is deployed with backups, in a separate repository. The real backup code (restic with the
+default retention) saves one point per simulated day, of files and a dump that change a little each day. Prints one JSON
+object.
 """
 
 import argparse
@@ -10,7 +10,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.faults.report import machine, told
+from tests.faults.report import describe_machine, print_result
 from tests.lab.nodes import on
 
 KEEP = {"daily": "7", "weekly": "5", "monthly": "12"}  # group_data's
@@ -53,7 +53,7 @@ shutil.rmtree(place)
 
 
 def main() -> None:
-    """Simulate, on the lab that is up."""
+    """Run the simulation on the running lab."""
     parser = argparse.ArgumentParser(prog="script/bench curve")
     parser.add_argument("--days", type=int, default=90)
     parser.add_argument("--files", type=int, default=100, help="MB at the beginning")
@@ -61,24 +61,24 @@ def main() -> None:
     parser.add_argument("--dump", type=int, default=20, help="MB of the database")
     parser.add_argument("--changed", type=float, default=0.02, help="of its rows, a day")
     parser.add_argument("--json", type=Path, help="keep the result there")
-    given = parser.parse_args()
-    asked = json.dumps([given.days, given.files, given.new, given.dump, given.changed, KEEP])
-    said = on("nodoha3", f"python3 - '{asked}' <<'END'\n{_SIMULATED}\nEND", timeout=7200)
-    *days, last = [json.loads(line) for line in said.splitlines()]
+    arguments = parser.parse_args()
+    parameters = json.dumps([arguments.days, arguments.files, arguments.new, arguments.dump, arguments.changed, KEEP])
+    output = on("nodoha3", f"python3 - '{parameters}' <<'END'\n{_SIMULATED}\nEND", timeout=7200)
+    *days, last = [json.loads(line) for line in output.splitlines()]
     names = ("day", "repository_mb", "added_mb", "points", "seconds")
     curve = [dict(zip(names, (day, *(round(size / 1e6, 1) for size in sizes), *rest), strict=True)) for day, *sizes, rest in  # noqa: E501
-             ((one[0], one[1], one[2], one[3:]) for one in days)]  # fmt: skip
+             ((row[0], row[1], row[2], row[3:]) for row in days)]  # fmt: skip
     result: dict[str, Any] = {
-        "machine": machine(), "files_mb": given.files, "new_mb_a_day": given.new, "dump_mb": given.dump, (
-"rows_changed_a_day"
-): given.changed,
-        (
-"site_mb_at_the_end"
-): round(last[1] / 1e6, 1), "curve": [one for one in curve if one["day"] in SHOWN], "largest_mb": max(one[(
-"repository_mb"
-)] for one in curve),
-    }  # fmt: skip
-    told(result, given.json)
+        "machine": describe_machine(),
+        "files_mb": arguments.files,
+        "new_mb_a_day": arguments.new,
+        "dump_mb": arguments.dump,
+        "rows_changed_a_day": arguments.changed,
+        "site_mb_at_the_end": round(last[1] / 1e6, 1),
+        "curve": [entry for entry in curve if entry["day"] in SHOWN],
+        "largest_mb": max(entry["repository_mb"] for entry in curve),
+    }
+    print_result(result, arguments.json)
 
 
 if __name__ == "__main__":

@@ -27,13 +27,13 @@ from typing import Any
 from lab import limits, node, visitor
 from lab.layout import LabError
 from tests.faults import reach, scenarios, trial
-from tests.faults.acts import do, wait
+from tests.faults.acts import run_lab_command, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.measure import Request
-from tests.faults.reach import BY_NAME, ask
-from tests.faults.report import machine, told
-from tests.faults.site import Site, installed
-from tests.faults.turns import told_in_one_line
+from tests.faults.reach import BY_NAME, query_node
+from tests.faults.report import describe_machine, print_result
+from tests.faults.site import Site, detect_application
+from tests.faults.turns import run_benchmark
 from tests.faults.watch import enter_network_namespace
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, whole
 
@@ -59,14 +59,14 @@ for _ in range(9):
 
 
 def read_incidents() -> set[str]:
-    answers = reach.each(ADDRESSES, lambda name: ask(name, _INCIDENTS))
+    answers = reach.map_nodes(ADDRESSES, lambda name: query_node(name, _INCIDENTS))
     return {f"{name}: {line}" for name, answer in answers.items() for line in answer.splitlines()}
 
 
 def find_nodes() -> tuple[str, str]:
     """Return the active node and a passive one."""
     whole(300)
-    active = scenarios.holder()
+    active = scenarios.find_active_node()
     if active is None:
         raise LabError("no single node has the virtual IP")
     return active, next(name for name in reversed(ADDRESSES) if name != active)
@@ -98,7 +98,9 @@ def measure_gaps(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name in arguments.faults:
         for _ in range(arguments.times):
-            run = trial.run(replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)), site, reach.failover())
+            run = trial.run(
+                replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)), site, reach.detect_failover_profile()
+            )
             found.setdefault(name, []).append({key: run[key] for key in keys})
             print(name, found[name][-1], file=sys.stderr, flush=True)
     return found
@@ -155,19 +157,25 @@ def measure_visitors(site: Site, arguments: argparse.Namespace) -> dict[str, Any
         name = find_nodes()[role == "passive"]
         with browse(paths) as requests:
             time.sleep(6 + 1.5 * turn)  # at another age of the cached page each time
-            do("cut", name)
+            run_lab_command("cut", name)
             cut_at = time.monotonic()
             time.sleep(12)
         failed = [request for request in requests if not request.good]
         slowest = {
-            f"slowest_{kind}_s": round(max(one.end - one.begin for one in requests if one.kind == kind and one.good), 2)
+            f"slowest_{kind}_s": round(
+                max(request.end - request.begin for request in requests if request.kind == kind and request.good), 2
+            )
             for kind in paths
         }
-        later = [(one.kind, one.status, round(one.begin - cut_at, 2)) for one in failed if one.begin > cut_at]
+        later = [
+            (request.kind, request.status, round(request.begin - cut_at, 2))
+            for request in failed
+            if request.begin > cut_at
+        ]
         run = {"requests": len(requests), "failed_in_flight": len(failed) - len(later), "failed_later": later}
         found.setdefault(role, []).append(run | slowest)
         print(role, found[role][-1], file=sys.stderr, flush=True)
-        do("boot", name)
+        run_lab_command("boot", name)
     whole(300)
     return found
 
@@ -176,11 +184,11 @@ def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[st
     restarts, seconds = 0, []
     for _ in range(arguments.times):
         passive = find_nodes()[1]
-        list_clients = partial(reach.each, set(ADDRESSES) - {passive}, lambda name: ask(name, CLIENT_PIDS))
+        list_clients = partial(reach.map_nodes, set(ADDRESSES) - {passive}, lambda name: query_node(name, CLIENT_PIDS))
         before = list_clients()
-        do("isolate", passive)
+        run_lab_command("isolate", passive)
         time.sleep(15)
-        do("rejoin", passive)
+        run_lab_command("rejoin", passive)
         seconds.append(round(whole(300)))
         restarts += list_clients() != before
         print(f"healthy after {seconds[-1]} s; {restarts} restarts so far", file=sys.stderr, flush=True)
@@ -194,11 +202,11 @@ def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
             for name in itertools.islice(itertools.cycle((active, *ADDRESSES)), 6):
                 freeze_node(name, 3)
                 time.sleep(7)
-            do("drop", active, "all", "--percent", "2")
-            do("drop", "all", active, "--percent", "2")
+            run_lab_command("drop", active, "all", "--percent", "2")
+            run_lab_command("drop", "all", active, "--percent", "2")
             time.sleep(60)
-            do("undrop", active)
-            reach.each(ADDRESSES, lambda name: ask(name, _LOAD_CPU, 90))
+            run_lab_command("undrop", active)
+            reach.map_nodes(ADDRESSES, lambda name: query_node(name, _LOAD_CPU, 90))
             print(sorted(read_incidents() - before), file=sys.stderr, flush=True)
     return {
         "minutes": 3 * rounds,
@@ -209,7 +217,7 @@ def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
 
 
 def time_file_write(name: str) -> float:
-    return round(median(map(float, ask(name, _TIME_WRITES, 300).split())), 3)
+    return round(median(map(float, query_node(name, _TIME_WRITES, 300).split())), 3)
 
 
 def measure_slow_node(_site: Site, _arguments: argparse.Namespace) -> dict[str, Any]:
@@ -224,17 +232,19 @@ def measure_slow_node(_site: Site, _arguments: argparse.Namespace) -> dict[str, 
 
     try:
         found["write_while_slow_s"] = time_file_write(active)
-        wait(lambda: "node-slow" in ask(active, "cat /run/webha-watch/state.json"), 300, "the node to be named", 1)
+        wait(
+            lambda: "node-slow" in query_node(active, "cat /run/webha-watch/state.json"), 300, "the node to be named", 1
+        )
         record_time("named")
         found["status"] = reach.status(300)[1].splitlines()[-30:]
         record_time("status")
-        converge("tasks/evict.py", "--data", f"node={passive}", "--data", f"failover={reach.failover()}")
+        converge("tasks/evict.py", "--data", f"node={passive}", "--data", f"failover={reach.detect_failover_profile()}")
         found["write_after_s"] = time_file_write(active)
         record_time("evicted")
         found["status_when_evicted"] = reach.status(300)[1].splitlines()[-30:]
     finally:
         limits.limit_cpu(BY_NAME[passive], None)
-    converge("tasks/back.py", "--data", f"node={passive}", "--data", f"failover={reach.failover()}")
+    converge("tasks/back.py", "--data", f"node={passive}", "--data", f"failover={reach.detect_failover_profile()}")
     return found | {"address_stayed": find_nodes()[0] == active}
 
 
@@ -259,15 +269,18 @@ def main() -> None:
     arguments = parser.parse_intermixed_args()
     if unknown := sorted(set(arguments.faults) - set(FAULTS)):
         parser.error(f"no fault {', '.join(unknown)}; see script/bench faults --list")
-    setting, site = {"machine": machine(), "site": installed(), "failover": reach.failover()}, Site()
+    setting, site = (
+        {"machine": describe_machine(), "site": detect_application(), "failover": reach.detect_failover_profile()},
+        Site(),
+    )
     visitor.connect_guest()
     try:
         site.prepare()
-        told(setting | {arguments.kind: BENCHMARKS[arguments.kind](site, arguments)}, arguments.json)
+        print_result(setting | {arguments.kind: BENCHMARKS[arguments.kind](site, arguments)}, arguments.json)
     finally:
         site.clear()
         visitor.remove_guest()
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

@@ -1,7 +1,7 @@
-"""What a file costs on the volume: ``script/bench files``, on the deployed lab.
+"""Measure the cost of file operations on the volume of the deployed lab: ``script/bench files``.
 
-Makes, changes, reads and removes small files in the site's folder, one after the other, on the node that holds the
-virtual IP. One JSON object: milliseconds each, median of the rounds, and whether the bricks were spoken to in TLS.
+It creates, touches, reads and removes small files in the site's folder on the active node, one at a time. Prints one
+JSON object: the median milliseconds per operation, and whether Gluster uses TLS.
 """
 
 import argparse
@@ -10,13 +10,12 @@ import sys
 from pathlib import Path
 from statistics import median
 
-from tests.faults.report import machine, told
-from tests.faults.scenarios import holder
+from tests.faults.report import describe_machine, print_result
+from tests.faults.scenarios import find_active_node
 from tests.lab.nodes import DOCROOT, on
 
 FOLDER = f"{DOCROOT}/sites/default/files/webha-bench"
-# Each is waited for: what a self-heal does with a file, and what an upload does, goes one step after the other like
-# this.
+# The operations are sequential, like those of a self-heal or an upload.
 _PROGRAM = """
 import json, os, sys, time
 folder, count = sys.argv[1], int(sys.argv[2])
@@ -39,26 +38,26 @@ print(json.dumps(found))
 
 
 def main() -> int:
-    """Run what the command line asks for."""
+    """Run the benchmark, and return the exit code."""
     parser = argparse.ArgumentParser(prog="script/bench files")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--files", type=int, default=150, help="in each round")
     parser.add_argument("--json", type=Path, help="write the result to this file too")
-    asked = parser.parse_args()
-    node = holder()
+    arguments = parser.parse_args()
+    node = find_active_node()
     if node is None:
         raise SystemExit("nobody, or more than one node, holds the virtual IP: script/demo deploys the lab")
     rounds = []
-    for _ in range(asked.rounds):
-        rounds.append(json.loads(on(node, f"python3 -c '{_PROGRAM}' {FOLDER} {asked.files}")))
+    for _ in range(arguments.rounds):
+        rounds.append(json.loads(on(node, f"python3 -c '{_PROGRAM}' {FOLDER} {arguments.files}")))
         print(rounds[-1], file=sys.stderr)
     result = {
-        "machine": machine(),
+        "machine": describe_machine(),
         "tls": "on" in on(node, "gluster volume get fs_ha client.ssl | tail -n 1").split(),
-        "files": asked.files,
-        "ms": {name: round(median(one[name] for one in rounds), 2) for name in rounds[0]},
+        "files": arguments.files,
+        "ms": {name: round(median(timings[name] for timings in rounds), 2) for name in rounds[0]},
     }
-    told(result, asked.json)
+    print_result(result, arguments.json)
     return 0
 
 

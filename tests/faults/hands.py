@@ -1,8 +1,7 @@
-"""What administrators do by habit on the node that holds the virtual IP, and what a client sees of it: ``script/bench
-hands``.
+"""Measure what a client sees during routine admin actions on the active node: ``script/bench hands``.
 
-Measured like a fault; nobody mends anything. What a command said when it failed is in the run's notes: a unit that is
-masked, say, is refused, and that is well.
+Each action is measured like a fault, without a repair. A command's error goes into the run's notes and is not a
+failure: a masked unit, for example, is meant to refuse.
 """
 
 import argparse
@@ -14,132 +13,138 @@ from typing import Any
 
 from lab import visitor
 from tests.faults import reach
-from tests.faults.acts import Act, NotDoneError, Scene, wait
+from tests.faults.acts import Action, NotDoneError, Scene, wait
 from tests.faults.catalogue import Fault
-from tests.faults.course import bench, sound
+from tests.faults.course import has_passed, run_faults
 from tests.lab.nodes import ADDRESSES, converge
 
 _PACKAGES = ("apache2", "mariadb-server", "corosync")
 _APT = "DEBIAN_FRONTEND=noninteractive apt-get -q -y -o Dpkg::Options::=--force-confold -o DPkg::Lock::Timeout=300"
 _ONLINE = "timeout 15 crm_mon -1 --output-as=xml | grep -cE '<node [^>]*online=.true.'"
-AIM_GAP = 1.0  # seconds
+TARGET_GAP = 1.0  # seconds
 
 
-def typed(command: str, seconds: float = 120) -> Act:
-    """Type the command on the struck node; how it failed is noted."""
+def run_and_note_errors(command: str, seconds: float = 120) -> Action:
+    """Return an action that runs the command on the target node and notes any error."""
 
     def act(scene: Scene) -> None:
-        scene.notes += filter(None, [reach.told(scene.node, command, seconds)])
+        scene.notes += filter(None, [reach.try_command(scene.node, command, seconds)])
 
     return act
 
 
-def needed(command: str) -> Act:
-    """Do what the act stands on before anything is measured."""
+def run_prerequisite(command: str) -> Action:
+    """Return an action that runs a prerequisite command, which must succeed."""
 
     def act(scene: Scene) -> None:
-        if failed := reach.told(scene.node, command, 300):
+        if failed := reach.try_command(scene.node, command, 300):
             raise NotDoneError(failed)
 
     return act
 
 
-def detached(scene: Scene) -> None:
-    """As an upgrade of Pacemaker goes: maintenance on, Pacemaker and Corosync stopped and started everywhere,
-    maintenance off.
-    """
+def detach_cluster(scene: Scene) -> None:
+    """Restart Pacemaker and Corosync on all nodes in maintenance mode, as for a Pacemaker upgrade."""
 
     def everywhere(command: str) -> None:
-        scene.notes += filter(None, reach.each(scene.all, lambda name: reach.told(name, command, 180)).values())
+        scene.notes += filter(
+            None, reach.map_nodes(scene.all, lambda name: reach.try_command(name, command, 180)).values()
+        )
 
-    typed("crm_attribute --type crm_config --name maintenance-mode --update true")(scene)
+    run_and_note_errors("crm_attribute --type crm_config --name maintenance-mode --update true")(scene)
     everywhere("systemctl stop pacemaker corosync")
     everywhere("systemctl start corosync pacemaker")
     try:
-        wait(lambda: reach.ask(scene.node, _ONLINE) == str(len(ADDRESSES)), 120, "all nodes online again", 1)
+        wait(lambda: reach.query_node(scene.node, _ONLINE) == str(len(ADDRESSES)), 120, "all nodes online again", 1)
     finally:
-        typed("crm_attribute --type crm_config --name maintenance-mode --delete")(scene)
+        run_and_note_errors("crm_attribute --type crm_config --name maintenance-mode --delete")(scene)
 
 
-def opened(_: Scene) -> None:
-    """A cluster as it was before it was ever closed, with its connections."""
+def disable_firewall(_: Scene) -> None:
+    """Turn the firewall off, so that the cluster has connections from before it was enabled."""
     converge("tasks/firewall.py", "--data", "firewall=False")
 
 
-def closed(_: Scene) -> None:
-    """The deploy's own step, on the running cluster."""
+def enable_firewall(_: Scene) -> None:
+    """Turn the firewall on in the running cluster."""
     converge("tasks/firewall.py")
 
 
-def _reinstalled(name: str, *packages: str) -> Fault:
+def _build_reinstall_action(name: str, *packages: str) -> Fault:
     return Fault(
         f"reinstall-{name}",
-        typed(f"{_APT} install --reinstall {' '.join(packages)}", 600),
+        run_and_note_errors(f"{_APT} install --reinstall {' '.join(packages)}", 600),
         lasting=5,
-        prepare=needed(f"{_APT} update"),
+        prepare=run_prerequisite(f"{_APT} update"),
     )
 
 
-HANDS = {
-    one.name: one
-    for one in (
-        Fault("restart-apache", typed("systemctl restart apache2"), lasting=5),
-        Fault("restart-and-stop-apache", typed("systemctl restart apache2; systemctl stop apache2"), lasting=15),
+ADMIN_ACTIONS = {
+    action.name: action
+    for action in (
+        Fault("restart-apache", run_and_note_errors("systemctl restart apache2"), lasting=5),
+        Fault(
+            "restart-and-stop-apache",
+            run_and_note_errors("systemctl restart apache2; systemctl stop apache2"),
+            lasting=15,
+        ),
         Fault(
             "logrotate",
-            typed("logrotate -f /etc/logrotate.conf"),
+            run_and_note_errors("logrotate -f /etc/logrotate.conf"),
             lasting=5,
-            prepare=needed(f"command -v logrotate || {{ {_APT} update && {_APT} install logrotate; }}"),
+            prepare=run_prerequisite(f"command -v logrotate || {{ {_APT} update && {_APT} install logrotate; }}"),
         ),
-        *(_reinstalled(one, one) for one in _PACKAGES),
-        _reinstalled("all", *_PACKAGES),
-        Fault("detach", detached, lasting=5),
-        Fault("close", closed, lasting=15, prepare=opened),
+        *(_build_reinstall_action(package, package) for package in _PACKAGES),
+        _build_reinstall_action("all", *_PACKAGES),
+        Fault("detach", detach_cluster, lasting=5),
+        Fault("close", enable_firewall, lasting=15, prepare=disable_firewall),
     )
 }
 
 
-def seen(runs: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
-    """Return for each act the worst of its runs: failed requests, the longest gap, and what the commands said."""
-    acts: dict[str, dict[str, Any]] = {}
-    for one in runs:
-        before = acts.get(one["fault"], {})
-        acts[one["fault"]] = {
-            "outcome": one["outcome"] if before.get("outcome", "whole") == "whole" else before["outcome"],
-            "requests": before.get("requests", 0) + one.get("requests", 0),
-            "failed": max(before.get("failed", 0), one.get("errors", 0)),
-            "gap_s": max(before.get("gap_s", 0.0), one.get("gap_s", 0.0)),
-            "lost_writes": before.get("lost_writes", 0) + sum(one.get("missing", {}).values()),
-            "notes": [*before.get("notes", ()), *one.get("notes", ())],
+def summarize_actions(runs: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    """Return each action's worst figures over its runs, and the commands' errors."""
+    actions: dict[str, dict[str, Any]] = {}
+    for record in runs:
+        previous = actions.get(record["fault"], {})
+        actions[record["fault"]] = {
+            "outcome": record["outcome"] if previous.get("outcome", "whole") == "whole" else previous["outcome"],
+            "requests": previous.get("requests", 0) + record.get("requests", 0),
+            "failed": max(previous.get("failed", 0), record.get("errors", 0)),
+            "gap_s": max(previous.get("gap_s", 0.0), record.get("gap_s", 0.0)),
+            "lost_writes": previous.get("lost_writes", 0) + sum(record.get("missing", {}).values()),
+            "notes": [*previous.get("notes", ()), *record.get("notes", ())],
         }
-    return acts
+    return actions
 
 
 def main() -> int:
-    """Do what the command line asks for; the last line is one JSON object."""
+    """Run the selected actions. The last line of the output is one JSON object."""
     parser = argparse.ArgumentParser(prog="script/bench hands")
-    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all; {', '.join(HANDS)}")
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all; {', '.join(ADMIN_ACTIONS)}")
     parser.add_argument("--times", type=int, default=1, help="how often each")
     parser.add_argument("--failover", choices=reach.PROFILES, help="deploy this first; default: what is deployed")
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first act on")
-    given = parser.parse_args()
-    if unknown := sorted(set(given.names) - set(HANDS)):
-        parser.error(f"no act {', '.join(unknown)}; there are {', '.join(HANDS)}")
-    if given.failover:
-        converge("deploy.py", "--data", f"failover={given.failover}")
-    acts = [HANDS[name] for name in given.names or HANDS for _ in range(given.times)]
-    file = given.json or Path(tempfile.mkdtemp(prefix="webha-hands-")) / "result.json"
-    print(f"hands: {len(acts)} acts, kept in {file}", file=sys.stderr)
+    arguments = parser.parse_args()
+    if unknown := sorted(set(arguments.names) - set(ADMIN_ACTIONS)):
+        parser.error(f"no act {', '.join(unknown)}; there are {', '.join(ADMIN_ACTIONS)}")
+    if arguments.failover:
+        converge("deploy.py", "--data", f"failover={arguments.failover}")
+    actions = [ADMIN_ACTIONS[name] for name in arguments.names or ADMIN_ACTIONS for _ in range(arguments.times)]
+    file = arguments.json or Path(tempfile.mkdtemp(prefix="webha-hands-")) / "result.json"
+    print(f"hands: {len(actions)} acts, kept in {file}", file=sys.stderr)
     visitor.connect_guest()
     try:
-        result = bench(acts, given.failover or reach.failover(), file)
+        result = run_faults(actions, arguments.failover or reach.detect_failover_profile(), file)
     finally:
         visitor.remove_guest()
-    found = seen(result["runs"])
-    aimed = [name for name, one in found.items() if one["failed"] == 0 and one["gap_s"] <= AIM_GAP]
+    summary = summarize_actions(result["runs"])
+    within_target = [
+        name for name, figures in summary.items() if figures["failed"] == 0 and figures["gap_s"] <= TARGET_GAP
+    ]
     short = {key: result[key] for key in ("failover", "site", "machine", "minutes", "at_the_end")}
-    print(json.dumps({**short, "acts": found, "as_aimed": aimed}))
-    return 0 if sound(result) and len(result["runs"]) == len(acts) else 1
+    print(json.dumps({**short, "acts": summary, "as_aimed": within_target}))
+    return 0 if has_passed(result) and len(result["runs"]) == len(actions) else 1
 
 
 if __name__ == "__main__":

@@ -17,8 +17,8 @@ from lab.bench import ROOT
 from lab.layout import NODES, LabError
 from lab.saves import SECRETS_DIR
 from tests.faults.again import converge
-from tests.faults.report import machine, told
-from tests.faults.turns import HERE, checkout, compared, measured, slowness, told_in_one_line
+from tests.faults.report import describe_machine, print_result
+from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import lab, whole
 
 SETTLE_SECONDS = 20
@@ -30,8 +30,8 @@ def read_cpu_seconds() -> list[float]:
     return [int(dict(line.split() for line in text.splitlines())["usage_usec"]) / 1e6 for text in texts]
 
 
-def measure_idle_percent(top: Path, seconds: int) -> float:
-    converge(top)
+def measure_idle_percent(checkout_dir: Path, seconds: int) -> float:
+    converge(checkout_dir)
     whole()
     time.sleep(SETTLE_SECONDS)
     before = read_cpu_seconds()
@@ -50,7 +50,7 @@ def main() -> None:
     )
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()
-    other = checkout(arguments.against)
+    other = prepare_checkout(arguments.against)
     if SECRETS_DIR.exists():
         raise LabError(f"{SECRETS_DIR} belongs to another cluster: move it away first")
     lab("up", timeout=1800)
@@ -58,14 +58,19 @@ def main() -> None:
     converge(other)
     shutil.copytree(other / "secrets", SECRETS_DIR)
     contenders = {
-        name: partial(measure_idle_percent, top, arguments.seconds) for name, top in ((str(other), other), (HERE, ROOT))
+        name: partial(measure_idle_percent, checkout_dir, arguments.seconds)
+        for name, checkout_dir in ((str(other), other), (HERE, ROOT))
     }
-    percents = measured(contenders, arguments.times, "% of a core")
-    told(
-        {"machine": machine(), "slowness": slowness(), "percent_of_a_core": compared(percents, str(other))},
+    percents = measure_in_turn(contenders, arguments.times, "% of a core")
+    print_result(
+        {
+            "machine": describe_machine(),
+            "slowness": measure_slowdown(),
+            "percent_of_a_core": compare_medians(percents, str(other)),
+        },
         arguments.json,
     )
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

@@ -1,4 +1,4 @@
-"""What the client saw, in numbers."""
+"""Compute outage figures from a client's requests."""
 
 import bisect
 import itertools
@@ -11,7 +11,7 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Request:
-    """One request of the client; ``status`` 0: no answer in time. Times in seconds."""
+    """One request of the client. ``status`` is 0 if it got no response in time. Times are in seconds."""
 
     kind: str
     number: int
@@ -22,31 +22,31 @@ class Request:
 
     @property
     def good(self) -> bool:
-        """Whether it was answered as it should be."""
+        """Whether the request succeeded."""
         return self.status == 200
 
 
-def longest_gap(requests: Iterable[Request], start: float, stop: float) -> float:
-    """Return the longest time between two good answers, the ends of the measured time counted as answers."""
-    ends = sorted(one.end for one in requests if one.good and start <= one.end <= stop)
+def compute_longest_gap(requests: Iterable[Request], start: float, stop: float) -> float:
+    """Return the longest time between two successful responses. ``start`` and ``stop`` count as responses."""
+    ends = sorted(request.end for request in requests if request.good and start <= request.end <= stop)
     times = [start, *ends, stop]
     return max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
 def summary(requests: list[Request], start: float, stop: float) -> dict[str, Any]:
-    """Return what a person wants to know of the time between ``start`` (the fault) and ``stop``."""
-    reads = [one for one in requests if one.kind == "read"]
-    writes = [one for one in requests if one.kind == "write"]
-    during = [one for one in requests if start <= one.begin <= stop]
-    good = sorted(one.end - one.begin for one in during if one.good)
+    """Return the outage, error and latency figures between ``start`` (the fault) and ``stop``."""
+    reads = [request for request in requests if request.kind == "read"]
+    writes = [request for request in requests if request.kind == "write"]
+    during = [request for request in requests if start <= request.begin <= stop]
+    good = sorted(request.end - request.begin for request in during if request.good)
     return {
-        "gap_s": round(longest_gap(requests, start, stop), 2),
-        "read_gap_s": round(longest_gap(reads, start, stop), 2),
-        "write_gap_s": round(longest_gap(writes, start, stop), 2),
+        "gap_s": round(compute_longest_gap(requests, start, stop), 2),
+        "read_gap_s": round(compute_longest_gap(reads, start, stop), 2),
+        "write_gap_s": round(compute_longest_gap(writes, start, stop), 2),
         "requests": len(during),
-        "errors": sum(not one.good for one in during),
+        "errors": sum(not request.good for request in during),
         "p99_ms": round(1000 * good[int(len(good) * 0.99)]) if good else None,
-        "acknowledged_writes": sum(one.good for one in writes),
+        "acknowledged_writes": sum(request.good for request in writes),
     }
 
 
@@ -60,33 +60,36 @@ Span = tuple[float, float]
 BACK_AND_FORTH = 2.0  # seconds; a virtual IP that comes back later has moved twice
 
 
-def without(spans: Iterable[Span], holes: Iterable[Span]) -> list[Span]:
+def subtract_spans(spans: Iterable[Span], holes: Iterable[Span]) -> list[Span]:
     """Return the parts of ``spans`` that are in no hole."""
-    left = sorted(spans)
+    remaining = sorted(spans)
     for start, stop in holes:
-        left = [
+        remaining = [
             part
-            for begin, end in left
+            for begin, end in remaining
             for part in ((begin, min(end, start)), (max(begin, stop), end))
             if part[0] < part[1]
         ]
-    return left
+    return remaining
 
 
-def shared(spans: Mapping[str, Iterable[Span]]) -> float:
-    """Return how long two or more have had something at the same time."""
+def compute_overlap(spans: Mapping[str, Iterable[Span]]) -> float:
+    """Return the total time in which two or more spans overlap."""
     changes = sorted(
-        (at, step) for ones in spans.values() for span in ones for at, step in zip(span, (1, -1), strict=True)
+        (moment, step)
+        for node_spans in spans.values()
+        for span in node_spans
+        for moment, step in zip(span, (1, -1), strict=True)
     )
     total, depth, since = 0.0, 0, 0.0
-    for at, step in changes:
+    for moment, step in changes:
         if depth > 1:
-            total += at - since
-        depth, since = depth + step, at
+            total += moment - since
+        depth, since = depth + step, moment
     return total
 
 
-def union(spans: Iterable[Span]) -> float:
+def compute_covered_time(spans: Iterable[Span]) -> float:
     """Return how much time the spans cover."""
     total, covered = 0.0, float("-inf")
     for begin, end in sorted(spans):
@@ -95,42 +98,46 @@ def union(spans: Iterable[Span]) -> float:
     return total
 
 
-def two_served(requests: Iterable[Request]) -> float:
-    """Return how long two nodes answered by turns.
+def compute_dual_serving_time(requests: Iterable[Request]) -> float:
+    """Return how long two nodes served requests at the same time.
 
-    One answered, then another, then the first again a request begun after that: from the other's answer to that
-    request two served. Only within two seconds: a virtual IP may move, and move back.
+    If node A responds, then B, and then A responds to a request that started after that, both served from B's response
+    until that request. This counts only within two seconds, because the virtual IP may move and move back.
     """
-    good = sorted((one for one in requests if one.good and one.node), key=lambda one: one.begin)
-    begins = [one.begin for one in good]
+    good = sorted((request for request in requests if request.good and request.node), key=lambda request: request.begin)
+    begins = [request.begin for request in good]
     spans = []
-    for at, again in enumerate(good):
-        recent = good[bisect.bisect_right(begins, again.begin - BACK_AND_FORTH) : at]
-        first = min((one.end for one in recent if one.node == again.node), default=None)
+    for index, current in enumerate(good):
+        recent = good[bisect.bisect_right(begins, current.begin - BACK_AND_FORTH) : index]
+        first = min((request.end for request in recent if request.node == current.node), default=None)
         between = [
-            one.end for one in recent
-            if one.node != again.node and one.end <= again.begin and first is not None and first <= one.begin
-        ]  # fmt: skip
+            request.end
+            for request in recent
+            if request.node != current.node
+            and request.end <= current.begin
+            and first is not None
+            and first <= request.begin
+        ]
         if between:
-            spans.append((min(between), again.begin))
-    return union(spans)
+            spans.append((min(between), current.begin))
+    return compute_covered_time(spans)
 
 
-def noticed(journal: str, struck: float) -> float | None:
-    """Return how many seconds after the fault Corosync missed another node, by its journal with monotonic times."""
+def find_detection_time(journal: str, fault_time: float) -> float | None:
+    """Return the seconds from the fault until Corosync logged a lost node. The journal has monotonic timestamps."""
     # Corosync's notice when the token timed out, as journalctl -o short-monotonic prints it: "[  123.456789] host
     # corosync[…".
     times = re.findall(r"^\[ *([\d.]+)\] .*A processor failed, forming new configuration", journal, re.MULTILINE)
-    return next((round(float(at) - struck, 2) for at in times if float(at) >= struck), None)
+    return next((round(float(moment) - fault_time, 2) for moment in times if float(moment) >= fault_time), None)
 
 
-def series(requests: Iterable[Request], zero: float, start: float, stop: float) -> dict[str, Any]:
-    """Return per second, counted from ``zero``, the good answers (when they came) and the requests asked in vain."""
+def count_per_second(requests: Iterable[Request], zero: float, start: float, stop: float) -> dict[str, Any]:
+    """Count successes (by response time) and failures (by request time) per second, relative to ``zero``."""
     first, last = math.floor(start - zero), math.ceil(stop - zero)
     good, errors = [0] * (last - first), [0] * (last - first)
-    for one in requests:
-        counted, at = (good, one.end) if one.good else (errors, one.begin)
-        second = math.floor(at - zero) - first
+    for request in requests:
+        counted, moment = (good, request.end) if request.good else (errors, request.begin)
+        second = math.floor(moment - zero) - first
         if 0 <= second < len(counted):
             counted[second] += 1
     return {"from": first, "good": good, "errors": errors}

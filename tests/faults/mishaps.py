@@ -1,8 +1,8 @@
-"""What goes wrong while a restore point is made, or comes back: ``script/bench mishaps``.
+"""Inject faults during a backup or a restore: ``script/bench mishaps``.
 
-On the deployed lab with the stand-in (script/demo). Each mishap is done, what is said of it is kept, then it is undone
-and the same is asked again, which has to succeed; a client saves files and rows meanwhile, and of what it was told is
-saved nothing may be missing. One JSON object.
+It needs the deployed lab with the stand-in site (script/demo). For each fault it records the task's message, removes
+the fault and repeats the task, which must then succeed. Meanwhile a client saves files and rows, and no acknowledged
+write may be lost. Prints one JSON object.
 """
 
 import argparse
@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.faults.points import STAGE, TARGET, WITH
-from tests.faults.report import machine, told
+from tests.faults.report import describe_machine, print_result
 from tests.faults.saving import FOLDER, clear, prepare, saving
 from tests.lab.nodes import ADDRESSES, DOCROOT, Run, everywhere, holder, lab, on, pyinfra, whole
 from tests.lab.restorepoints import status
@@ -26,70 +26,70 @@ SLOW = ("--data", "backup_limit=200")  # KiB a second: a point of the ballast ta
 CONFIRM = ("--data", "confirm=hacloud")
 
 
-def backup(*more: str) -> Run:
-    """Ask for a point, however that ends."""
-    return pyinfra("tasks/backup.py", *WITH, *more, "-y")
+def run_backup(*options: str) -> Run:
+    """Run a backup, which may fail."""
+    return pyinfra("tasks/backup.py", *WITH, *options, "-y")
 
 
-def refusal(run: Run) -> str:
-    """Return the sentence with which a run ended, or that a point was made."""
-    words = r"(?:refused|failed|changed on any node):\s+(.*)", r"(restore point [0-9a-f]{8,}, made on \w+)"
-    found = next(filter(None, (re.search(one, run.text) for one in words)), None)
-    return found[1] if found else run.text[-500:]
+def extract_message(run: Run) -> str:
+    """Return a run's error message, or its line about the new restore point."""
+    patterns = r"(?:refused|failed|changed on any node):\s+(.*)", r"(restore point [0-9a-f]{8,}, made on \w+)"
+    match = next(filter(None, (re.search(pattern, run.text) for pattern in patterns)), None)
+    return match[1] if match else run.text[-500:]
 
 
-def heavier(megabytes: int, node: str = "nodoha") -> None:
-    """Put so much on the volume that no repository has yet."""
+def add_ballast(megabytes: int, node: str = "nodoha") -> None:
+    """Write this much new random data to the volume."""
     on(node, f"mkdir -p {BALLAST}; head -c {megabytes}M /dev/urandom > {BALLAST}/$(date +%s%N)", timeout=600)
 
 
-def working(seconds: float = 60) -> str:
-    """Return the node that makes a point: the one whose restic saves."""
+def find_saving_node(seconds: float = 60) -> str:
+    """Return the node on which restic is saving a backup."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
-        for name, said in everywhere("pgrep -fc '[r]estic .* backup ' || :").items():
-            if int(said or 0):
+        for name, count in everywhere("pgrep -fc '[r]estic .* backup ' || :").items():
+            if int(count or 0):
                 return name
     raise SystemExit("no node saves anything")
 
 
-def full() -> Iterator[None]:
+def fill_target() -> Iterator[None]:
     everywhere(
         f"mkdir -p /srv/kept; cp -a {TARGET}/. /srv/kept; size=$(($(du -sk /srv/kept | cut -f1) + 3000)); "
         f"mount -t tmpfs -o size=${{size}}k tmpfs {TARGET}; cp -a /srv/kept/. {TARGET}"
     )
-    heavier(8)
+    add_ballast(8)
     yield
     everywhere(f"umount {TARGET}; rm -rf /srv/kept")
 
 
-def read_only() -> Iterator[None]:
+def make_target_read_only() -> Iterator[None]:
     everywhere(f"mount --bind {TARGET} {TARGET}; mount -o remount,ro,bind {TARGET}")
     yield
     everywhere(f"umount {TARGET}")
 
 
-def gone() -> Iterator[None]:
+def remove_target() -> Iterator[None]:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     yield
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
 
 
-def full_copy() -> Iterator[None]:
-    """A node gets a full copy of the database meanwhile."""
+def force_state_transfer() -> Iterator[None]:
+    """Make a node receive a full state transfer during the backup."""
     node = next(name for name in ADDRESSES if name != holder())
     on(node, "systemctl stop mariadb; rm -rf /var/lib/mysql/*; systemctl start --no-block mariadb")
     yield
     whole(300)
 
 
-def healing() -> Iterator[None]:
-    """A node comes back that missed files."""
+def cause_pending_heals() -> Iterator[None]:
+    """Make a node return with pending heals during the backup."""
     serving = holder()
     node = next(name for name in ADDRESSES if name != serving)
     lab("cut", node)
     time.sleep(15)
-    heavier(20, serving)
+    add_ballast(20, serving)
     lab("boot", node)
     time.sleep(20)
     yield
@@ -97,33 +97,33 @@ def healing() -> Iterator[None]:
 
 
 SIMPLE: dict[str, Callable[[], Iterator[None]]] = {
-    "target full": full,
-    "target read-only": read_only,
-    "target gone": gone,
-    "a full copy under way": full_copy,
-    "files to heal": healing,
+    "target full": fill_target,
+    "target read-only": make_target_read_only,
+    "target gone": remove_target,
+    "a full copy under way": force_state_transfer,
+    "files to heal": cause_pending_heals,
 }
 
 
-def simple(name: str) -> dict[str, Any]:
-    """Make a point in that condition, and one after it."""
+def back_up_during_fault(name: str) -> dict[str, Any]:
+    """Run one backup during the fault and one after it."""
     with contextmanager(SIMPLE[name])():
         begin = time.monotonic()
-        run = backup()
-        found = {"said": refusal(run), "code": run.code, "seconds": round(time.monotonic() - begin)}
-        found["status"] = status()["problems"]
+        run = run_backup()
+        result = {"said": extract_message(run), "code": run.code, "seconds": round(time.monotonic() - begin)}
+        result["status"] = status()["problems"]
     if name == "files to heal":
-        found["right"] = has_the_ballast(run)
-    return {**found, "again": refusal(backup())}
+        result["right"] = has_the_ballast(run)
+    return {**result, "again": extract_message(run_backup())}
 
 
 def has_the_ballast(run: Run) -> bool:
-    """Return whether the point that a run made has every file of the ballast as the volume has it."""
+    """Return whether the run's restore point has the same ballast files as the volume."""
     made = re.search(r"restore point ([0-9a-f]{8,})", run.text)
     if made is None:
         return False
     sums, inner = "sha256sum * | sort", BALLAST.removeprefix(DOCROOT)
-    there = on(
+    restored = on(
         "nodoha",
         (
             f"set -a; . /etc/webha/backup.env; rm -rf /var/tmp/point; restic restore {made[1]} "
@@ -131,37 +131,37 @@ def has_the_ballast(run: Run) -> bool:
             "rm -rf /var/tmp/point"
         ),
     )
-    return there == on("nodoha", f"cd {BALLAST} && {sums}") != ""
+    return restored == on("nodoha", f"cd {BALLAST} && {sums}") != ""
 
 
-def slow() -> dict[str, Any]:
-    """A target that takes 200 KiB a second."""
-    heavier(4)
+def back_up_to_slow_target() -> dict[str, Any]:
+    """Back up to a target that accepts 200 KiB a second."""
+    add_ballast(4)
     begin = time.monotonic()
-    said = refusal(backup(*SLOW))
-    return {"said": said, "seconds": round(time.monotonic() - begin), "again": refusal(backup())}
+    message = extract_message(run_backup(*SLOW))
+    return {"said": message, "seconds": round(time.monotonic() - begin), "again": extract_message(run_backup())}
 
 
-def cut_while_saved() -> dict[str, Any]:
-    """The node that makes the point loses its power in the middle; another one makes it."""
-    heavier(8)
+def cut_power_during_backup() -> dict[str, Any]:
+    """Cut the power of the node that is saving a backup. The next backup must succeed."""
+    add_ballast(8)
     with ThreadPoolExecutor(1) as pool:
-        run = pool.submit(backup, *SLOW)
-        node = working()
+        run = pool.submit(run_backup, *SLOW)
+        node = find_saving_node()
         time.sleep(3)
         lab("cut", node)
-        said = refusal(run.result())
-    found = {"node": node, "said": said}
-    known = status()["problems"]
+        message = extract_message(run.result())
+    result = {"node": node, "said": message}
+    problems = status()["problems"]
     lab("boot", node)
     whole(400)
-    return {**found, "status": known, "again": refusal(backup())}
+    return {**result, "status": problems, "again": extract_message(run_backup())}
 
 
-def cut_while_it_comes_back() -> dict[str, Any]:
-    """The node that brings a point back loses its power in the middle; the same again brings all of it."""
-    heavier(40)
-    first = refusal(backup())
+def cut_power_during_restore() -> dict[str, Any]:
+    """Cut the power of the node that is restoring. A second restore must recover everything."""
+    add_ballast(40)
+    first = extract_message(run_backup())
     made = re.search(r"restore point ([0-9a-f]{8,})", first)
     if made is None:
         raise SystemExit(f"no point: {first}")
@@ -170,10 +170,10 @@ def cut_while_it_comes_back() -> dict[str, Any]:
         "sha256sum | sha256sum"
     )
     before, node = on("nodoha", files, timeout=600), holder()
-    words = ("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={made[1]}", "--data", "before=False", "-y")
+    arguments = ("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={made[1]}", "--data", "before=False", "-y")
     with ThreadPoolExecutor(1) as pool:
         on("nodoha", f"rm -rf {BALLAST}/* {DOCROOT}/core; mariadb drupal -e 'DROP TABLE users'")
-        run = pool.submit(pyinfra, *words)
+        run = pool.submit(pyinfra, *arguments)
         end = time.monotonic() + 120
         while on(node, "pgrep -c rsync || :") in ("", "0"):
             if time.monotonic() > end:
@@ -182,11 +182,11 @@ def cut_while_it_comes_back() -> dict[str, Any]:
         ended = run.result()
     lab("boot", node)
     whole(400)
-    again = pyinfra(*words, "--data", "takeover=True")
+    again = pyinfra(*arguments, "--data", "takeover=True")
     whole(400)
     return {
         "node": node,
-        "said": refusal(ended),
+        "said": extract_message(ended),
         "code": ended.code,
         "again": again.code,
         "as it was": on("nodoha", files, timeout=600) == before,
@@ -194,18 +194,18 @@ def cut_while_it_comes_back() -> dict[str, Any]:
     }
 
 
-def two_at_once() -> dict[str, Any]:
-    """A deploy runs while somebody asks for a point."""
+def back_up_during_deploy() -> dict[str, Any]:
+    """Start a backup during a deploy."""
     with ThreadPoolExecutor(1) as pool:
         deploy = pool.submit(pyinfra, "deploy.py", *WITH, "-y")
         time.sleep(8)
-        said = refusal(backup())
+        message = extract_message(run_backup())
         code = deploy.result().code
-    return {"said": said, "deploy": code, "again": refusal(backup())}
+    return {"said": message, "deploy": code, "again": extract_message(run_backup())}
 
 
-def a_clock_that_was_ahead() -> dict[str, Any]:
-    """A point of next year is in the repository: the newest is not that one."""
+def back_up_after_future_point() -> dict[str, Any]:
+    """Add a restore point with a future date. It must not count as the newest."""
     on(
         "nodoha",
         (
@@ -213,9 +213,9 @@ def a_clock_that_was_ahead() -> dict[str, Any]:
             "restic backup -q --host hacloud --tag webha --time '2035-01-01 00:00:00' /var/tmp/ahead"
         ),
     )
-    made = refusal(backup())
+    made = extract_message(run_backup())
     drill = pyinfra("tasks/drill.py", *WITH, "-y")
-    found = re.search(r"the restore point ([0-9a-f]{8,}) works|(?:refused|failed): (.*)", drill.text)
+    match = re.search(r"the restore point ([0-9a-f]{8,}) works|(?:refused|failed): (.*)", drill.text)
     on(
         "nodoha",
         (
@@ -226,53 +226,53 @@ def a_clock_that_was_ahead() -> dict[str, Any]:
     )
     return {
         "said": made,
-        "drill": found[0] if found else drill.text[-300:],
-        "right": bool(found and found[1] and found[1] in made),
-        "again": refusal(backup()),
+        "drill": match[0] if match else drill.text[-300:],
+        "right": bool(match and match[1] and match[1] in made),
+        "again": extract_message(run_backup()),
     }
 
 
 MISHAPS: dict[str, Callable[[], dict[str, Any]]] = {
-    **{name: partial(simple, name) for name in SIMPLE},
-    "target slow": slow,
-    "a clock that was ahead": a_clock_that_was_ahead,
-    "a deploy at the same time": two_at_once,
-    "power cut while it is saved": cut_while_saved,
-    "power cut while it comes back": cut_while_it_comes_back,
+    **{name: partial(back_up_during_fault, name) for name in SIMPLE},
+    "target slow": back_up_to_slow_target,
+    "a clock that was ahead": back_up_after_future_point,
+    "a deploy at the same time": back_up_during_deploy,
+    "power cut while it is saved": cut_power_during_backup,
+    "power cut while it comes back": cut_power_during_restore,
 }
 
 
 def tried(name: str) -> dict[str, Any]:
-    """Return what is said of that mishap, and how much of what was acknowledged meanwhile is lost."""
+    """Run a fault, and return its messages and the number of acknowledged writes that were lost."""
     client: dict[str, Any] = {}
     with saving(client):
-        found = MISHAPS[name]()
-    there = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
-    files = {one.removesuffix(".txt") for one in on("nodoha", f"ls {FOLDER}").split()}
-    kept = set(client["saved"]) - set(client["gone"])
-    lost = 0 if "comes back" in name else len(kept - there | kept - files)  # the database is another one then
-    return {**found, "acknowledged": len(client["saved"]), "lost": lost}
+        result = MISHAPS[name]()
+    rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
+    files = {filename.removesuffix(".txt") for filename in on("nodoha", f"ls {FOLDER}").split()}
+    expected = set(client["saved"]) - set(client["gone"])
+    lost = 0 if "comes back" in name else len(expected - rows | expected - files)  # a restore replaces the database
+    return {**result, "acknowledged": len(client["saved"]), "lost": lost}
 
 
 def main() -> None:
-    """Go through them, on the lab that is up."""
+    """Run the selected faults on the running lab."""
     parser = argparse.ArgumentParser(prog="script/bench mishaps")
     parser.add_argument("names", nargs="*", choices=[*MISHAPS, []], help="all, where none is named")
     parser.add_argument("--json", type=Path, help="keep the result there")
-    given = parser.parse_args()
-    result: dict[str, Any] = {"machine": machine(), "mishaps": {}}
+    arguments = parser.parse_args()
+    result: dict[str, Any] = {"machine": describe_machine(), "mishaps": {}}
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup; mkdir {TARGET}")
     prepare()
     try:
-        backup()
-        for name in given.names or MISHAPS:
+        run_backup()
+        for name in arguments.names or MISHAPS:
             result["mishaps"][name] = tried(name)
             print(name, result["mishaps"][name], flush=True)
     finally:
         on("nodoha", f"rm -rf {BALLAST}", check=False)
         clear()
         on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup")
-    told(result, given.json)
+    print_result(result, arguments.json)
 
 
 if __name__ == "__main__":

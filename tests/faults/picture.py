@@ -12,12 +12,12 @@ from typing import Any
 import matplotlib as mpl
 from matplotlib.figure import Figure
 
-from tests.faults.report import digest, pictures
+from tests.faults.report import compute_digest, list_pictures
 
 PIXEL = 1 / 96  # inches
-WIDTH = 400  # pixels: a telephone shows it nearly as large as it is
+WIDTH = 400  # pixels; a phone shows it at nearly full size
 GOOD, BAD, INK = "#1b7f4b", "#c0392b", "#222222"
-# Where the reader's screen is dark, light and dark change places and each colour stays what it is.
+# In dark mode, invert the lightness and keep the hues.
 _STYLE = "@media(prefers-color-scheme:dark){svg{filter:invert(.92) hue-rotate(180deg)}}"
 # Digits beyond a tenth of a point, indentation, rotations by nothing, and the name and version of the library.
 _SUPERFLUOUS = re.compile(
@@ -37,37 +37,39 @@ _SETTINGS: Any = {
 }
 
 
-def gaps(found: Mapping[str, Sequence[Sequence[float]]]) -> Figure:
+def draw_gaps(outages: Mapping[str, Sequence[Sequence[float]]]) -> Figure:
     """Draw each failure's gap of reads as a bar for each profile, and label them with the gap of writes."""
-    height = 72 * len(found) + 60
+    height = 72 * len(outages) + 60
     figure = Figure(figsize=(WIDTH * PIXEL, height * PIXEL))
     axes = figure.add_axes((0.01, 0, 0.98, 1 - 60 / height))
     axes.axis("off")
-    axes.set(xlim=(0, 1.6 * max(both[0] for cells in found.values() for both in cells)), ylim=(len(found) - 0.4, -0.4))
-    looks: dict[str, Any] = {
+    axes.set(
+        xlim=(0, 1.6 * max(pair[0] for cells in outages.values() for pair in cells)), ylim=(len(outages) - 0.4, -0.4)
+    )
+    styles: dict[str, Any] = {
         '"balanced"': {"facecolor": GOOD, "edgecolor": GOOD},
         '"document"': {"facecolor": BAD, "edgecolor": BAD},
         '"fast"': {"facecolor": "white", "edgecolor": BAD, "hatch": "////"},
     }
-    for setting, (name, look) in enumerate(looks.items()):
-        places = [row + 0.22 * setting for row in range(len(found))]
-        seconds = [both[setting] for both in found.values()]
-        axes.barh(places, [one[0] for one in seconds], 0.18, label=name, **look)
-        for place, (reads, writes) in zip(places, seconds, strict=True):
-            axes.text(reads + 0.15, place, f"{reads} s (writes {writes})", va="center", size=9.5)
-    for row, failure in enumerate(found):
+    for setting, (name, style) in enumerate(styles.items()):
+        positions = [row + 0.22 * setting for row in range(len(outages))]
+        seconds = [pair[setting] for pair in outages.values()]
+        axes.barh(positions, [pair[0] for pair in seconds], 0.18, label=name, **style)
+        for position, (reads, writes) in zip(positions, seconds, strict=True):
+            axes.text(reads + 0.15, position, f"{reads} s (writes {writes})", va="center", size=9.5)
+    for row, failure in enumerate(outages):
         axes.text(0, row - 0.22, failure, va="center")
     figure.text(0.01, 1 - 14 / height, "How long visitors wait for an answer", size=12, weight="bold", va="center")
-    figure.legend(loc=(0.01, 1 - 46 / height), **_LEGEND | {"ncols": len(looks)})
+    figure.legend(loc=(0.01, 1 - 46 / height), **_LEGEND | {"ncols": len(styles)})
     return figure
 
 
-def course(run: Mapping[str, Any]) -> Figure:
-    """Draw a run second by second: good answers, and requests that got none."""
+def draw_run(run: Mapping[str, Any]) -> Figure:
+    """Draw a run's successful and failed requests per second."""
     figure = Figure(figsize=(WIDTH * PIXEL, 240 * PIXEL))
     axes = figure.add_axes((0.07, 0.19, 0.9, 0.55))
     series = run["series"]
-    seconds = [series["from"] + at + 0.5 for at in range(len(series["good"]) - 1)]  # the last one was cut short
+    seconds = [series["from"] + second + 0.5 for second in range(len(series["good"]) - 1)]  # the last one was cut short
     axes.plot(seconds, series["good"][:-1], color=GOOD, label="good answers a second")
     axes.plot(seconds, series["errors"][:-1], color=BAD, linestyle=(0, (3, 1)), label="requests without one")
     axes.set(
@@ -80,15 +82,15 @@ def course(run: Mapping[str, Any]) -> Figure:
     axes.locator_params(axis="x", integer=True)
     figure.text(0.01, 0.94, f"{run['fault']}, failover = {run['failover']}", va="center")
     figure.legend(loc=(0.01, 0.8), **_LEGEND)
-    for at, words, height in ((0, "fault", 1), (run.get("mended_after_s"), "repair", 0.87)):
-        if at is not None:
-            axes.axvline(at, color=INK, linewidth=1, linestyle=":")
-            axes.text(at, height * axes.get_ylim()[1], f"\u00a0{words}", va="top", size=9.5)
+    for second, label, height in ((0, "fault", 1), (run.get("mended_after_s"), "repair", 0.87)):
+        if second is not None:
+            axes.axvline(second, color=INK, linewidth=1, linestyle=":")
+            axes.text(second, height * axes.get_ylim()[1], f"\u00a0{label}", va="top", size=9.5)
     return figure
 
 
-def svg(figure: Figure, results: str) -> str:
-    """Return the figure's file: the same for the same results, which it names by their digest."""
+def render_svg(figure: Figure, results: str) -> str:
+    """Return the figure as reproducible SVG that contains the digest of its results."""
     file = io.StringIO()
     figure.savefig(file, format="svg", metadata={"Title": figure.texts[0].get_text(), "Date": None})
     short = _SUPERFLUOUS.sub("", file.getvalue())
@@ -97,10 +99,10 @@ def svg(figure: Figure, results: str) -> str:
 
 def main() -> int:
     """Draw all pictures."""
-    for file, results in pictures().items():
+    for file, results in list_pictures().items():
         with mpl.rc_context(_SETTINGS):
-            figure = course(results) if "series" in results else gaps(results)
-            file.write_text(svg(figure, digest(results)))
+            figure = draw_run(results) if "series" in results else draw_gaps(results)
+            file.write_text(render_svg(figure, compute_digest(results)))
     return 0
 
 

@@ -1,4 +1,4 @@
-"""How the fault tests reach the nodes: every question has a time limit, and no answer is an answer like any other."""
+"""Run commands on the lab's nodes during faults. Every command has a timeout, and a timeout is a normal result."""
 
 import subprocess
 from collections.abc import Callable, Iterable
@@ -10,13 +10,13 @@ from lab.layout import NODES
 from lab.patience import scale_timeout
 from tests.lab.nodes import ROOT
 
-BY_NAME = {one.name: one for one in NODES}
+BY_NAME = {node.name: node for node in NODES}
 PROFILES = ("balanced", "document", "fast")
 Answer = TypeVar("Answer")
 
 
 def _run(name: str, command: str, seconds: float) -> subprocess.CompletedProcess[str] | None:
-    """Run ``command`` on the node; None where it did not end in time."""
+    """Run ``command`` on the node. Return None if it times out."""
     try:
         return subprocess.run(
             access.build_ssh_command(BY_NAME[name], command),
@@ -26,26 +26,26 @@ def _run(name: str, command: str, seconds: float) -> subprocess.CompletedProcess
         return None
 
 
-def ask(name: str, command: str, seconds: float = 30) -> str:
-    """Run ``command`` on the node and return what it printed; "" where the node did not say anything in time."""
-    done = _run(name, command, seconds)
-    return "" if done is None else done.stdout.strip()
+def query_node(name: str, command: str, seconds: float = 30) -> str:
+    """Run ``command`` on the node and return its output, or "" if it times out."""
+    result = _run(name, command, seconds)
+    return "" if result is None else result.stdout.strip()
 
 
-def told(name: str, command: str, seconds: float) -> str:
-    """Run ``command`` on the node as a person types it; say how it failed, "" where it did not."""
-    done = _run(name, command, seconds)
-    if done is None:
+def try_command(name: str, command: str, seconds: float) -> str:
+    """Run ``command`` on the node. Return a description of its failure, or "" if it succeeds."""
+    result = _run(name, command, seconds)
+    if result is None:
         return f"{name}: {command}: not done after {seconds:.0f} s"
-    words = (done.stderr.strip() or done.stdout.strip()).splitlines()[-1:]
-    return "" if done.returncode == 0 else f"{name}: {command}: exit code {done.returncode}: {''.join(words)}"
+    last_line = (result.stderr.strip() or result.stdout.strip()).splitlines()[-1:]
+    return "" if result.returncode == 0 else f"{name}: {command}: exit code {result.returncode}: {''.join(last_line)}"
 
 
-def verb(*words: str, seconds: float = 120) -> str:
-    """Do a verb of script/lab; return why it failed, "" where it did not."""
-    command = [str(ROOT / "script" / "lab"), *words]
+def try_lab_command(*arguments: str, seconds: float = 120) -> str:
+    """Run a script/lab command. Return a description of its failure, or "" if it succeeds."""
+    command = [str(ROOT / "script" / "lab"), *arguments]
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             command,
             stdin=subprocess.DEVNULL,
             capture_output=True,
@@ -54,19 +54,19 @@ def verb(*words: str, seconds: float = 120) -> str:
             check=False,
         )
     except subprocess.TimeoutExpired:
-        return f"script/lab {' '.join(words)}: not done after {seconds:.0f} s"
-    return "" if done.returncode == 0 else f"script/lab {' '.join(words)}: {done.stderr.strip()[-300:]}"
+        return f"script/lab {' '.join(arguments)}: not done after {seconds:.0f} s"
+    return "" if result.returncode == 0 else f"script/lab {' '.join(arguments)}: {result.stderr.strip()[-300:]}"
 
 
-def each(names: Iterable[str], question: Callable[[str], Answer]) -> dict[str, Answer]:
-    """Put the question to all nodes at once."""
-    asked = list(names)
-    with ThreadPoolExecutor(max(1, len(asked))) as pool:
-        return dict(zip(asked, pool.map(question, asked), strict=True))
+def map_nodes(names: Iterable[str], query: Callable[[str], Answer]) -> dict[str, Answer]:
+    """Call ``query`` for all nodes in parallel."""
+    node_names = list(names)
+    with ThreadPoolExecutor(max(1, len(node_names))) as pool:
+        return dict(zip(node_names, pool.map(query, node_names), strict=True))
 
 
 def status(seconds: float = 90) -> tuple[int, str]:
-    """Return exit code and words of tasks/status.py."""
+    """Return the exit code and output of tasks/status.py."""
     command = [
         str(ROOT / "script" / "lab"),
         "run",
@@ -76,7 +76,7 @@ def status(seconds: float = 90) -> tuple[int, str]:
         *topology.list_data_arguments(),
     ]
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             command,
             cwd=ROOT,
             stdin=subprocess.DEVNULL,
@@ -87,10 +87,10 @@ def status(seconds: float = 90) -> tuple[int, str]:
         )
     except subprocess.TimeoutExpired:
         return -1, f"no answer within {seconds:.0f} s"
-    return done.returncode, done.stdout + done.stderr
+    return result.returncode, result.stdout + result.stderr
 
 
-def failover() -> str:
-    """Return the setting that is deployed, told by the token that corosync runs with."""
-    token = ask("nodoha", "corosync-cmapctl -g runtime.config.totem.token")
+def detect_failover_profile() -> str:
+    """Return the deployed failover profile, identified by Corosync's running token timeout."""
+    token = query_node("nodoha", "corosync-cmapctl -g runtime.config.totem.token")
     return {"1000": "fast", "2300": "balanced", "": "unknown"}.get(token.split(" ")[-1], "document")

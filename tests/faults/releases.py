@@ -1,11 +1,9 @@
-"""What an update of a real Drupal costs its visitors, with the code on the volume and on each node's own disk:
-``script/bench releases``.
+"""Measure how a Drupal update affects visitors, with the code on the volume and on local disks.
 
-On the deployed lab (script/demo): the site is made anew with the older release, 200 articles with an image each are
-written, pages a second are counted, then it is updated and goes back under readers and a writer who logs in as an
-editor and saves articles through the virtual IP. With ``--failing`` one more fails at its end, with ``--cuts`` the
-power of the node that does the work goes at each phase of one, with ``--failover N`` that of the node that serves goes
-N times. One JSON object.
+``script/bench releases`` needs the deployed lab (script/demo). It reinstalls the site with the older release, writes
+200 articles with an image each, and measures the page rate. Then it updates and rolls back while readers browse and an
+editor saves articles through the virtual IP. ``--failing`` adds an update whose last step fails. ``--cuts`` cuts the
+updating node's power in each phase. ``--failover N`` cuts the active node's power N times. Prints one JSON object.
 """
 
 import argparse
@@ -23,10 +21,10 @@ from typing import Any
 from lab import visitor
 from tests.faults import versions
 from tests.faults.catalogue import FAULTS
-from tests.faults.course import bench
+from tests.faults.course import run_faults
 from tests.faults.pages import Way, log_in, pages
-from tests.faults.report import machine, told
-from tests.faults.spoiled import spoiled
+from tests.faults.report import describe_machine, print_result
+from tests.faults.spoiled import build_failing_release
 from tests.lab.nodes import DOCROOT, ROOT, VIP, converge, everywhere, lab, on, page, pyinfra, start, whole
 
 ARTICLES = 200
@@ -36,115 +34,124 @@ PHASES = ("begun", "switched", "updating")
 
 
 @contextmanager
-def watched(result: dict[str, Any]) -> Iterator[None]:
-    """Ask meanwhile which release answers; ``result`` gets what was seen."""
-    inside = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.versions"]
+def watch_releases(result: dict[str, Any]) -> Iterator[None]:
+    """Poll the served release during the block, and store the observations in ``result``."""
+    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.versions"]
     with (
-        versions.page(),
-        subprocess.Popen(inside, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as asking,
+        versions.install_version_page(),
+        subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process,
     ):
         try:
             yield
         finally:
-            said, _ = asking.communicate("")
-            result |= json.loads(said)
+            output, _ = process.communicate("")
+            result |= json.loads(output)
 
 
 @contextmanager
-def visited(result: dict[str, Any]) -> Iterator[None]:
-    """Read and write meanwhile, from the visitor's place; ``result`` gets what became of it."""
-    inside = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.traffic"]
-    running = subprocess.Popen(inside, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+def run_traffic(result: dict[str, Any]) -> Iterator[None]:
+    """Run readers and a writer in the visitor's namespace during the block, and store their figures in ``result``."""
+    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.traffic"]
+    process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     time.sleep(5)
     try:
         yield
     finally:
         time.sleep(3)
-        said, _ = running.communicate("")
-        seen = json.loads(said)
+        output, _ = process.communicate("")
+        figures = json.loads(output)
         written = on(
             "nodoha", "mariadb -N -B -e \"SELECT title FROM drupal.node_field_data WHERE title LIKE 'write-%'\""
         )
-        seen["writes_lost"] = sorted(set(seen.pop("written")) - set(written.split()))
-        result |= seen
+        figures["writes_lost"] = sorted(set(figures.pop("written")) - set(written.split()))
+        result |= figures
 
 
-def timed(result: dict[str, Any], key: str, *words: str) -> None:
+def time_task(result: dict[str, Any], key: str, *arguments: str) -> None:
     begin = time.monotonic()
-    converge(*words)
+    converge(*arguments)
     result[key] = round(time.monotonic() - begin, 1)
     print(f"releases: {key}: {result[key]} s", file=sys.stderr, flush=True)
 
 
-def running() -> str:
-    """Return the one release that all nodes run. Fails where there are several."""
-    found = set(everywhere(f"readlink {DOCROOT}/.webha-current; cat /run/webha/site.release").values())
-    assert len(found) == 1, found
-    return found.pop().splitlines()[-1]
+def get_running_release() -> str:
+    """Return the release that all nodes run. Fail if they differ."""
+    releases = set(everywhere(f"readlink {DOCROOT}/.webha-current; cat /run/webha/site.release").values())
+    assert len(releases) == 1, releases
+    return releases.pop().splitlines()[-1]
 
 
-def made(code: str, old: Path) -> dict[str, Any]:
-    """Make the site anew with the older release and its content; count its pages."""
+def install_old_release(code: str, old: Path) -> dict[str, Any]:
+    """Reinstall the site with the older release and its content, and measure the page rate."""
     result: dict[str, Any] = {}
     converge("tasks/reset.py", *CONFIRM, "--data", "layer=vip,drupal")
-    timed(result, "install_s", "tasks/drupal.py", "--data", f"site_code={code}", "--data", f"drupal_archive={old}")
+    time_task(result, "install_s", "tasks/drupal.py", "--data", f"site_code={code}", "--data", f"drupal_archive={old}")
     converge("tasks/vip.py", "--data", "failover=fast")
     whole(300)
-    holder = held()
-    lab("ssh", holder, f"cat > /var/tmp/content.php <<'END'\n{CONTENT.read_text()}\nEND")
-    on(holder, f"runuser -u www-data -- php /var/tmp/content.php {DOCROOT} {VIP} {ARTICLES}", timeout=1200)
+    active_node = find_vip_node()
+    lab("ssh", active_node, f"cat > /var/tmp/content.php <<'END'\n{CONTENT.read_text()}\nEND")
+    on(active_node, f"runuser -u www-data -- php /var/tmp/content.php {DOCROOT} {VIP} {ARTICLES}", timeout=1200)
     rates = {}
-    for who, cookie in (("anonymous", ""), ("logged in", _session())):
+    for role, cookie in (("anonymous", ""), ("logged in", _log_in())):
         way = ("--cookie", cookie) if cookie else ()
-        said = _inside("--pages", *way)
-        rates[who] = round(float(said), 1)
+        output = _run_as_visitor("--pages", *way)
+        rates[role] = round(float(output), 1)
     result["pages_per_s"] = rates
     print(f"releases: {code}: {rates} pages a second", file=sys.stderr, flush=True)
     return result
 
 
-def held() -> str:
+def find_vip_node() -> str:
     """Return the node that has the virtual IP."""
     return next(
-        name for name, said in everywhere(f"ip -4 -o a | grep -c ' {VIP}/' || :").items() if said.strip() == "1"
+        name for name, output in everywhere(f"ip -4 -o a | grep -c ' {VIP}/' || :").items() if output.strip() == "1"
     )
 
 
-def _session() -> str:
-    return _inside("--session")
+def _log_in() -> str:
+    return _run_as_visitor("--session")
 
 
-def _inside(*words: str) -> str:
-    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.releases", *words]
+def _run_as_visitor(*arguments: str) -> str:
+    command = [
+        "ip",
+        "netns",
+        "exec",
+        visitor.VISITOR_NAMESPACE,
+        sys.executable,
+        "-m",
+        "tests.faults.releases",
+        *arguments,
+    ]
     return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
-def updated(code: str, new: Path) -> dict[str, Any]:
-    """Update it and go back, under readers and a writer."""
+def update_and_roll_back(code: str, new: Path) -> dict[str, Any]:
+    """Update and roll back while readers and a writer are active."""
     result: dict[str, Any] = {"update": {}, "rollback": {}}
-    with visited(result["update"]):
-        timed(
+    with run_traffic(result["update"]):
+        time_task(
             result["update"], "run_s", "tasks/site.py", "--data", f"site_code={code}", "--data", f"drupal_archive={new}"
         )
     assert page().count("<title>") == 1
-    with visited(result["rollback"]):
-        timed(result["rollback"], "run_s", "tasks/rollback.py", *CONFIRM)
+    with run_traffic(result["rollback"]):
+        time_task(result["rollback"], "run_s", "tasks/rollback.py", *CONFIRM)
     result["rollback"]["given_up"] = len(result["rollback"].pop("writes_lost"))
     return result
 
 
-def failed(code: str, new: Path) -> dict[str, Any]:
-    """Make an update whose last step fails, under readers and a writer."""
+def run_failing_update(code: str, new: Path) -> dict[str, Any]:
+    """Run an update whose last step fails while readers and a writer are active."""
     result: dict[str, Any] = {}
-    before = running(), _rows()
-    with spoiled(new) as archive, visited(result):
-        words = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={archive}")
-        run = pyinfra(*words, timeout=3000)
+    before = get_running_release(), _query_rows()
+    with build_failing_release(new) as archive, run_traffic(result):
+        arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={archive}")
+        run = pyinfra(*arguments, timeout=3000)
         result |= {"exit": run.code, "said": " ".join(re.findall(r"the site is unchanged.*", run.text)[:1])}
-    return result | {"as_before": (running(), _rows()) == before}
+    return result | {"as_before": (get_running_release(), _query_rows()) == before}
 
 
-def _rows() -> str:
+def _query_rows() -> str:
     return on(
         "nodoha",
         (
@@ -154,47 +161,47 @@ def _rows() -> str:
     )
 
 
-def cut(code: str, new: Path) -> list[dict[str, Any]]:
-    """Cut the power of the node that does the work at each phase; look where the next run ends."""
-    found = []
-    words = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={new}")
+def cut_power_during_update(code: str, new: Path) -> list[dict[str, Any]]:
+    """Cut the updating node's power in each phase, and record how the next run ends."""
+    results = []
+    arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={new}")
     for phase in PHASES:
         whole(300)
-        holder = held()
-        one: dict[str, Any] = {"phase": phase, "node": holder}
-        with watched(one):
-            run = start(*words)
+        active_node = find_vip_node()
+        record: dict[str, Any] = {"phase": phase, "node": active_node}
+        with watch_releases(record):
+            run = start(*arguments)
             journal = f"{DOCROOT}/.webha-releases/journal.json"
-            at = (
+            wait_for_phase = (
                 f'for i in $(seq 6000); do grep -qs \'"phase": "{phase}"\' {journal} && exit 0; sleep 0.05; done; '
                 "exit 1"
             )
-            on(holder, at, timeout=400)
-            lab("cut", holder)
+            on(active_node, wait_for_phase, timeout=400)
+            lab("cut", active_node)
             run.communicate(timeout=600)
-            lab("boot", holder)
+            lab("boot", active_node)
             took = whole(400)
             begin = time.monotonic()
-            converge(*words, "--data", "takeover=True")
-            one |= {
+            converge(*arguments, "--data", "takeover=True")
+            record |= {
                 "run_ended": run.returncode,
                 "whole_after_s": round(took),
                 "next_run_s": round(time.monotonic() - begin),
             }
             time.sleep(5)
-        one |= {"runs": running(), "rows": _rows().split()}
-        print(f"releases: cut at {phase}: {one}", file=sys.stderr, flush=True)
-        found.append(one)
+        record |= {"runs": get_running_release(), "rows": _query_rows().split()}
+        print(f"releases: cut at {phase}: {record}", file=sys.stderr, flush=True)
+        results.append(record)
         converge("tasks/rollback.py", *CONFIRM)
-    return found
+    return results
 
 
-def failover(times: int) -> dict[str, Any]:
-    """Cut the power of the node that serves, so many times."""
+def measure_failovers(times: int) -> dict[str, Any]:
+    """Cut the active node's power ``times`` times."""
     with TemporaryDirectory() as folder:
-        runs = bench([FAULTS["power-cut-active"]] * times, "fast", Path(folder) / "faults.json")
-    kept = ("gap_s", "read_gap_s", "write_gap_s", "whole_after_mend_s", "outcome", "missing")
-    return {"runs": [{key: one.get(key) for key in kept} for one in runs["runs"]]}
+        runs = run_faults([FAULTS["power-cut-active"]] * times, "fast", Path(folder) / "faults.json")
+    keys = ("gap_s", "read_gap_s", "write_gap_s", "whole_after_mend_s", "outcome", "missing")
+    return {"runs": [{key: record.get(key) for key in keys} for record in runs["runs"]]}
 
 
 def main() -> None:
@@ -210,37 +217,42 @@ def main() -> None:
     parser.add_argument("--pages", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--cookie", default="", help=argparse.SUPPRESS)
     parser.add_argument("--session", action="store_true", help=argparse.SUPPRESS)
-    given = parser.parse_args()
-    if given.session:
+    arguments = parser.parse_args()
+    if arguments.session:
         print(log_in("http")[0])
         return
-    if given.pages:
-        way = Way("http", given.cookie, kept=True)
+    if arguments.pages:
+        way = Way("http", arguments.cookie, kept=True)
         pages(way, 4, 4)
         print(pages(way, 10, 4))
         return
-    if not (given.old and given.new):
+    if not (arguments.old and arguments.new):
         parser.error("--old and --new: two archives of a real Drupal")
     steps: list[tuple[str, Callable[[str, Path], Any], Path]]
-    result: dict[str, Any] = {"machine": machine(), "articles": ARTICLES, "old": given.old.name, "new": given.new.name}
+    result: dict[str, Any] = {
+        "machine": describe_machine(),
+        "articles": ARTICLES,
+        "old": arguments.old.name,
+        "new": arguments.new.name,
+    }
     visitor.connect_guest()
     try:
-        for code in given.code or ("local", "volume"):
+        for code in arguments.code or ("local", "volume"):
             result[code] = {}
-            steps = [("made", made, given.old), ("changed", updated, given.new)]
-            if given.failing:
-                steps.append(("failing", failed, given.new))
-            if given.cuts:
-                steps.append(("cuts", cut, given.new))
-            if given.failover:
-                steps.append(("failover", lambda *_: failover(given.failover), given.new))
+            steps = [("made", install_old_release, arguments.old), ("changed", update_and_roll_back, arguments.new)]
+            if arguments.failing:
+                steps.append(("failing", run_failing_update, arguments.new))
+            if arguments.cuts:
+                steps.append(("cuts", cut_power_during_update, arguments.new))
+            if arguments.failover:
+                steps.append(("failover", lambda *_: measure_failovers(arguments.failover), arguments.new))
             for name, step, archive in steps:
                 result[code][name] = step(code, archive)
-                if given.json:
-                    given.json.write_text(json.dumps(result))
+                if arguments.json:
+                    arguments.json.write_text(json.dumps(result))
     finally:
         visitor.remove_guest()
-    told(result, given.json)
+    print_result(result, arguments.json)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-"""Write docs/failures.md, and what script/pictures draws: ``python -m tests.faults.report RESULTS.json…``, as
-script/bench faults keeps them.
+"""Write docs/failures.md and the data for script/pictures: ``python -m tests.faults.report RESULTS.json…``.
+
+The result files come from script/bench faults.
 """
 
 import hashlib
@@ -56,153 +57,162 @@ _HEAD = (
 )
 
 
-def cell(text: object) -> str:
-    """Return the text fit for a cell of a Markdown table."""
+def escape_cell(text: object) -> str:
+    """Escape the text for a Markdown table cell."""
     return str(text).replace("\\", "\\\\").replace("|", "\\|").replace("<", "&lt;").replace("\n", " ")
 
 
-def number(value: float | None, digits: int = 1) -> str:
-    """Return the number as a person reads it."""
+def format_number(value: float | None, digits: int = 1) -> str:
+    """Format a number, or "-" for None."""
     return "-" if value is None else f"{value:.{digits}f}"
 
 
-def row(name: str, setting: Setting, runs: Sequence[Run]) -> str:
-    """Return a fault's line."""
-    measured = [one for one in runs if "gap_s" in one]
-    after_return = [one["return_error_percent"] for one in measured if one.get("return_error_percent") is not None]
-    whole = [one["whole_after_mend_s"] for one in measured if one.get("whole_after_mend_s") is not None]
+def format_row(name: str, setting: Setting, runs: Sequence[Run]) -> str:
+    """Return a fault's table row."""
+    measured = [record for record in runs if "gap_s" in record]
+    after_return = [
+        record["return_error_percent"] for record in measured if record.get("return_error_percent") is not None
+    ]
+    recovery_times = [
+        record["whole_after_mend_s"] for record in measured if record.get("whole_after_mend_s") is not None
+    ]
     fault = FAULTS.get(name)
     bound = fault.bound if fault and setting[0] == "fast" else None
-    failed = sum(one["outcome"] != "whole" for one in runs)
+    failed = sum(record["outcome"] != "whole" for record in runs)
     cells = [
-        f"[{cell(name)}](failures/{picture_name(name, setting)})"
-        if any("series" in one for one in runs)
-        else cell(name),
+        f"[{escape_cell(name)}](failures/{get_picture_name(name, setting)})"
+        if any("series" in record for record in runs)
+        else escape_cell(name),
         f"{len(runs)}" + (f", **{failed} not healthy**" if failed else ""),
-        number(max((one["read_gap_s"] for one in measured), default=None)),
-        number(max((one["write_gap_s"] for one in measured), default=None)),
+        format_number(max((record["read_gap_s"] for record in measured), default=None)),
+        format_number(max((record["write_gap_s"] for record in measured), default=None)),
         f"{bound:g}" if bound is not None else "-",
-        max((one["errors"] for one in measured), default="-"),
+        max((record["errors"] for record in measured), default="-"),
         f"{max(after_return):.1f}%" if after_return else "-",
-        sum(sum(one.get("missing", {}).values()) for one in runs),
-        number(max((one.get("two_owners_s", 0.0) for one in runs), default=0.0), 2),
-        number(max((one.get("two_served_s", 0.0) for one in runs), default=0.0), 2),
-        number(max(whole, default=None)),
-        cell(fault.hands if fault and fault.hands else "-"),
+        sum(sum(record.get("missing", {}).values()) for record in runs),
+        format_number(max((record.get("two_owners_s", 0.0) for record in runs), default=0.0), 2),
+        format_number(max((record.get("two_served_s", 0.0) for record in runs), default=0.0), 2),
+        format_number(max(recovery_times, default=None)),
+        escape_cell(fault.hands if fault and fault.hands else "-"),
     ]
     return f"| {' | '.join(map(str, cells))} |"
 
 
-def picture_name(name: str, setting: Setting) -> str:
-    """Return the file of the fault's picture; the plain name is the faster setting's, with the stand-in."""
+def get_picture_name(name: str, setting: Setting) -> str:
+    """Return the file name of a fault's chart. The fast profile and the stand-in site add no suffix."""
     failover, site = setting
     words = [name, *([failover] if failover != "fast" else []), *([site.replace(" ", "-")] if site != STAND_IN else [])]
     return f"{'-'.join(words)}.svg"
 
 
-def grouped(results: Iterable[Mapping[str, Any]]) -> dict[Setting, dict[str, list[Run]]]:
+def group_runs(results: Iterable[Mapping[str, Any]]) -> dict[Setting, dict[str, list[Run]]]:
     """Return the runs by setting and fault, both in order: the catalogue's, then by name."""
     known = list(FAULTS)
-    found: dict[Setting, dict[str, list[Run]]] = {}
+    groups: dict[Setting, dict[str, list[Run]]] = {}
     for result in results:
-        for one in result["runs"]:
-            setting = (one.get("failover") or result.get("failover") or "unknown", result.get("site", STAND_IN))
-            found.setdefault(setting, {}).setdefault(one["fault"], []).append(one)
+        for record in result["runs"]:
+            setting = (record.get("failover") or result.get("failover") or "unknown", result.get("site", STAND_IN))
+            groups.setdefault(setting, {}).setdefault(record["fault"], []).append(record)
     return {
-        setting: dict(sorted(ones.items(), key=lambda item: (_place(item[0], known), item[0])))
-        for setting, ones in sorted(
-            found.items(), key=lambda item: (_place(item[0][0], PROFILES), item[0][1] == STAND_IN)
+        setting: dict(sorted(by_fault.items(), key=lambda item: (_get_position(item[0], known), item[0])))
+        for setting, by_fault in sorted(
+            groups.items(), key=lambda item: (_get_position(item[0][0], PROFILES), item[0][1] == STAND_IN)
         )
     }
 
 
-def _place(name: str, known: Sequence[str]) -> int:
+def _get_position(name: str, known: Sequence[str]) -> int:
     return known.index(name) if name in known else len(known)
 
 
-def findings(runs: Iterable[Run]) -> list[str]:
-    """Return what was not as it should be, a line each."""
+def list_findings(runs: Iterable[Run]) -> list[str]:
+    """Return one line for each failed recovery and each audit finding."""
     lines = []
-    for one in runs:
-        told = [one["outcome"]] if one["outcome"] != "whole" else []
-        lines += [f"- **{cell(one['fault'])}**: {cell(what)}" for what in [*told, *one.get("audit", ())]]
+    for record in runs:
+        outcomes = [record["outcome"]] if record["outcome"] != "whole" else []
+        lines += [
+            f"- **{escape_cell(record['fault'])}**: {escape_cell(finding)}"
+            for finding in [*outcomes, *record.get("audit", ())]
+        ]
     return lines
 
 
-def took(results: Iterable[Mapping[str, Any]], setting: Setting) -> list[str]:
-    """Return a sentence for each catalogue that was run in one piece."""
+def describe_durations(results: Iterable[Mapping[str, Any]], setting: Setting) -> list[str]:
+    """Return a sentence with the duration of each run that covered most of the catalogue."""
     return [
         f"{len(result['runs'])} consecutive runs took {result['minutes']:.0f} minutes."
         for result in results
         if result.get("minutes")
-        and len({one["fault"] for one in result["runs"]}) > len(FAULTS) / 2
+        and len({record["fault"] for record in result["runs"]}) > len(FAULTS) / 2
         and setting == (result.get("failover"), result.get("site", STAND_IN))
     ]
 
 
-def page(results: Sequence[Mapping[str, Any]], machine: str) -> str:
+def render_page(results: Sequence[Mapping[str, Any]], machine: str) -> str:
     """Return docs/failures.md."""
-    where = {result["machine"] for result in results if result.get("machine")}
-    parts = [_BEGIN.format(machine="; ".join(sorted(where)) or machine)]
-    for setting, by_fault in grouped(results).items():
-        wrong = findings(one for runs in by_fault.values() for one in runs)
+    machines = {result["machine"] for result in results if result.get("machine")}
+    parts = [_BEGIN.format(machine="; ".join(sorted(machines)) or machine)]
+    for setting, by_fault in group_runs(results).items():
+        problems = list_findings(record for runs in by_fault.values() for record in runs)
         parts += [
             f"## failover = {setting[0]}, {setting[1]}\n",
-            *[f"{said}\n" for said in took(results, setting)],
-            "\n".join([_HEAD, *(row(name, setting, runs) for name, runs in by_fault.items())]),
-            "\nFindings:\n" if wrong else "\nThe audit found nothing.\n",
-            *(["\n".join(wrong) + "\n"] if wrong else []),
+            *[f"{sentence}\n" for sentence in describe_durations(results, setting)],
+            "\n".join([_HEAD, *(format_row(name, setting, runs) for name, runs in by_fault.items())]),
+            "\nFindings:\n" if problems else "\nThe audit found nothing.\n",
+            *(["\n".join(problems) + "\n"] if problems else []),
         ]
     ends = sorted({sentence for result in results for sentence in result.get("at_the_end", ())})
     if ends:
-        parts.append("After all faults: " + "; ".join(map(cell, ends)) + "\n")
-    parts.append(_LIMITS.format(limits="\n".join(f"- **{what}**: {why}." for what, why in NOT_SHOWN.items())))
+        parts.append("After all faults: " + "; ".join(map(escape_cell, ends)) + "\n")
+    parts.append(
+        _LIMITS.format(limits="\n".join(f"- **{finding}**: {reason}." for finding, reason in NOT_SHOWN.items()))
+    )
     return "\n".join(parts)
 
 
-def machine() -> str:
-    """Return what this machine is."""
+def describe_machine() -> str:
+    """Return this machine's number of cores and its memory."""
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
     return f"{os.cpu_count()} cores, {memory:.0f} GiB"
 
 
-def told(result: Mapping[str, Any], file: Path | None) -> None:
-    """Print a bench's result as its last line; keep it in ``file`` too, where one was given."""
+def print_result(result: Mapping[str, Any], file: Path | None) -> None:
+    """Print a benchmark's result as one line of JSON, and also write it to ``file`` if one is given."""
     if file:
         file.write_text(json.dumps(result, indent=1) + "\n")
     print(json.dumps(result))
 
 
-def write(results: Sequence[Mapping[str, Any]], docs: Path = DOCS, kept: Path = RUNS) -> None:
-    """Write the page and, of each fault's run with the longest gap, what script/pictures draws."""
-    for setting, by_fault in grouped(results).items():
+def write_report(results: Sequence[Mapping[str, Any]], docs: Path = DOCS, runs_dir: Path = RUNS) -> None:
+    """Write the page, and the chart data of each fault's run with the longest outage."""
+    for setting, by_fault in group_runs(results).items():
         for name, runs in by_fault.items():
-            drawn = [one for one in runs if "series" in one]
+            drawn = [record for record in runs if "series" in record]
             if drawn:
-                worst = max(drawn, key=lambda one: one["gap_s"])
+                worst = max(drawn, key=lambda record: record["gap_s"])
                 run = {"fault": name, "failover": setting[0], "site": setting[1]} | {
                     key: worst[key] for key in ("mended_after_s", "series", "held_s", "noticed_s") if key in worst
                 }
-                (kept / picture_name(name, setting)).with_suffix(".json").write_text(json.dumps(run) + "\n")
-    (docs / "failures.md").write_text(page(results, machine()))
+                (runs_dir / get_picture_name(name, setting)).with_suffix(".json").write_text(json.dumps(run) + "\n")
+    (docs / "failures.md").write_text(render_page(results, describe_machine()))
 
 
-def gaps(text: str) -> dict[str, list[list[float]]]:
+def parse_readme_gaps(text: str) -> dict[str, list[list[float]]]:
     """Return the README's table: for each failure and setting, the gaps of reads and of writes."""
     rows = re.findall(r"^\| ([^|]+) \|" + r" ([\d.]+ / [\d.]+) s \|" * len(PROFILES) + "$", text, re.MULTILINE)
     return {name: [[float(gap) for gap in cell.split(" / ")] for cell in cells] for name, *cells in rows}
 
 
-def pictures(docs: Path = DOCS, kept: Path = RUNS) -> dict[Path, dict[str, Any]]:
+def list_pictures(docs: Path = DOCS, runs_dir: Path = RUNS) -> dict[Path, dict[str, Any]]:
     """Return each picture's file and the results that it shows."""
     runs = {
-        docs / "failures" / f"{file.stem}.svg": json.loads(file.read_text()) for file in sorted(kept.glob("*.json"))
+        docs / "failures" / f"{file.stem}.svg": json.loads(file.read_text()) for file in sorted(runs_dir.glob("*.json"))
     }
-    return {docs / "gaps.svg": gaps((docs.parent / "README.md").read_text()), **runs}
+    return {docs / "gaps.svg": parse_readme_gaps((docs.parent / "README.md").read_text()), **runs}
 
 
-def digest(results: Mapping[str, Any]) -> str:
-    """Return what a picture says of the results that it was drawn from."""
+def compute_digest(results: Mapping[str, Any]) -> str:
+    """Return the digest that ties a chart to the results that it was drawn from."""
     return hashlib.sha256(json.dumps(results).encode()).hexdigest()[:16]
 
 
@@ -211,7 +221,7 @@ def main(files: Sequence[str]) -> int:
     if not files:
         print("python -m tests.faults.report RESULTS.json…", file=sys.stderr)
         return 2
-    write([json.loads(Path(file).read_text()) for file in files])
+    write_report([json.loads(Path(file).read_text()) for file in files])
     return 0
 
 

@@ -1,8 +1,7 @@
-"""A client that has the site save files and the rows that name them, twenty times a second: ``python -m
-tests.faults.saving`` in the lab's network.
+"""A client that makes the site save a file and a matching row twenty times a second.
 
-Ends with its standard input; says then, as JSON, what was acknowledged, what was taken away, how many requests failed,
-and the longest wait.
+Run it as ``python -m tests.faults.saving`` in the lab's network. When its standard input ends, it prints JSON: the
+acknowledged and the deleted names, the number of failed requests, and the longest wait.
 """
 
 import http.client
@@ -24,11 +23,11 @@ FOLDER = f"{DOCROOT}/sites/default/files/saving"
 RATE, WORKERS = 20, 4
 
 
-class Saving:
-    """What was asked for and answered."""
+class SavingClient:
+    """The client's requests and their results."""
 
     def __init__(self) -> None:
-        """Nothing yet."""
+        """Start without any requests."""
         self.ended = threading.Event()
         self.saved: list[str] = []
         self.gone: list[str] = []
@@ -38,32 +37,32 @@ class Saving:
         self.waits: list[float] = []
 
     def save(self, worker: int) -> None:
-        """Have one saved after the other, in this worker's part of the rate."""
+        """Send save requests one at a time, at this worker's share of the rate."""
         number, begin = 0, time.monotonic()
         prefix = f"w{worker}-{int(time.time())}"
         while not self.ended.is_set():
             number += 1
             name = f"{prefix}-{number}"
             self.tried.append(name)
-            asked, since = time.time(), time.monotonic()
-            status, said = _asked(f"/{PAGE}?name={name}")
+            sent_at, since = time.time(), time.monotonic()
+            status, body = _request(f"/{PAGE}?name={name}")
             self.waits.append(time.monotonic() - since)
-            words = said.replace(",", "").split()
+            words = body.replace(",", "").split()
             if status == http.client.OK and words[:2] == ["saved", name]:
                 self.saved.append(name)
                 self.gone += words[3:4]
-                self.log.append((asked, time.time(), name, *words[3:4]))
+                self.log.append((sent_at, time.time(), name, *words[3:4]))
             else:
                 self.failed += 1
             time.sleep(max(0.0, begin + number * WORKERS / RATE - time.monotonic()))
 
 
-def _asked(path: str) -> tuple[int, str]:
+def _request(path: str) -> tuple[int, str]:
     connection = http.client.HTTPConnection(VIP, timeout=30)
     try:
         connection.request("GET", path)
-        answer = connection.getresponse()
-        return answer.status, answer.read().decode("utf-8", "replace")
+        response = connection.getresponse()
+        return response.status, response.read().decode("utf-8", "replace")
     except (OSError, http.client.HTTPException):
         return 0, ""
     finally:
@@ -72,20 +71,20 @@ def _asked(path: str) -> tuple[int, str]:
 
 @contextmanager
 def saving(result: dict[str, Any]) -> Iterator[None]:
-    """Have the client run on the lab's network; ``result`` gets what it says."""
+    """Run the client in the lab's network during the block, and store its report in ``result``."""
     served = (
         f"test -e {webroot.get_document_root()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
     )
     eventually(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
     command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving"]
-    with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as running:
+    with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as process:
         time.sleep(3)
         try:
             yield
         finally:
             time.sleep(1)
-            said, _ = running.communicate("")
-            result |= json.loads(said.splitlines()[-1])
+            output, _ = process.communicate("")
+            result |= json.loads(output.splitlines()[-1])
 
 
 def prepare() -> None:
@@ -102,29 +101,29 @@ def prepare() -> None:
 
 
 def clear() -> None:
-    """Take them away again."""
+    """Remove the page, its table and its folder."""
     on("nodoha", f"rm -rf {FOLDER} {DOCROOT}/{PAGE}; mariadb drupal -e 'DROP TABLE IF EXISTS saving'")
 
 
 def main() -> None:
     """Save until standard input ends."""
-    one = Saving()
-    threads = [threading.Thread(target=one.save, args=(number,)) for number in range(WORKERS)]
+    client = SavingClient()
+    threads = [threading.Thread(target=client.save, args=(number,)) for number in range(WORKERS)]
     for thread in threads:
         thread.start()
     sys.stdin.read()
-    one.ended.set()
+    client.ended.set()
     for thread in threads:
         thread.join()
     print(
         json.dumps(
             {
-                "saved": one.saved,
-                "gone": one.gone,
-                "log": one.log,
-                "tried": len(one.tried),
-                "failed": one.failed,
-                "longest_s": round(max(one.waits, default=0.0), 2),
+                "saved": client.saved,
+                "gone": client.gone,
+                "log": client.log,
+                "tried": len(client.tried),
+                "failed": client.failed,
+                "longest_s": round(max(client.waits, default=0.0), 2),
             }
         )
     )

@@ -6,8 +6,8 @@ import subprocess
 from lab import disk, limits, visitor
 from lab.layout import VIP, LabError, run_command
 from tests.faults import reach
-from tests.faults.acts import NotDoneError, Scene, boot, do, shut_down, turn_on, wait
-from tests.faults.reach import BY_NAME, ask
+from tests.faults.acts import NotDoneError, Scene, boot, run_lab_command, shut_down, turn_on, wait
+from tests.faults.reach import BY_NAME, query_node
 from tests.lab.nodes import ADDRESSES, get_active_address, pyinfra, start, unhealthy
 
 SLOW_CPU_SHARE = 0.03  # of a core
@@ -21,75 +21,82 @@ _HEALING = (
 )
 
 
-def holder() -> str | None:
-    """Return the node that holds the virtual IP; None where none or more than one does."""
-    holds = f"ip -4 -o address show | grep -c ' {get_active_address()}/'"
-    found = [name for name, count in reach.each(ADDRESSES, lambda name: ask(name, holds)).items() if count == "1"]
-    return found[0] if len(found) == 1 else None
+def find_active_node() -> str | None:
+    """Return the node that has the virtual IP, or None unless exactly one has it."""
+    vip_query = f"ip -4 -o address show | grep -c ' {get_active_address()}/'"
+    active_nodes = [
+        name
+        for name, count in reach.map_nodes(ADDRESSES, lambda name: query_node(name, vip_query)).items()
+        if count == "1"
+    ]
+    return active_nodes[0] if len(active_nodes) == 1 else None
 
 
 def power_cut_two(scene: Scene) -> None:
-    """The struck node and one of the others."""
-    do("cut", scene.node)
-    do("cut", scene.others[0])
+    """Cut the power of the target node and one other."""
+    run_lab_command("cut", scene.node)
+    run_lab_command("cut", scene.others[0])
 
 
 def power_cut_all(scene: Scene) -> None:
-    """All three within about a second."""
+    """Cut the power of all three nodes within about a second."""
     for name in scene.all:
-        do("cut", name)
+        run_lab_command("cut", name)
 
 
 def power_cut_all_and_one_stays_away(scene: Scene) -> None:
-    """The two others come back; the struck node, which had the last word, does not."""
+    """Cut the power of all nodes, and boot all except the target, which was the active node."""
     power_cut_all(scene)
     turn_on(scene, *scene.others)
 
 
-def as_status_says(scene: Scene) -> None:
-    """Do what the status says, if the two have not found each other; then turn the third on, its history removed."""
+def follow_status_advice(scene: Scene) -> None:
+    """Bootstrap Galera as the status advises, unless the two nodes have recovered. Then boot the third.
+
+    After a manual bootstrap, the third node's Galera state is deleted first.
+    """
     primary = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_status'\" | grep -c Primary"
-    if any(ask(name, f"timeout 5 {primary}") == "1" for name in scene.others):
+    if any(query_node(name, f"timeout 5 {primary}") == "1" for name in scene.others):
         scene.notes.append("two nodes came back by themselves, without the third")
         boot(scene)
         return
-    named = command_of_status(reach.status()[1])
-    if named is None:
+    advice = parse_bootstrap_advice(reach.status()[1])
+    if advice is None:
         boot(scene)
         raise NotDoneError("the status names no node for galera_new_cluster")
-    name, command = named
-    reach.each(scene.others, lambda one: ask(one, _STOP, 120))
-    ask(name, command, 120)
+    name, command = advice
+    reach.map_nodes(scene.others, lambda survivor: query_node(survivor, _STOP, 120))
+    query_node(name, command, 120)
     for other in scene.others:
-        ask(other, "systemctl start mariadb", 120)
-    reach.each(scene.others, lambda one: ask(one, "systemctl start webha-galera-keeper"))
+        query_node(other, "systemctl start mariadb", 120)
+    reach.map_nodes(scene.others, lambda survivor: query_node(survivor, "systemctl start webha-galera-keeper"))
     scene.notes.append(f"by hand on {name}: {command}")
     (BY_NAME[scene.node].root / "var/lib/mysql/grastate.dat").unlink()
     boot(scene)
 
 
-def command_of_status(text: str) -> tuple[str, str] | None:
-    """Return the node on which the status wants galera_new_cluster run, and the whole command."""
-    found = re.search(r'on (nodoha\d?) "(sed [^"]*galera_new_cluster)"', text)
-    return (found[1], found[2]) if found else None
+def parse_bootstrap_advice(text: str) -> tuple[str, str] | None:
+    """Return the node and the galera_new_cluster command that the status advises."""
+    match = re.search(r'on (nodoha\d?) "(sed [^"]*galera_new_cluster)"', text)
+    return (match[1], match[2]) if match else None
 
 
 def shut_down_all(scene: Scene) -> None:
-    """One after the other, each down before the next."""
+    """Shut the nodes down one at a time."""
     for name in scene.all:
         shut_down(name)
 
 
 def power_cut_twice(scene: Scene) -> None:
-    """The active node; and as soon as that one is back, before all is healed, the one that took over."""
-    do("cut", scene.node)
-    wait(lambda: holder() is not None, 60, "somebody else holds the virtual IP", 1)
+    """Cut the active node's power. When it is back, but not yet healed, cut that of the node that took over."""
+    run_lab_command("cut", scene.node)
+    wait(lambda: find_active_node() is not None, 60, "somebody else holds the virtual IP", 1)
     boot(scene)
-    second = holder()
+    second = find_active_node()
     if second is None or second == scene.node:
         raise NotDoneError(f"the virtual IP is at {second} after the first power cut")
-    scene.notes.append(f"second power cut at {second}, with {ask(second, _HEALING) or '?'} entries to heal")
-    do("cut", second)
+    scene.notes.append(f"second power cut at {second}, with {query_node(second, _HEALING) or '?'} entries to heal")
+    run_lab_command("cut", second)
 
 
 def boot_others(scene: Scene) -> None:
@@ -98,50 +105,54 @@ def boot_others(scene: Scene) -> None:
 
 
 def _begin_full_copy(scene: Scene) -> tuple[str, str]:
-    """Let the struck node join with nothing in its hands; return the joiner and its donor as soon as the copy runs."""
-    ask(scene.node, "systemctl stop mariadb; rm -f /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb", 60)
+    """Make the target node rejoin without state. Return the joiner and its donor once the state transfer runs."""
+    query_node(
+        scene.node, "systemctl stop mariadb; rm -f /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb", 60
+    )
     copying = {"donor": ""}
 
-    def runs() -> bool:
-        sends = reach.each(scene.others, lambda name: ask(name, "pgrep -f '[w]srep_sst_.*--role.donor' | head -1", 5))
-        copying["donor"] = next((name for name, found in sends.items() if found), "")
+    def is_copying() -> bool:
+        sends = reach.map_nodes(
+            scene.others, lambda name: query_node(name, "pgrep -f '[w]srep_sst_.*--role.donor' | head -1", 5)
+        )
+        copying["donor"] = next((name for name, output in sends.items() if output), "")
         return bool(copying["donor"])
 
-    wait(runs, 40, "a full copy of the database runs", 0.05)
+    wait(is_copying, 40, "a full copy of the database runs", 0.05)
     return scene.node, copying["donor"]
 
 
 def power_cut_of_the_joiner(scene: Scene) -> None:
-    """While it receives a full copy of the database."""
+    """Cut a node's power while it receives a full state transfer."""
     joiner, donor = _begin_full_copy(scene)
     scene.notes.append(f"{donor} was sending")
-    do("cut", joiner)
+    run_lab_command("cut", joiner)
 
 
 def power_cut_of_the_donor(scene: Scene) -> None:
-    """While it sends a full copy of the database."""
+    """Cut a node's power while it sends a full state transfer."""
     _, donor = _begin_full_copy(scene)
     scene.notes.append(f"power cut at {donor}, the donor")
-    do("cut", donor)
+    run_lab_command("cut", donor)
 
 
 def power_cut_during_heal(scene: Scene) -> None:
-    """A node that was away while much was written is back, and is gone again before it has it all."""
-    do("cut", scene.node)
-    ask(scene.others[0], "sleep 15")
+    """Cut a node's power, let it miss many writes, boot it, and cut it again before it has healed."""
+    run_lab_command("cut", scene.node)
+    query_node(scene.others[0], "sleep 15")
     boot(scene)
-    scene.notes.append(f"second power cut with {ask(scene.others[0], _HEALING) or '?'} entries to heal")
-    do("cut", scene.node)
+    scene.notes.append(f"second power cut with {query_node(scene.others[0], _HEALING) or '?'} entries to heal")
+    run_lab_command("cut", scene.node)
 
 
 def power_cut_during_deploy(scene: Scene) -> None:
-    """A run of deploy.py has to end by itself when a node goes away under it."""
+    """Cut a node's power during a deploy, which must then end by itself."""
     process = start("deploy.py", "-y", *scene.deploy)
     try:
         process.communicate(timeout=8)
         scene.notes.append("the run was over before the power cut")
     except subprocess.TimeoutExpired:
-        do("cut", scene.node)
+        run_lab_command("cut", scene.node)
         try:
             process.communicate(timeout=300)
         except subprocess.TimeoutExpired as error:
@@ -151,12 +162,12 @@ def power_cut_during_deploy(scene: Scene) -> None:
 
 
 def boot_and_deploy_again(scene: Scene) -> None:
-    """Turn the node on; once all is well the same run must succeed."""
+    """Boot the node. Once the cluster is healthy, the same deploy must succeed."""
     boot(scene)
     wait(lambda: unhealthy() == "", 240, "whole before the second run", 1)
-    again = pyinfra("deploy.py", "-y", *scene.deploy)
-    if again.code != 0:
-        raise NotDoneError(f"the second run failed: {again.text[-500:]}")
+    second_run = pyinfra("deploy.py", "-y", *scene.deploy)
+    if second_run.code != 0:
+        raise NotDoneError(f"the second run failed: {second_run.text[-500:]}")
     scene.notes.append("the second run converged")
 
 
@@ -175,18 +186,18 @@ time.sleep(600)
 
 
 def exhaust_memory(scene: Scene) -> None:
-    """Leave the node 512 MB, and let a crowd of programs ask for 1536."""
+    """Leave the node 512 MB, and start processes that allocate 1536 MB."""
     try:
         limits.limit_memory(BY_NAME[scene.node], 512)
     except LabError as error:
         raise NotDoneError(str(error)) from error
-    ask(scene.node, f'systemd-run -q --collect --unit=webha-hog python3 -c "{_HOGS}"')
+    query_node(scene.node, f'systemd-run -q --collect --unit=webha-hog python3 -c "{_HOGS}"')
 
 
 def end_hogs(scene: Scene) -> None:
-    """End them, as the program's owner does; the memory is there again."""
-    scene.notes.append("killed for memory, where systemd saw it: " + (_killed(scene.node) or "none"))
-    ask(scene.node, "systemctl stop webha-hog")
+    """Stop the memory hogs and remove the limit."""
+    scene.notes.append("killed for memory, where systemd saw it: " + (_list_oom_kills(scene.node) or "none"))
+    query_node(scene.node, "systemctl stop webha-hog")
     limits.remove_memory_limit(BY_NAME[scene.node])
 
 
@@ -204,28 +215,28 @@ def evict_and_bring_back(scene: Scene) -> None:
             raise NotDoneError(f"tasks/{task}.py failed: {run.text[-300:]}")
 
 
-def _killed(name: str) -> str:
-    """Return which units of the node the OOM killer has struck in the last minutes."""
-    found = ask(
+def _list_oom_kills(name: str) -> str:
+    """Return the node's units that the OOM killer hit in the last three minutes."""
+    output = query_node(
         name,
         "journalctl -q --since=-3min -o cat | grep -oE '^[a-z0-9@-]+\\.service: .*(oom|OOM)[^.]*' | sort | uniq -c",
     )
-    return " ".join(found.split())
+    return " ".join(output.split())
 
 
-def small_disk(scene: Scene) -> None:
+def shrink_disk(scene: Scene) -> None:
     """Give the struck node a disk with 3300 MB left, enough for a deploy, and the virtual IP again."""
-    do("cut", scene.node)
+    run_lab_command("cut", scene.node)
     disk.limit_disk_size(BY_NAME[scene.node], 3300)
     boot(scene)
     wait(lambda: unhealthy() == "", 240, "whole with a small disk", 1)
-    for word in ("on", "off"):
+    for state in ("on", "off"):
         for name in scene.others:
-            ask(name, f"crm_standby -v {word}")
-        wait(lambda: holder() == scene.node, 30, f"{scene.node} holds the virtual IP")
+            query_node(name, f"crm_standby -v {state}")
+        wait(lambda: find_active_node() == scene.node, 30, f"{scene.node} holds the virtual IP")
 
 
-# The database must want more room than it has; a write set of 4 MB at a time.
+# The database must need more space than is free. It grows in write sets of 4 MB.
 _GROW = (
     'mariadb -e "CREATE TABLE webha_faults.grown (id INT AUTO_INCREMENT PRIMARY KEY, filling LONGBLOB)"; '
     "for i in $(seq 16); do "
@@ -234,37 +245,37 @@ _GROW = (
 
 
 def fill_disk(scene: Scene) -> None:
-    """To the last block; and the databases grow by 64 MB."""
-    ask(scene.node, "cat /dev/zero > /var/webha-full")
-    ask(scene.others[0], _GROW, 60)
+    """Fill the disk completely, and grow the database by 64 MB."""
+    query_node(scene.node, "cat /dev/zero > /var/webha-full")
+    query_node(scene.others[0], _GROW, 60)
 
 
-def make_room(scene: Scene) -> None:
-    """Remove what filled it."""
-    ask(scene.node, "rm /var/webha-full")
-    ask(scene.others[0], 'mariadb -e "DROP TABLE webha_faults.grown"')
+def free_disk_space(scene: Scene) -> None:
+    """Remove the data that filled the disk."""
+    query_node(scene.node, "rm /var/webha-full")
+    query_node(scene.others[0], 'mariadb -e "DROP TABLE webha_faults.grown"')
 
 
-def disk_fails(scene: Scene) -> None:
-    """From now on nothing can be written to it."""
+def fail_disk(scene: Scene) -> None:
+    """Make all writes to the disk fail."""
     disk.simulate_disk_failure(BY_NAME[scene.node])
 
 
-def off_and_on(scene: Scene) -> None:
-    """As a person does who finds a machine whose disk is read-only."""
-    do("cut", scene.node)
+def power_cycle(scene: Scene) -> None:
+    """Power-cycle the node and repair its file system."""
+    run_lab_command("cut", scene.node)
     disk.repair_file_system(BY_NAME[scene.node])
     boot(scene)
 
 
 def claim_the_address(_scene: Scene) -> None:
-    """A machine that is no node takes the virtual IP and tells everybody."""
+    """Make a machine outside the cluster take the virtual IP and announce it by ARP."""
     visitor.connect_guest(visitor.STRANGER)
     name = visitor.STRANGER.namespace
     run_command("ip", "-n", name, "address", "add", f"{VIP}/32", "dev", "eth0")
     run_command("ip", "netns", "exec", name, "arping", "-q", "-U", "-c", "3", "-w", "4", "-I", "eth0", VIP)
 
 
-def take_the_stranger_away(_scene: Scene) -> None:
-    """Unplug it."""
+def disconnect_stranger(_scene: Scene) -> None:
+    """Disconnect the machine that took the virtual IP."""
     visitor.remove_guest(visitor.STRANGER)

@@ -1,4 +1,4 @@
-"""What the faults need on the site: a page, a table, a folder; and the client that uses them."""
+"""The page, table and folder that the fault benchmarks add to the site, and the client that uses them."""
 
 import json
 import subprocess
@@ -11,7 +11,7 @@ from pathlib import Path
 from lab import visitor
 from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
-from tests.faults.reach import ask
+from tests.faults.reach import query_node
 from tests.lab.nodes import DOCROOT, VIP, eventually, everywhere, on
 from webha_node.site.webroot import get_document_root
 
@@ -27,28 +27,25 @@ _VERSION = (
 )
 
 
-def application() -> tuple[str, ...]:
-    """Return what a deploy has to be told of what is installed."""
-    return ("--data", "app=wordpress") if installed().startswith("WordPress") else ()
+def get_application_options() -> tuple[str, ...]:
+    """Return the deploy options for the installed application."""
+    return ("--data", "app=wordpress") if detect_application().startswith("WordPress") else ()
 
 
-def installed() -> str:
-    """Return what serves: Drupal or WordPress and its version, or the stand-in, which has none."""
+def detect_application() -> str:
+    """Return the installed application and its version, or the name of the stand-in."""
     files = " ".join(
-        f"{DOCROOT}/{one}" for one in ("core/lib/Drupal.php", "includes/bootstrap.inc", "wp-includes/version.php")
+        f"{DOCROOT}/{path}" for path in ("core/lib/Drupal.php", "includes/bootstrap.inc", "wp-includes/version.php")
     )
-    said = on("nodoha", f'sed -n "{_VERSION}" {files} 2>/dev/null || :')
-    return said or STAND_IN
+    version = on("nodoha", f'sed -n "{_VERSION}" {files} 2>/dev/null || :')
+    return version or STAND_IN
 
 
 class Site:
-    """The page while the faults run; every number is written once."""
+    """The probe page and its client. Every number is written once."""
 
     def __init__(self, rate: float = RATE) -> None:
-        """Nothing has been written yet.
-
-        ``rate``: the client's requests a second; what it writes while a node is away has to be healed.
-        """
+        """``rate`` is the client's requests per second. Writes made while a node is down must be healed later."""
         self._rate = rate
         self.next_number = NUMBERS_PER_FOLDER
         self.acknowledged: set[int] = set()
@@ -76,8 +73,8 @@ PAGE
         )
 
     def clear(self) -> None:
-        """Take it away again."""
-        ask(
+        """Remove the page, its table and its folder."""
+        query_node(
             "nodoha",
             f"rm -rf {FOLDER} {DOCROOT}/webha-probe.php; mariadb -e 'DROP DATABASE IF EXISTS webha_faults'",
             300,
@@ -85,18 +82,26 @@ PAGE
 
     @contextmanager
     def client(self) -> Iterator[list[measure.Request]]:
-        """Let the client run; its requests are in the list when it has ended."""
+        """Run the client during the block. The yielded list is filled when the block ends."""
         requests: list[measure.Request] = []
         first = -(-self.next_number // NUMBERS_PER_FOLDER) * NUMBERS_PER_FOLDER
         with tempfile.TemporaryFile("w+") as out:
             # Not ip netns exec: its mounts are a copy, and would hold a node's disk while that is taken out and
             # checked.
             process = subprocess.Popen(
-                ["nsenter", (
-f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}"
-), sys.executable, str(HERE / "client.py"), VIP, str(self._rate), str(first)],
-                stdin=subprocess.PIPE, stdout=out, text=True,
-            )  # fmt: skip
+                [
+                    "nsenter",
+                    f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}",
+                    sys.executable,
+                    str(HERE / "client.py"),
+                    VIP,
+                    str(self._rate),
+                    str(first),
+                ],
+                stdin=subprocess.PIPE,
+                stdout=out,
+                text=True,
+            )
             try:
                 yield requests
             finally:
@@ -106,6 +111,6 @@ f"--net=/run/netns/{visitor.VISITOR_NAMESPACE}"
                     process.kill()
                 out.seek(0)
                 requests += [measure.Request(**json.loads(line)) for line in out if line.endswith("}\n")]
-                self.latest = {one.number for one in requests if one.kind == "write" and one.good}
+                self.latest = {request.number for request in requests if request.kind == "write" and request.good}
                 self.acknowledged |= self.latest
-                self.next_number = max((one.number for one in requests), default=first) + 1
+                self.next_number = max((request.number for request in requests), default=first) + 1

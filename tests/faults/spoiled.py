@@ -1,4 +1,4 @@
-"""A real release whose update of the database fails, for what becomes of a site then."""
+"""Build a real release whose database update fails."""
 
 import subprocess
 import tempfile
@@ -10,8 +10,8 @@ HOOK = "\nfunction system_update_11999() {\n  throw new \\Exception('it fails on
 
 
 @contextmanager
-def spoiled(archive: Path) -> Iterator[Path]:
-    """Lend the release with one more update, which fails after the others."""
+def build_failing_release(archive: Path) -> Iterator[Path]:
+    """Yield a copy of the release with an extra update that fails after the others."""
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-f", archive, "-C", folder], check=True)
         (top,) = Path(folder).iterdir()

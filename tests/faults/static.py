@@ -1,9 +1,8 @@
-"""What the replicated volume costs who asks for a file, and how many pages the site serves: ``script/bench static``, on
-the deployed lab.
+"""Measure static files and pages per second on the deployed lab: ``script/bench static``.
 
-A file of Drupal's core at the virtual IP, and its copy that the same Apache serves under the same rules from the node's
-own disk; then the front page, for strangers and for somebody who is logged in. Asked by ``ab`` (apache2-utils, which
-apache2 brings) on another node, over a few kept connections. One JSON object: answers a second.
+It compares a Drupal core file on the volume with a copy on the node's own disk, served by the same Apache under the
+same rules. Then it measures the front page, anonymously and logged in. ``ab`` (from apache2-utils) runs on another
+node, over a few keep-alive connections. Prints one JSON object: responses a second.
 """
 
 import argparse
@@ -17,9 +16,9 @@ from pathlib import Path, PurePosixPath
 
 from lab.bench import format_last_lines
 from lab.layout import LabError
-from tests.faults.report import machine, told
-from tests.faults.scenarios import holder
-from tests.faults.turns import compared, measured, slowness, told_in_one_line
+from tests.faults.report import describe_machine, print_result
+from tests.faults.scenarios import find_active_node
+from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, eventually, lab, on
 
 VOLUME, DISK = "volume", "node's own disk"
@@ -30,8 +29,8 @@ VHOST, PROTECTION = "/etc/apache2/sites-enabled/webha.conf", "/etc/apache2/conf-
 _FILES = ("core/misc/druplicon.png", "core/misc/drupal.js", "core/misc/0/file0.js")  # the last one is the stand-in's
 
 
-def same_rules(vhost: str, protection: str) -> str:
-    """Return Apache's configuration of the folder on the disk: the docroot's rules, with its own name in them.
+def build_local_copy_config(vhost: str, protection: str) -> str:
+    """Return Apache's configuration for the local copy: the docroot's rules with the path replaced.
 
     Raises LabError.
     """
@@ -41,22 +40,22 @@ def same_rules(vhost: str, protection: str) -> str:
     return f"Alias {ALIAS} {LOCAL}\n" + f"{rules[2]}\n{protection}".replace(rules[1], LOCAL)
 
 
-def rate(said: str) -> float:
-    """Return the answers a second that ``ab`` tells of. Raises LabError where any was not what was asked for."""
-    numbers = dict(re.findall(r"^([A-Z][\w -]+): +([\d.]+)", said, re.MULTILINE))
-    wrong = {name: numbers[name] for name in ("Failed requests", "Non-2xx responses") if float(numbers.get(name, 0))}
-    if wrong or "Requests per second" not in numbers:
-        raise LabError(f"ab counts {wrong or 'nothing'}:\n{format_last_lines(said)}")
+def parse_ab_rate(output: str) -> float:
+    """Return the requests per second from ``ab``'s output. Raise LabError if any request failed."""
+    numbers = dict(re.findall(r"^([A-Z][\w -]+): +([\d.]+)", output, re.MULTILINE))
+    failures = {name: numbers[name] for name in ("Failed requests", "Non-2xx responses") if float(numbers.get(name, 0))}
+    if failures or "Requests per second" not in numbers:
+        raise LabError(f"ab counts {failures or 'nothing'}:\n{format_last_lines(output)}")
     return float(numbers["Requests per second"])
 
 
 @contextmanager
-def copied(node: str) -> Iterator[str]:
-    """Have a static file of core on the node's own disk, too, and Apache serve it; yield its name."""
+def serve_local_copy(node: str) -> Iterator[str]:
+    """Copy a static core file to the node's own disk, make Apache serve it, and yield its name."""
     file = on(node, f"cd {DOCROOT} && for one in {' '.join(_FILES)}; do [ ! -f $one ] || {{ echo $one; break; }}; done")
     if not file:
         raise LabError(f"none of {', '.join(_FILES)} is in {DOCROOT}")
-    text = same_rules(on(node, f"cat {VHOST}"), on(node, f"cat {PROTECTION}"))
+    text = build_local_copy_config(on(node, f"cat {VHOST}"), on(node, f"cat {PROTECTION}"))
     try:
         on(
             node,
@@ -78,18 +77,20 @@ def copied(node: str) -> Iterator[str]:
         on(node, f"rm -rf {CONFIGURATION} {LOCAL} && systemctl reload apache2.service", check=False)
 
 
-def session() -> str | None:
-    """Log the administrator in; return the session's cookie, None where the site has no such page."""
-    said = lab("run", sys.executable, "-m", "tests.faults.releases", "--session", check=False).strip()
-    return said if "=" in said else None
+def get_session_cookie() -> str | None:
+    """Log in as the administrator. Return the session cookie, or None if the site has no login page."""
+    output = lab("run", sys.executable, "-m", "tests.faults.releases", "--session", check=False).strip()
+    return output if "=" in output else None
 
 
-def asking(client: str, path: str, seconds: int, clients: int, cookie: str | None = None) -> Callable[[], float]:
-    """Return what asks for a path at the virtual IP from a node, for some seconds."""
-    words = ["ab", "-q", "-k", "-l", "-c", str(clients), "-t", str(seconds), "-n", "1000000"]
-    words += ["-C", cookie] if cookie else []
-    command = shlex.join([*words, f"http://{VIP}{path}"])
-    return lambda: rate(on(client, f"{command} 2>&1", timeout=seconds + 60))
+def build_ab_runner(
+    client: str, path: str, seconds: int, clients: int, cookie: str | None = None
+) -> Callable[[], float]:
+    """Return a function that runs ``ab`` on the node ``client`` against a path at the virtual IP."""
+    arguments = ["ab", "-q", "-k", "-l", "-c", str(clients), "-t", str(seconds), "-n", "1000000"]
+    arguments += ["-C", cookie] if cookie else []
+    command = shlex.join([*arguments, f"http://{VIP}{path}"])
+    return lambda: parse_ab_rate(on(client, f"{command} 2>&1", timeout=seconds + 60))
 
 
 def main() -> None:
@@ -99,40 +100,43 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=5, help="of each round")
     parser.add_argument("--clients", type=int, default=4, help="at once")
     parser.add_argument("--json", type=Path, help="keep the result there")
-    given = parser.parse_args()
-    server = holder()
+    arguments = parser.parse_args()
+    server = find_active_node()
     if server is None:
         raise LabError("nobody, or more than one node, holds the virtual IP: script/demo deploys the lab")
     client = next(name for name in ADDRESSES if name != server)
-    load = (given.seconds, given.clients)
-    with copied(server) as file:
-        files = {VOLUME: asking(client, f"/{file}", *load), DISK: asking(client, f"{ALIAS}/{file}", *load)}
-        pages = {"anonymous": asking(client, "/", *load)}
-        cookie = session()
+    load = (arguments.seconds, arguments.clients)
+    with serve_local_copy(server) as file:
+        files = {
+            VOLUME: build_ab_runner(client, f"/{file}", *load),
+            DISK: build_ab_runner(client, f"{ALIAS}/{file}", *load),
+        }
+        pages = {"anonymous": build_ab_runner(client, "/", *load)}
+        cookie = get_session_cookie()
         if cookie:
-            pages["logged in"] = asking(client, "/", *load, cookie)
+            pages["logged in"] = build_ab_runner(client, "/", *load, cookie)
         else:
             print("bench: nobody can log in here: pages are measured for strangers alone", file=sys.stderr)
         contenders = {**files, **pages}
         for warm in contenders.values():
             warm()
         begin = time.monotonic()
-        found = measured(contenders, given.times, "a second")
-        moved = holder() != server
+        measurements = measure_in_turn(contenders, arguments.times, "a second")
+        moved = find_active_node() != server
     if moved:
         raise LabError(
             f"the virtual IP left {server} within {time.monotonic() - begin:.0f} s: what was measured is not one node's"
         )
     result = {
-        "machine": machine(),
-        "slowness": slowness(),
+        "machine": describe_machine(),
+        "slowness": measure_slowdown(),
         "file": file,
-        "clients": given.clients,
-        "files_per_s": compared({name: found[name] for name in files}, DISK),
-        "pages_per_s": compared({name: found[name] for name in pages}, "anonymous"),
+        "clients": arguments.clients,
+        "files_per_s": compare_medians({name: measurements[name] for name in files}, DISK),
+        "pages_per_s": compare_medians({name: measurements[name] for name in pages}, "anonymous"),
     }
-    told(result, given.json)
+    print_result(result, arguments.json)
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

@@ -1,7 +1,7 @@
-"""How long the status of a healthy cluster takes: ``script/bench status``, on the deployed lab.
+"""Time the status of a healthy cluster on the deployed lab: ``script/bench status``.
 
-By turns: as the nodes are, and while each has a quarter of a processor. It has to call the cluster healthy each time.
-One JSON object: seconds, medians, and how many times the free one's.
+It alternates between unlimited nodes and nodes with a quarter of a CPU each. The status must report a healthy cluster
+each time. Prints one JSON object: seconds, medians, and the ratio to the unlimited nodes.
 """
 
 import argparse
@@ -12,19 +12,16 @@ from lab import access, limits
 from lab.bench import ROOT, time_command
 from lab.layout import NODES
 from lab.network import build_hub_command
-from tests.faults.report import machine, told
-from tests.faults.turns import compared, measured, slowness, told_in_one_line
+from tests.faults.report import describe_machine, print_result
+from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import whole
 
 FREE = "free"
 QUARTER = 0.25
 
 
-def asked(share: float | None = None) -> float:
-    """Return the status' seconds while each node has this share of a processor.
-
-    Raises LabError where it finds a fault.
-    """
+def time_status(share: float | None = None) -> float:
+    """Time the status while each node has this share of a CPU. Raise LabError if it reports a problem."""
     whole()
     try:
         for node in NODES:
@@ -41,10 +38,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench status")
     parser.add_argument("--times", type=int, default=3, help="of each")
     parser.add_argument("--json", type=Path, help="keep the result there")
-    given = parser.parse_args()
-    found = measured({FREE: asked, "a quarter of a processor": lambda: asked(QUARTER)}, given.times)
-    told({"machine": machine(), "slowness": slowness(), "seconds": compared(found, FREE)}, given.json)
+    arguments = parser.parse_args()
+    measurements = measure_in_turn(
+        {FREE: time_status, "a quarter of a processor": lambda: time_status(QUARTER)}, arguments.times
+    )
+    print_result(
+        {"machine": describe_machine(), "slowness": measure_slowdown(), "seconds": compare_medians(measurements, FREE)},
+        arguments.json,
+    )
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

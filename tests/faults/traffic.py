@@ -1,6 +1,6 @@
-"""Visitors of a real Drupal: readers of its pages, and an editor who saves articles.
+"""Simulated visitors of a real Drupal: readers, and an editor who saves articles.
 
-Runs in the visitor's namespace until its standard input ends, then says what became of it, as JSON.
+It runs in the visitor's namespace until its standard input ends, and then prints the results as JSON.
 """
 
 import http.client
@@ -14,52 +14,50 @@ from urllib.parse import urlencode
 
 from tests.lab.nodes import VIP
 
-PATIENCE = 60.0  # seconds for an answer
+TIMEOUT = 60.0  # seconds for an answer
 CLOSED, BAD = 503, 500
-MORE = 200  # articles
+ARTICLE_COUNT = 200  # articles
 
 
 class Traffic:
-    """What was asked and answered: when each good answer came, those that were none, and the titles that were
-    acknowledged.
-    """
+    """The times of successful responses, the failed requests, and the titles of acknowledged articles."""
 
     def __init__(self) -> None:
-        """Nothing yet."""
+        """Start without any requests."""
         self.ended = threading.Event()
         self.good: list[float] = []
         self.closed: list[float] = []
         self.failed: dict[str, int] = {}
         self.asked = 0
         self.written: list[str] = []
-        self.since = int(time.time())  # in the titles: those of another run are none of this one's
+        self.since = int(time.time())  # makes this run's titles unique
         self.waited = 0.0  # seconds, the longest that a writer waited for an acknowledged write
 
     def read(self) -> None:
         """Read the front page and articles, one after the other."""
         while not self.ended.is_set():
-            path = "/" if random.random() < 0.5 else f"/node/{random.randint(1, MORE)}"  # noqa: S311 (as visitors do)
-            self._answered(self._ask("GET", path)[0])
+            path = "/" if random.random() < 0.5 else f"/node/{random.randint(1, ARTICLE_COUNT)}"  # noqa: S311 (as visitors do)
+            self._record_status(self._request("GET", path)[0])
             time.sleep(0.1)
 
     def write(self) -> None:
-        """Save an article a second, as an editor does; where the session is gone he logs in again."""
+        """Save one article a second, and log in again if the session is lost."""
         cookie, number = "", 0
         while not self.ended.is_set():
             begin = time.monotonic()
-            cookie = cookie or self._logged_in()
-            status, _, form = self._ask("GET", "/node/add/article", cookie=cookie)
+            cookie = cookie or self._log_in()
+            status, _, form = self._request("GET", "/node/add/article", cookie=cookie)
             tokens = dict(re.findall(r'name="(form_build_id|form_token)" value="([^"]+)"', form))
             if status == http.client.OK and len(tokens) == 2:
                 number += 1
-                words = {
+                fields = {
                     "title[0][value]": f"write-{self.since}-{number}",
                     "form_id": "node_article_form",
                     "op": "Save",
                     "status[value]": "1",
                     **tokens,
                 }
-                status, headers, _ = self._ask("POST", "/node/add/article", words, cookie)
+                status, headers, _ = self._request("POST", "/node/add/article", fields, cookie)
                 if status in (302, 303) and "/node/" in headers.get("location", ""):
                     self.written.append(f"write-{self.since}-{number}")
                     self.waited = max(self.waited, time.monotonic() - begin)
@@ -67,22 +65,22 @@ class Traffic:
                 cookie = ""
             time.sleep(1)
 
-    def _logged_in(self) -> str:
-        status, _, form = self._ask("GET", "/user/login")
-        found = re.search(r'name="form_build_id" value="([^"]+)"', form)
-        if status != http.client.OK or found is None:
+    def _log_in(self) -> str:
+        status, _, form = self._request("GET", "/user/login")
+        match = re.search(r'name="form_build_id" value="([^"]+)"', form)
+        if status != http.client.OK or match is None:
             return ""
-        words = {
+        fields = {
             "name": "writer",
             "pass": "writer",
-            "form_build_id": found[1],
+            "form_build_id": match[1],
             "form_id": "user_login_form",
             "op": "Log in",
         }
-        _, headers, _ = self._ask("POST", "/user/login", words)
+        _, headers, _ = self._request("POST", "/user/login", fields)
         return headers.get("set-cookie", "").partition(";")[0]
 
-    def _answered(self, status: int) -> None:
+    def _record_status(self, status: int) -> None:
         self.asked += 1
         if status == CLOSED:
             self.closed.append(time.monotonic())
@@ -91,25 +89,25 @@ class Traffic:
         else:
             self.good.append(time.monotonic())
 
-    def _ask(
-        self, method: str, path: str, words: dict[str, str] | None = None, cookie: str = ""
+    def _request(
+        self, method: str, path: str, fields: dict[str, str] | None = None, cookie: str = ""
     ) -> tuple[int, dict[str, str], str]:
         headers = {"Cookie": cookie} if cookie else {}
-        if words:
+        if fields:
             headers["Content-Type"] = "application/x-www-form-urlencoded"
-        connection = http.client.HTTPConnection(VIP, timeout=PATIENCE)
+        connection = http.client.HTTPConnection(VIP, timeout=TIMEOUT)
         try:
-            connection.request(method, path, urlencode(words) if words else None, headers)
-            answer = connection.getresponse()
-            text = answer.read().decode("utf-8", "replace")
-            return answer.status, {key.lower(): value for key, value in answer.getheaders()}, text
+            connection.request(method, path, urlencode(fields) if fields else None, headers)
+            response = connection.getresponse()
+            text = response.read().decode("utf-8", "replace")
+            return response.status, {key.lower(): value for key, value in response.getheaders()}, text
         except (OSError, http.client.HTTPException):
             return 0, {}, ""
         finally:
             connection.close()
 
     def summary(self) -> dict[str, object]:
-        """Return what became of it; seconds."""
+        """Return the results. Times are in seconds."""
         gaps = [after - before for before, after in zip(self.good, self.good[1:], strict=False)]
         return {
             "asked": self.asked,
@@ -126,12 +124,12 @@ def main() -> None:
     """Read and write until standard input ends."""
     traffic = Traffic()
     threads = [threading.Thread(target=work) for work in (traffic.read, traffic.read, traffic.write)]
-    for one in threads:
-        one.start()
+    for thread in threads:
+        thread.start()
     sys.stdin.read()
     traffic.ended.set()
-    for one in threads:
-        one.join()
+    for thread in threads:
+        thread.join()
     print(json.dumps(traffic.summary()))
 
 

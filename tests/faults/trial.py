@@ -1,6 +1,4 @@
-"""One run of one fault: strike, wait, mend, wait until all is whole again, look at everything; and repair what is
-not.
-"""
+"""One run of a fault: inject it, wait, repair it, wait until the cluster is healthy, and audit the result."""
 
 import subprocess
 import time
@@ -12,16 +10,16 @@ from lab import disk, limits, visitor
 from lab.layout import LabError
 from lab.patience import scale_timeout
 from tests.faults import measure, reach
-from tests.faults.acts import NotDoneError, Scene, nothing, wait
+from tests.faults.acts import NotDoneError, Scene, do_nothing, wait
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
-from tests.faults.scenarios import holder
-from tests.faults.site import Site, application
-from tests.faults.watch import Recorder, watching
+from tests.faults.scenarios import find_active_node
+from tests.faults.site import Site, get_application_options
+from tests.faults.watch import Recorder, record_nodes
 from tests.lab.nodes import ADDRESSES, pyinfra, unhealthy
 
 SETTLE = 5.0
-PATIENCE = 240.0
+RECOVERY_TIMEOUT = 240.0
 RETURN_WINDOW = 120.0  # seconds after a node returns
 _MISSED = "journalctl -q -u corosync -o short-monotonic --no-pager | grep 'A processor failed'"  # all share one clock
 _HEAL = "timeout 20 gluster --mode=script volume heal fs_ha statistics heal-count | grep '^Number of entries:'"
@@ -29,7 +27,7 @@ _HEAL = "timeout 20 gluster --mode=script volume heal fs_ha statistics heal-coun
 
 @dataclass
 class Moments:
-    """When what was done, on the machine's monotonic clock."""
+    """The times of a run's phases, on the monotonic clock."""
 
     struck: float = 0.0
     mended: float = 0.0
@@ -45,62 +43,66 @@ def run(fault: Fault, site: Site, failover: str, *, observe_return: bool = False
     With ``observe_return``, a fault that has ``measures_return`` runs until two minutes after the node's return.
     """
     fault = replace(fault, measures_return=fault.measures_return and observe_return)
-    wait(lambda: unhealthy() == "", PATIENCE, "whole before the fault", 1)
-    active = holder()
+    wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole before the fault", 1)
+    active = find_active_node()
     if active is None:
         raise NotDoneError("nobody, or more than one node, holds the virtual IP")
     node = active if fault.active else next(name for name in ADDRESSES if name != active)
     others = sorted((name for name in ADDRESSES if name != node), key=lambda name: name == active)
     deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
     scene = Scene(node, tuple(others), deploy)
-    if fault.prepare is not nothing:
+    if fault.prepare is not do_nothing:
         fault.prepare(scene)
-        wait(lambda: unhealthy() == "", PATIENCE, "whole when it was prepared", 1)
+        wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole when it was prepared", 1)
     moments = Moments()
-    with watching() as recorders, site.client() as requests:
+    with record_nodes() as recorders, site.client() as requests:
         time.sleep(SETTLE)
-        _play(fault, scene, moments)
+        _inject_and_repair(fault, scene, moments)
         window_end = moments.mended + RETURN_WINDOW if fault.measures_return else 0.0
         time.sleep(max(SETTLE, window_end - time.monotonic()))
         moments.stopped = time.monotonic()
-    result = _measured(fault, scene, moments, requests, recorders) | {"failover": failover, "said": moments.said}
-    return result if moments.whole is None else result | audited(site, moments.said)
+    result = _build_result(fault, scene, moments, requests, recorders) | {"failover": failover, "said": moments.said}
+    return result if moments.whole is None else result | run_audit(site, moments.said)
 
 
-def audited(site: Site, said: list[str]) -> dict[str, Any]:
-    """Return what the audit finds, beside what was ``said`` before it."""
-    found = audit(site.latest)
-    return {"missing": found.missing, "duplicates": found.duplicates, "audit": [*said, *found.sentences]}
+def run_audit(site: Site, status_findings: list[str]) -> dict[str, Any]:
+    """Return the audit's findings, after the earlier ``status_findings``."""
+    findings = audit(site.latest)
+    return {
+        "missing": findings.missing,
+        "duplicates": findings.duplicates,
+        "audit": [*status_findings, *findings.sentences],
+    }
 
 
-def _play(fault: Fault, scene: Scene, moments: Moments) -> None:
+def _inject_and_repair(fault: Fault, scene: Scene, moments: Moments) -> None:
     moments.struck = moments.mended = time.monotonic()
     try:
         fault.strike(scene)
         time.sleep(max(0.0, moments.struck + scale_timeout(fault.lasting) - time.monotonic()))
         if fault.says:
-            moments.said = unsaid(fault.says, *reach.status())
-        if fault.mend is not nothing:
+            moments.said = check_status_reports_fault(fault.says, *reach.status())
+        if fault.mend is not do_nothing:
             moments.mended = time.monotonic()
         fault.mend(scene)
-        wait(lambda: unhealthy() == "", PATIENCE, "whole", 0.5)
-        wait(_healed, fault.healing, "no file waits for healing", 0.5)
+        wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole", 0.5)
+        wait(_is_healed, fault.healing, "no file waits for healing", 0.5)
         moments.whole = time.monotonic()
     except (NotDoneError, LabError, OSError, subprocess.SubprocessError) as error:
         moments.why = f"{error}: {unhealthy()}"[:600]
 
 
-def unsaid(words: str, code: int, text: str) -> list[str]:
-    """Say so if the status, asked while the fault lasted, did not name it."""
+def check_status_reports_fault(expected: str, code: int, text: str) -> list[str]:
+    """Return a finding if the status, run during the fault, did not report it."""
     if code == 0:
         return ["while the fault lasted the status found all well"]
-    return [] if words in text else [f"while the fault lasted the status did not say {words!r}"]
+    return [] if expected in text else [f"while the fault lasted the status did not say {expected!r}"]
 
 
-def _measured(
+def _build_result(
     fault: Fault, scene: Scene, moments: Moments, requests: list[measure.Request], recorders: dict[str, Recorder]
 ) -> dict[str, Any]:
-    awake = {name: measure.without(one.held, one.still) for name, one in recorders.items()}
+    awake = {name: measure.subtract_spans(recorder.held, recorder.still) for name, recorder in recorders.items()}
     start, stop = moments.struck - SETTLE, moments.stopped
     return {
         "fault": fault.name,
@@ -114,36 +116,41 @@ def _measured(
             else None
         ),
         "whole_after_mend_s": None if moments.whole is None else round(moments.whole - moments.mended, 1),
-        "mended_after_s": None if fault.mend is nothing else round(moments.mended - moments.struck, 1),
-        "two_owners_s": round(measure.shared(awake), 2),
+        "mended_after_s": None if fault.mend is do_nothing else round(moments.mended - moments.struck, 1),
+        "two_owners_s": round(measure.compute_overlap(awake), 2),
         "two_owners_after_resume_s": round(
-            after(awake, [end for one in recorders.values() for _, end in one.still]), 2
+            compute_overlap_after_resume(awake, [end for recorder in recorders.values() for _, end in recorder.still]),
+            2,
         ),
-        "two_served_s": round(measure.two_served(requests), 2),
+        "two_served_s": round(measure.compute_dual_serving_time(requests), 2),
         "bound_s": fault.bound,
         "hands": fault.hands,
         "notes": scene.notes,
-        "series": measure.series(requests, moments.struck, start, stop),
+        "series": measure.count_per_second(requests, moments.struck, start, stop),
         "held_s": {
-            name: [[round(at - moments.struck, 2) for at in span] for span in one.held]
-            for name, one in recorders.items()
+            name: [[round(moment - moments.struck, 2) for moment in span] for span in recorder.held]
+            for name, recorder in recorders.items()
         },
-        "noticed_s": reach.each(ADDRESSES, lambda name: measure.noticed(reach.ask(name, _MISSED), moments.struck)),
+        "noticed_s": reach.map_nodes(
+            ADDRESSES, lambda name: measure.find_detection_time(reach.query_node(name, _MISSED), moments.struck)
+        ),
         "missing": {},
         "duplicates": 0,
         "audit": [],
     }
 
 
-def after(awake: dict[str, list[measure.Span]], resumed: list[float]) -> float:
-    """Return how long two held the virtual IP after the first was resumed; 0 where none was."""
+def compute_overlap_after_resume(awake: dict[str, list[measure.Span]], resumed: list[float]) -> float:
+    """Return how long two nodes had the virtual IP after the first resume, or 0 if no node was resumed."""
     if not resumed:
         return 0.0
-    return measure.shared({name: measure.without(ones, [(0.0, min(resumed))]) for name, ones in awake.items()})
+    return measure.compute_overlap(
+        {name: measure.subtract_spans(spans, [(0.0, min(resumed))]) for name, spans in awake.items()}
+    )
 
 
-def _healed() -> bool:
-    counts = reach.ask("nodoha", _HEAL)
+def _is_healed() -> bool:
+    counts = reach.query_node("nodoha", _HEAL)
     return bool(counts) and all(line.endswith(": 0") for line in counts.splitlines())
 
 
@@ -159,32 +166,29 @@ _RESTORE = (
 
 
 def repair(failover: str) -> str:
-    """Do everything that a person would: cables, power, daemons, the deploy.
-
-    Return what is still wrong, "" if nothing is.
-    """
+    """Restore cables, power and daemons, and deploy again if needed. Return the remaining problem, or ""."""
     visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
-        reach.verb("undrop", name)
+        reach.try_lab_command("undrop", name)
         with suppress(LabError):
             limits.limit_cpu(reach.BY_NAME[name], None)
-    reach.verb("up", seconds=600)
+    reach.try_lab_command("up", seconds=600)
     for _ in range(2):
-        reach.each(ADDRESSES, lambda name: reach.ask(name, _RESTORE, 120))
-        reach.ask("nodoha", "timeout 60 crm_resource --cleanup", 90)
-        if _becomes_whole():
+        reach.map_nodes(ADDRESSES, lambda name: reach.query_node(name, _RESTORE, 120))
+        reach.query_node("nodoha", "timeout 60 crm_resource --cleanup", 90)
+        if _wait_until_healthy():
             return ""
         for name in ADDRESSES:
-            reach.verb("cut", name)
+            reach.try_lab_command("cut", name)
             if reach.BY_NAME[name].limited_disk_mount.exists():
                 disk.repair_file_system(reach.BY_NAME[name])
-        reach.verb("up", seconds=600)
+        reach.try_lab_command("up", seconds=600)
     deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
-    pyinfra("deploy.py", "-y", *deploy, *application())
-    return "" if _becomes_whole() else unhealthy()
+    pyinfra("deploy.py", "-y", *deploy, *get_application_options())
+    return "" if _wait_until_healthy() else unhealthy()
 
 
-def _becomes_whole() -> bool:
+def _wait_until_healthy() -> bool:
     try:
         wait(lambda: unhealthy() == "", 120, "whole", 1)
     except NotDoneError:

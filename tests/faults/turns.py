@@ -1,6 +1,4 @@
-"""Contenders that are measured by turns, so that what else the machine does meets all of them; medians and ratios of
-it.
-"""
+"""Measure candidates in turn, so that background load affects them equally, and compare their medians."""
 
 import subprocess
 import sys
@@ -15,62 +13,66 @@ from lab.layout import LabError
 HERE = "this checkout"
 
 
-def by_turns(names: Sequence[str], times: int) -> Iterator[str]:
-    """Return each name ``times`` times; who comes first changes from round to round."""
+def rotate_names(names: Sequence[str], times: int) -> Iterator[str]:
+    """Yield each name ``times`` times, starting each round with the next name."""
     for turn in range(times):
         first = turn % len(names)
         yield from [*names[first:], *names[:first]]
 
 
-def measured(contenders: Mapping[str, Callable[[], float]], times: int, unit: str = "s") -> dict[str, list[float]]:
-    """Measure all contenders by turns, and say each result on standard error."""
-    found: dict[str, list[float]] = {name: [] for name in contenders}
-    for name in by_turns(list(contenders), times):
-        found[name].append(contenders[name]())
-        print(f"bench: {name}: {found[name][-1]} {unit}", file=sys.stderr, flush=True)
-    return found
+def measure_in_turn(
+    candidates: Mapping[str, Callable[[], float]], times: int, unit: str = "s"
+) -> dict[str, list[float]]:
+    """Measure all candidates in turn, and print each result to standard error."""
+    measurements: dict[str, list[float]] = {name: [] for name in candidates}
+    for name in rotate_names(list(candidates), times):
+        measurements[name].append(candidates[name]())
+        print(f"bench: {name}: {measurements[name][-1]} {unit}", file=sys.stderr, flush=True)
+    return measurements
 
 
-def compared(found: Mapping[str, Sequence[float]], yardstick: str) -> dict[str, Any]:
-    """Return each contender's median, and how many times the yardstick's that is."""
-    middle = {name: median(each) for name, each in found.items()}
-    base = middle[yardstick]
+def compare_medians(measurements: Mapping[str, Sequence[float]], baseline: str) -> dict[str, Any]:
+    """Return each candidate's median and its ratio to the baseline's."""
+    medians = {name: median(values) for name, values in measurements.items()}
+    base = medians[baseline]
     return {
-        "median": {name: round(value, 2) for name, value in middle.items()},
-        "ratio": {(
-f"{name} / {yardstick}"
-): round(value / base, 2) for name, value in middle.items() if name != yardstick and base},
-        "all": {name: list(each) for name, each in found.items()},
-    }  # fmt: skip
+        "median": {name: round(value, 2) for name, value in medians.items()},
+        "ratio": {
+            f"{name} / {baseline}": round(value / base, 2)
+            for name, value in medians.items()
+            if name != baseline and base
+        },
+        "all": {name: list(values) for name, values in measurements.items()},
+    }
 
 
-def slowness() -> float:
-    """Return how many times slower than the project's usual machine this one is now (lab/patience.py); below 1:
-    faster.
-    """
-    done = subprocess.run(
+def measure_slowdown() -> float:
+    """Return this machine's current slowdown against the reference machine (lab/patience.py). Below 1 is faster."""
+    result = subprocess.run(
         [sys.executable, "-m", "lab.patience"], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True
     )
-    return float(done.stdout)
+    return float(result.stdout)
 
 
-def checkout(path: Path) -> Path:
-    """Return another checkout of this project, ready to run: with its own virtual environment. Raises LabError."""
-    top = path.resolve()
-    lacking = [name for name in ("deploy.py", "inventory.py", "script/setup") if not (top / name).is_file()]
-    if lacking:
-        raise LabError(f"{path} is no checkout of this project: it has no {', '.join(lacking)}")
-    if top == ROOT:
+def prepare_checkout(path: Path) -> Path:
+    """Return the path of another checkout, and create its virtual environment if needed. Raises LabError."""
+    checkout_dir = path.resolve()
+    missing = [name for name in ("deploy.py", "inventory.py", "script/setup") if not (checkout_dir / name).is_file()]
+    if missing:
+        raise LabError(f"{path} is no checkout of this project: it has no {', '.join(missing)}")
+    if checkout_dir == ROOT:
         raise LabError(f"{path} is this checkout: name another one, e.g. of git worktree add /tmp/older TAG")
-    if not (top / ".venv/bin/pyinfra").exists():
-        done = subprocess.run([str(top / "script/setup"), "--no-lab"], cwd=top, stdout=sys.stderr, check=False)
-        if done.returncode != 0:
-            raise LabError(f"{top}/script/setup --no-lab failed with exit code {done.returncode}")
-    return top
+    if not (checkout_dir / ".venv/bin/pyinfra").exists():
+        result = subprocess.run(
+            [str(checkout_dir / "script/setup"), "--no-lab"], cwd=checkout_dir, stdout=sys.stderr, check=False
+        )
+        if result.returncode != 0:
+            raise LabError(f"{checkout_dir}/script/setup --no-lab failed with exit code {result.returncode}")
+    return checkout_dir
 
 
-def told_in_one_line(main: Callable[[], None]) -> int:
-    """Run a bench; return its exit code. What keeps it from a result is said without a traceback."""
+def run_benchmark(main: Callable[[], None]) -> int:
+    """Run a benchmark and return its exit code. Expected errors are printed without a traceback."""
     try:
         main()
     except (LabError, AssertionError, subprocess.SubprocessError) as error:

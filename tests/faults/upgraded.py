@@ -1,9 +1,9 @@
-"""A cluster that an older checkout has deployed gets this one: ``script/bench upgraded --against CHECKOUT``.
+"""Upgrade a cluster from an older checkout to this one: ``script/bench upgraded --against CHECKOUT``.
 
-The older one deploys, with the code on the volume, and makes a restore point. Then, under a client: this checkout's
-deploy, tasks/site.py that moves the code to the nodes' disks, and tasks/rollback.py. The old point comes back while the
-code is on the volume, and while it is on the disks. One JSON object: of each run its seconds and failed requests; files
-that the deploy moved; pages a second at each stage.
+The older checkout deploys with the code on the volume, and saves a restore point. While a client runs, this checkout
+then runs the deploy, tasks/site.py (which moves the code to the nodes' disks) and tasks/rollback.py. The old point is
+restored in both code locations. Prints one JSON object: each run's seconds and failed requests, the files that the
+deploy moved, and the page rate at each stage.
 """
 
 import argparse
@@ -20,20 +20,21 @@ from lab import visitor
 from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
 from tests.faults import measure
-from tests.faults.again import unchanging
-from tests.faults.course import save
-from tests.faults.first import release
+from tests.faults.again import time_unchanged_deploy
+from tests.faults.course import save_result
+from tests.faults.first import get_release_archive
 from tests.faults.points import TARGET, WITH
-from tests.faults.report import machine, told
+from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site
-from tests.faults.static import asking, session
-from tests.faults.turns import checkout, measured, slowness, told_in_one_line
+from tests.faults.static import build_ab_runner, get_session_cookie
+from tests.faults.turns import measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import ADDRESSES, DOCROOT, holder, lab, on, whole
 from tests.lab.restorepoints import CONFIRM
 
 LOCAL = ("--data", "site_code=local")
 MARK = f"{DOCROOT}/sites/default/files/upgraded.txt"
-# Of the brick: a file that is renamed, or written anew, has another line. Not what visitors and restore points write.
+# Lists the brick's files with their inodes, so a renamed or rewritten file changes its line. Uploads and backups are
+# excluded.
 FILES = (
     "cd /gluster; find . \\( -name .glusterfs -o -name .webha-backup -o -path ./sites/default/files \\) -prune -o "
     "-printf '%i %p\\n'"
@@ -42,57 +43,61 @@ SECONDS, CLIENTS = 5, 4
 
 
 def take_secrets(other: Path) -> None:
-    """Give this checkout the secrets of the older one, as docs/install.md says. Raises LabError where it has others."""
-    ours, theirs = ROOT / "secrets", other / "secrets"
-    if ours.exists() and filecmp.dircmp(ours, theirs).diff_files:
-        raise LabError(f"{ours} is another cluster's: move it away, and go on with --deployed")
-    shutil.copytree(theirs, ours, dirs_exist_ok=True)
+    """Copy the older checkout's secrets, as docs/install.md says. Raise LabError if this one has others."""
+    own_secrets, older_secrets = ROOT / "secrets", other / "secrets"
+    if own_secrets.exists() and filecmp.dircmp(own_secrets, older_secrets).diff_files:
+        raise LabError(f"{own_secrets} is another cluster's: move it away, and go on with --deployed")
+    shutil.copytree(older_secrets, own_secrets, dirs_exist_ok=True)
 
 
-def pages(times: int) -> dict[str, Any]:
-    """Return pages a second, for strangers and for somebody who is logged in: medians, after a round that does not
-    count.
-    """
-    server, cookie = holder(), session()
+def measure_page_rates(times: int) -> dict[str, Any]:
+    """Return the median page rates for anonymous and logged-in visitors, after a warm-up round."""
+    server, cookie = holder(), get_session_cookie()
     if cookie is None:
         return {}  # the stand-in's pages say nothing of Drupal's
-    ask = partial(asking, next(name for name in ADDRESSES if name != server), "/", SECONDS, CLIENTS)
-    found = measured({"anonymous": ask(), "logged in": ask(cookie)}, times + 1, "a second")
-    return {"slowness": slowness(), **{name: median(each[1:]) for name, each in found.items()}}
+    build_runner = partial(build_ab_runner, next(name for name in ADDRESSES if name != server), "/", SECONDS, CLIENTS)
+    measurements = measure_in_turn(
+        {"anonymous": build_runner(), "logged in": build_runner(cookie)}, times + 1, "a second"
+    )
+    return {"slowness": measure_slowdown(), **{name: median(values[1:]) for name, values in measurements.items()}}
 
 
-def code_on() -> str:
-    """Return where the code lies that runs."""
+def find_code_location() -> str:
+    """Return where the running code is stored."""
     return "volume" if on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT) else "disks"
 
 
-def visited(site: Site, *words: str) -> dict[str, Any]:
-    """Run a task of this checkout while a client reads and writes; return what that saw."""
+def run_with_client(site: Site, *arguments: str) -> dict[str, Any]:
+    """Run a task of this checkout while a client reads and writes, and return the client's figures."""
     with site.client() as requests:
-        seconds, _ = time_pyinfra_run(*words, "-y")
+        seconds, _ = time_pyinfra_run(*arguments, "-y")
     whole()
-    seen = measure.summary(requests, requests[0].begin, requests[-1].begin)
-    return {"seconds": seconds, "code_on": code_on(), **{key: seen[key] for key in ("requests", "errors", "gap_s")}}
+    figures = measure.summary(requests, requests[0].begin, requests[-1].begin)
+    return {
+        "seconds": seconds,
+        "code_on": find_code_location(),
+        **{key: figures[key] for key in ("requests", "errors", "gap_s")},
+    }
 
 
-def restored(point: str) -> dict[str, Any]:
-    """Spoil an upload and a table, and have the older checkout's point bring both back.
-
-    Raises LabError where it does not.
-    """
-    before = code_on()
+def restore_old_point(point: str) -> dict[str, Any]:
+    """Damage an upload and a table, and restore the older checkout's point. Raise LabError unless both are restored."""
+    before = find_code_location()
     on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
     seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
     whole()
-    found = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
-    if found.split() != ["before", "1"]:
-        raise LabError(f"after the restore an upload and a table are {found.split()}, not as in the point")
-    return {"seconds": seconds, "code_was_on": before, "code_on": code_on()}
+    output = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
+    if output.split() != ["before", "1"]:
+        raise LabError(f"after the restore an upload and a table are {output.split()}, not as in the point")
+    return {"seconds": seconds, "code_was_on": before, "code_on": find_code_location()}
 
 
-def older(other: Path, times: int) -> dict[str, Any]:
+def measure_older_checkout(other: Path, times: int) -> dict[str, Any]:
     """Measure the older checkout's cluster, and have it make a restore point."""
-    result = {"pages_per_s": pages(times), "second_run_s": median(unchanging(other) for _ in range(times))}
+    result = {
+        "pages_per_s": measure_page_rates(times),
+        "second_run_s": median(time_unchanged_deploy(other) for _ in range(times)),
+    }
     on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}; echo before > {MARK}")
     on("nodoha", "mariadb drupal -e 'CREATE OR REPLACE TABLE upgraded (id INT PRIMARY KEY) SELECT 1 AS id'")
     time_pyinfra_run("tasks/backup.py", "-y", *WITH, checkout=other)
@@ -100,12 +105,10 @@ def older(other: Path, times: int) -> dict[str, Any]:
     return result | {"point": on("nodoha", f"ls {TARGET}/snapshots")[:8]}
 
 
-def upgraded(site: Site) -> dict[str, Any]:
-    """Deploy with this checkout; return what the client saw, which files are not as they were, and what a second run
-    changes.
-    """
+def deploy_this_checkout(site: Site) -> dict[str, Any]:
+    """Deploy with this checkout. Return the client's figures, the moved files, and the changes of a second run."""
     before = set(on("nodoha", FILES).splitlines())
-    result = visited(site, "deploy.py")
+    result = run_with_client(site, "deploy.py")
     moved = sorted(line.partition(" ")[2] for line in before - set(on("nodoha", FILES).splitlines()))
     return result | {"files": len(before), "moved": moved, "second_run": time_pyinfra_run("deploy.py", "-y")[1]}
 
@@ -117,25 +120,25 @@ def main() -> None:
     parser.add_argument("--deployed", action="store_true", help="it has deployed the lab already")
     parser.add_argument("--times", type=int, default=3, help="rounds of pages, and second runs")
     parser.add_argument("--json", type=Path, help="keep the result there, from the first part on")
-    given = parser.parse_args()
-    other, site = checkout(given.against), Site()
-    result: dict[str, Any] = {"machine": machine(), "release": release().name}
-    if not given.deployed:
+    arguments = parser.parse_args()
+    other, site = prepare_checkout(arguments.against), Site()
+    result: dict[str, Any] = {"machine": describe_machine(), "release": get_release_archive().name}
+    if not arguments.deployed:
         lab("up", timeout=1800)
         lab("reset", timeout=900)
         time_pyinfra_run("deploy.py", "-y", checkout=other)
     whole()
     take_secrets(other)
     stages: dict[str, Callable[[], dict[str, Any]]] = {
-        "older": lambda: older(other, given.times),
-        "deploy": lambda: upgraded(site),
-        "pages_per_s_from_the_volume": lambda: pages(given.times),
-        "restore_on_the_volume": lambda: restored(result["older"]["point"]),
-        "update_to_the_disks": lambda: visited(site, "tasks/site.py", *LOCAL),
-        "pages_per_s_from_the_disks": lambda: pages(given.times),
-        "rollback": lambda: visited(site, "tasks/rollback.py"),
-        "update_again": lambda: visited(site, "tasks/site.py", *LOCAL),
-        "restore_on_the_disks": lambda: restored(result["older"]["point"]),
+        "older": lambda: measure_older_checkout(other, arguments.times),
+        "deploy": lambda: deploy_this_checkout(site),
+        "pages_per_s_from_the_volume": lambda: measure_page_rates(arguments.times),
+        "restore_on_the_volume": lambda: restore_old_point(result["older"]["point"]),
+        "update_to_the_disks": lambda: run_with_client(site, "tasks/site.py", *LOCAL),
+        "pages_per_s_from_the_disks": lambda: measure_page_rates(arguments.times),
+        "rollback": lambda: run_with_client(site, "tasks/rollback.py"),
+        "update_again": lambda: run_with_client(site, "tasks/site.py", *LOCAL),
+        "restore_on_the_disks": lambda: restore_old_point(result["older"]["point"]),
     }
     visitor.connect_guest()
     try:
@@ -143,13 +146,13 @@ def main() -> None:
         for name, stage in stages.items():
             result[name] = stage()
             print(f"bench: {name}: {result[name]}", file=sys.stderr, flush=True)
-            if given.json:
-                save(given.json, result)
+            if arguments.json:
+                save_result(arguments.json, result)
     finally:
         site.clear()
         visitor.remove_guest()
-    told(result, None)
+    print_result(result, None)
 
 
 if __name__ == "__main__":
-    sys.exit(told_in_one_line(main))
+    sys.exit(run_benchmark(main))

@@ -1,8 +1,7 @@
-"""Which release answers, and for how long: asked through the virtual IP ten times a second, from the visitor's
-namespace, until standard input ends.
+"""Poll which release is served through the virtual IP, ten times a second, until standard input ends.
 
-Each node's PHP says which code it runs (a page of ours at the docroot's top). Prints JSON: the releases one after the
-other, with seconds.
+It runs in the visitor's namespace and requests a test page that prints Drupal's version. Prints JSON: the sequence of
+releases, with the seconds of each.
 """
 
 import http.client
@@ -17,13 +16,13 @@ from typing import Any
 from tests.lab.nodes import DOCROOT, VIP, on
 
 PAGE = "webha-version.php"
-SOON = 2.0  # seconds: what is served for less, between others, is a mixture
+MIN_PERIOD = 2.0  # seconds; a shorter period between two others counts as mixed versions
 TEXT = "<?php require __DIR__ . '/core/lib/Drupal.php'; header('Cache-Control: no-store'); echo Drupal::VERSION;"
 
 
 @contextmanager
-def page() -> Iterator[None]:
-    """Have the page at the docroot's top."""
+def install_version_page() -> Iterator[None]:
+    """Install the version page in the docroot during the block."""
     on("nodoha", f"cat > {DOCROOT}/{PAGE} <<'END'\n{TEXT}\nEND")
     try:
         yield
@@ -31,44 +30,44 @@ def page() -> Iterator[None]:
         on("nodoha", f"rm -f {DOCROOT}/{PAGE}")
 
 
-def runs(seen: Sequence[tuple[float, str]]) -> list[tuple[str, float]]:
-    """Return what answered, one after the other, with the seconds from its first to its last answer.
+def group_by_version(responses: Sequence[tuple[float, str]]) -> list[tuple[str, float]]:
+    """Return the sequence of served versions, each with the seconds from its first to its last response.
 
-    Answers that were none are left out.
+    Failed requests are ignored.
     """
-    found: list[tuple[str, float, float]] = []
-    for at, version in seen:
+    periods: list[tuple[str, float, float]] = []
+    for moment, version in responses:
         if not version:
             continue
-        if found and found[-1][0] == version:
-            found[-1] = (version, found[-1][1], at)
+        if periods and periods[-1][0] == version:
+            periods[-1] = (version, periods[-1][1], moment)
         else:
-            found.append((version, at, at))
-    return [(version, round(last - first, 2)) for version, first, last in found]
+            periods.append((version, moment, moment))
+    return [(version, round(last - first, 2)) for version, first, last in periods]
 
 
-def mixed(found: Sequence[tuple[str, float]]) -> list[tuple[str, float]]:
-    """Return what answered in passing, between two others."""
-    return [one for one in found[1:-1] if one[1] < SOON]
+def find_mixed_periods(periods: Sequence[tuple[str, float]]) -> list[tuple[str, float]]:
+    """Return the versions that were served only briefly between two others."""
+    return [period for period in periods[1:-1] if period[1] < MIN_PERIOD]
 
 
-def ask() -> str:
-    """Return the version that answers; empty: none did."""
+def request_version() -> str:
+    """Return the served version, or "" if the request fails."""
     connection = http.client.HTTPConnection(VIP, timeout=2)
     try:
         connection.request("GET", f"/{PAGE}")
-        answer = connection.getresponse()
-        said = answer.read(40).decode("ascii", "replace")
+        response = connection.getresponse()
+        body = response.read(40).decode("ascii", "replace")
     except (OSError, http.client.HTTPException):
         return ""
     else:
-        return said if answer.status == http.client.OK else ""
+        return body if response.status == http.client.OK else ""
     finally:
         connection.close()
 
 
 def main() -> dict[str, Any]:
-    """Ask until standard input ends."""
+    """Poll until standard input ends."""
     ended = threading.Event()
 
     def wait() -> None:
@@ -76,11 +75,11 @@ def main() -> dict[str, Any]:
         ended.set()
 
     threading.Thread(target=wait, daemon=True).start()
-    seen = []
+    responses = []
     while not ended.wait(0.1):
-        seen.append((time.monotonic(), ask()))
-    found = runs(seen)
-    return {"served": found, "mixed": mixed(found)}
+        responses.append((time.monotonic(), request_version()))
+    periods = group_by_version(responses)
+    return {"served": periods, "mixed": find_mixed_periods(periods)}
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
-"""Who holds the virtual IP, and who stands still, read from outside the nodes every 20 ms: no node can hide it or be
-late.
+"""Sample every 20 ms, from outside the nodes, which node has the virtual IP and which is paused.
 
-All namespaces share one kernel and one clock. A thread per node enters the node's network namespace; a node that is
-switched off loses its namespace, one that boots has a new one.
+All namespaces share one kernel and one clock. One thread per node enters the node's network namespace. A node loses its
+namespace when it is powered off, and gets a new one when it boots.
 """
 
 import ctypes
@@ -20,16 +19,16 @@ from tests.faults.measure import Span
 from tests.faults.reach import BY_NAME
 from tests.lab.nodes import get_active_address
 
-EVERY = 0.02
+INTERVAL = 0.02
 _CLONE_NEWNET = 0x40000000
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Recorder(threading.Thread):
-    """Follows one node until it is told to stop; ``held`` and ``still`` are what it saw."""
+    """Samples one node until stopped. ``held`` has the spans with the virtual IP, and ``still`` the paused spans."""
 
     def __init__(self, name: str, stop: threading.Event) -> None:
-        """Say whom to follow; ``start()`` begins."""
+        """Prepare to sample the node ``name``. ``start()`` begins the sampling."""
         super().__init__(name=f"watch {name}", daemon=True)
         self.node, self.done = name, stop
         self.held: list[Span] = []
@@ -37,35 +36,35 @@ class Recorder(threading.Thread):
         self._namespace = Path("/run/netns") / name
         self._local = re.compile(rf"-- {re.escape(get_active_address())}\n\s+/32 host LOCAL")
         self._inside: int | None = None
-        self._every = scale_timeout(EVERY) if is_cpu_starved() else EVERY
+        self._every = scale_timeout(INTERVAL) if is_cpu_starved() else INTERVAL
         self._home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
 
     def run(self) -> None:
-        """Look, every 20 ms; less often on a starved machine."""
+        """Sample every 20 ms, or less often on a CPU-starved machine."""
         machine = power.get_machine_cgroup(BY_NAME[self.node])
-        before: dict[str, float | None] = {"held": None, "still": None}
+        started_at: dict[str, float | None] = {"held": None, "still": None}
         while not self.done.wait(self._every):
             now = time.monotonic()
-            for what, seen in (("held", self._holds()), ("still", machine.is_frozen())):
-                begun = before[what]
-                if seen and begun is None:
-                    before[what] = now
-                elif not seen and begun is not None:
-                    getattr(self, what).append((begun, now))
-                    before[what] = None
-        for what, begun in before.items():
+            for kind, is_true in (("held", self._holds()), ("still", machine.is_frozen())):
+                begun = started_at[kind]
+                if is_true and begun is None:
+                    started_at[kind] = now
+                elif not is_true and begun is not None:
+                    getattr(self, kind).append((begun, now))
+                    started_at[kind] = None
+        for kind, begun in started_at.items():
             if begun is not None:
-                getattr(self, what).append((begun, time.monotonic()))
+                getattr(self, kind).append((begun, time.monotonic()))
         os.close(self._home)
 
     def _holds(self) -> bool:
         try:
-            there = self._namespace.stat().st_ino
-            if there != self._inside:
+            inode = self._namespace.stat().st_ino
+            if inode != self._inside:
                 enter_network_namespace(self._namespace)
-                self._inside = there
+                self._inside = inode
             return bool(self._local.search(Path("/proc/thread-self/net/fib_trie").read_text()))
-        except OSError:  # off, or on its way there or back: a namespace that is still occupied would not go away
+        except OSError:  # the node is off or booting; leave its namespace so that it can be deleted
             if self._inside is not None:
                 _libc.setns(self._home, _CLONE_NEWNET)
                 self._inside = None
@@ -83,15 +82,15 @@ def enter_network_namespace(namespace: Path) -> None:
 
 
 @contextmanager
-def watching() -> Iterator[dict[str, Recorder]]:
-    """Follow all nodes; their spans are complete when it has ended."""
+def record_nodes() -> Iterator[dict[str, Recorder]]:
+    """Sample all nodes during the block. The spans are complete when it ends."""
     stop = threading.Event()
     recorders = {name: Recorder(name, stop) for name in BY_NAME}
-    for one in recorders.values():
-        one.start()
+    for recorder in recorders.values():
+        recorder.start()
     try:
         yield recorders
     finally:
         stop.set()
-        for one in recorders.values():
-            one.join(5)
+        for recorder in recorders.values():
+            recorder.join(5)

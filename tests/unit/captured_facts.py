@@ -1,4 +1,4 @@
-"""What the facts' commands printed on real nodes: captured/<suite>/<fact>.txt."""
+"""The output of the facts' commands, captured on real nodes: captured/<suite>/<fact>.txt."""
 
 from pathlib import Path
 
@@ -26,7 +26,7 @@ from webha.vip import facts as vip
 
 CAPTURED = Path(__file__).parent / "captured"
 CAPTURED_ON_VMS = CAPTURED.with_name("captured_on_vms")
-SUITES = sorted(one.name for one in CAPTURED.iterdir())
+SUITES = sorted(folder.name for folder in CAPTURED.iterdir())
 CONVERGED = [suite for suite in SUITES if not suite.endswith("-bare")]
 BARE = [suite for suite in SUITES if suite.endswith("-bare")]
 FACTS = {
@@ -44,7 +44,7 @@ FACTS = {
     "directories": (node.Directories, {"paths": ("/etc", "/nonexistent")}),
     "devices": (vip.VipDevices, {"vip": "10.0.0.250"}),
     "drupal": (drupal.SiteInstallation, {"root": "/var/www/html/drupal", "database": "drupal", "user": "drupal"}),
-    "exporters": (metrics.Exporters, {"units": tuple(one.unit for one in EXPORTERS)}),
+    "exporters": (metrics.Exporters, {"units": tuple(exporter.unit for exporter in EXPORTERS)}),
     "files": (node.Files, {"paths": ("/etc/hosts", "/nonexistent")}),
     "firewall": (firewall.FirewallState, {}),
     "galera": (galera.Galera, {}),

@@ -1,6 +1,6 @@
-"""pyinfra's command line patches the standard library (gevent): before anything that speaks TLS is imported.
+"""Import pyinfra's command line first, because it must patch the standard library (gevent) before ssl is imported.
 
-Drawn examples are the same ones each time, and few: a test that needs more says so, with its reason.
+Hypothesis draws a few examples, the same on every run. A test that needs more sets its own number.
 """
 
 import gc
@@ -16,13 +16,13 @@ settings.load_profile("unit")
 
 
 def pytest_collection_finish() -> None:
-    """Modules and tests stay to the end: the garbage collector need not go through them again and again."""
+    """Exempt the collected modules and tests from garbage collection, because they live until the end."""
     gc.freeze()
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _no_last_words():
-    """What the tests' runs would say at their end is no result of the tests: "Drupal is INSECURE", say."""
+def _discard_final_notes():
+    """Discard the runs' final notes, such as "Drupal is INSECURE", so that they are not printed at exit."""
     yield
     summary._notes.clear()
     summary._rows.clear()

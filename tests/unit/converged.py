@@ -1,6 +1,4 @@
-"""A converged cluster that answers as real nodes did, for whole runs over the fake connector: what was sent to which
-node, in order.
-"""
+"""A fake converged cluster for full runs. It replays output captured on real nodes and records each command."""
 
 import re
 import shlex
@@ -51,33 +49,33 @@ ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=T
 _FRAME = re.compile(r"@@webha-begin ([^']+)'")
 
 
-def _framed(**answers: str | tuple[str, int]) -> str:
+def _frame(**answers: str | tuple[str, int]) -> str:
     return frame_answers(answers)
 
 
 _FIXED = {
     ("distribution",): SYSTEM.format(release=13),
-    ("unit", "configured", "running"): _framed(
+    ("unit", "configured", "running"): _frame(
         unit="ActiveState=active\nUnitFileState=enabled", configured="a1", running="a1"
     ),
     tuple(RESOURCES): frame_answers(RESOURCES),
     tuple(NO_WEB_TIER): frame_answers(NO_WEB_TIER | {"deployed": ""}),  # the captured nodes run mod_php
     **{tuple(answers): frame_answers(answers) for answers in PLAIN_SITE},
-    ("grants",): _framed(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
-    ("paths",): _framed(paths=""),
-    ("vip network",): _framed(**{"vip network": "route 10.0.0.250 dev eth0\n2: eth0: <BROADCAST,UP>"}),
-    ("page",): _framed(page="200 hacloud"),
+    ("grants",): _frame(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
+    ("paths",): _frame(paths=""),
+    ("vip network",): _frame(**{"vip network": "route 10.0.0.250 dev eth0\n2: eth0: <BROADCAST,UP>"}),
+    ("page",): _frame(page="200 hacloud"),
 }
 
 
-def _directories(paths: tuple[str, ...]) -> str:
+def _describe_directories(paths: tuple[str, ...]) -> str:
     mode = "2775" if paths[0].startswith("/var/www") else "750"
-    return _framed(**dict.fromkeys(paths, f"{mode} www-data:www-data"), paths="\n".join(paths))
+    return _frame(**dict.fromkeys(paths, f"{mode} www-data:www-data"), paths="\n".join(paths))
 
 
 @cache
-def _captured() -> dict[tuple[str, ...], str]:
-    """The names of the questions of each fact to what a node said."""
+def _load_captures() -> dict[tuple[str, ...], str]:
+    """Map each fact's section names to its captured output."""
     return {
         tuple(_FRAME.findall(fact().command(**arguments))): text(SUITE, name)
         for name, (fact, arguments) in FACTS.items()
@@ -86,8 +84,8 @@ def _captured() -> dict[tuple[str, ...], str]:
 
 
 @cache
-def _of_no_program() -> dict[tuple[str, ...], str]:
-    """The same of facts that a node cannot tell before a deploy has installed the program that does."""
+def _load_bare_captures() -> dict[tuple[str, ...], str]:
+    """Map section names to a bare node's output, for facts whose program a deploy has yet to install."""
     facts = {name: FACTS[name] for name in ("account", "cib", "http", "pool")}
     return {
         tuple(_FRAME.findall(fact().command(**arguments))): text(BARE[0], name)
@@ -95,15 +93,16 @@ def _of_no_program() -> dict[tuple[str, ...], str]:
     }
 
 
-def _of_the_lock(command: str) -> str:
-    """Return what a node answers where ``command`` takes the lock or gives it back; else nothing."""
-    return next((said for said in (REPLY_ACQUIRED, REPLY_RELEASED) if f"\necho {said}\n" in command), "")
+def _get_lock_reply(command: str) -> str:
+    """Return a node's reply if ``command`` acquires or releases the lock, and an empty string otherwise."""
+    return next((reply for reply in (REPLY_ACQUIRED, REPLY_RELEASED) if f"\necho {reply}\n" in command), "")
 
 
 @dataclass
 class Cluster:
-    """What the nodes say. ``files``: (node, path) to what lies there; ``before``: called with the node and the text
-    before each command.
+    """The state of the fake nodes.
+
+    ``files`` maps (node, path) to a file. ``before`` is called with the node and the command before each command runs.
     """
 
     files: dict[tuple[str, str], File] = field(default_factory=dict)
@@ -117,86 +116,86 @@ class Cluster:
     secrets: TemporaryDirectory[str] = field(default_factory=TemporaryDirectory)  # the control machine's
 
     def forget(self) -> None:
-        """Be as it was when nothing had been asked."""
+        """Clear the recorded commands, the locks and the injected differences."""
         self.before, self.missing, self.absent, self.bare = lambda _name, _text: None, set(), set(), False
         self.sent.clear()
         self.locks.clear()
 
     def changes(self) -> list[str]:
-        """Return what was sent that is no question, and neither takes nor gives back the lock."""
-        return [text for _, text in self.sent if "webha-begin" not in text and not _of_the_lock(text)]
+        """Return the commands that were sent, except fact queries and lock commands."""
+        return [text for _, text in self.sent if "webha-begin" not in text and not _get_lock_reply(text)]
 
     def say(self, name: str, command: str) -> str:
-        """Return what the node ``name`` prints."""
+        """Return the output of ``command`` on the node ``name``."""
         if " xargs -P " in command:  # many at once: webha.ground.probe.build_batch_script
             words = shlex.split(command.partition("|| exit 1\n")[2].partition("\nls | ")[0])
-            said = {number: self.say(name, one) for one, number in zip(words[2::5], words[4::5], strict=True)}
-            return "".join(f"{number}.said:{line}\n" for number, text in said.items() for line in text.splitlines())
-        questions = tuple(_FRAME.findall(command))
-        played = {
+            output = {number: self.say(name, script) for script, number in zip(words[2::5], words[4::5], strict=True)}
+            return "".join(f"{number}.said:{line}\n" for number, text in output.items() for line in text.splitlines())
+        sections = tuple(_FRAME.findall(command))
+        handler = {
             ("lock", "journal"): self._runs,
             ("files", "paths"): self._files,
             ("packages", "audit", "block"): self._packages,
             ("units", "drop-ins"): self._units,
-        }.get(questions)
-        if said := _of_the_lock(command):
-            self.locks[name] = command.splitlines()[-1] if said == REPLY_ACQUIRED else ""
-            return said
+        }.get(sections)
+        if output := _get_lock_reply(command):
+            self.locks[name] = command.splitlines()[-1] if output == REPLY_ACQUIRED else ""
+            return output
         if INSTALL in command:
-            self.missing = {(node, one) for node, one in self.missing if node != name}
-        if self.bare and questions in _of_no_program():
-            return _of_no_program()[questions]
-        if played:
-            return played(name, command)
-        if questions and questions[0].startswith("/"):
-            return _directories(questions[:-1])
-        return _FIXED.get(questions) or self._as_captured(name, questions)
+            self.missing = {(node, package) for node, package in self.missing if node != name}
+        if self.bare and sections in _load_bare_captures():
+            return _load_bare_captures()[sections]
+        if handler:
+            return handler(name, command)
+        if sections and sections[0].startswith("/"):
+            return _describe_directories(sections[:-1])
+        return _FIXED.get(sections) or self._as_captured(name, sections)
 
     def _runs(self, name: str, _command: str) -> str:
-        return _framed(lock=self.locks[name], journal="") if self.locks.get(name) else RUNS
+        return _frame(lock=self.locks[name], journal="") if self.locks.get(name) else RUNS
 
-    def _as_captured(self, name: str, questions: tuple[str, ...]) -> str:
-        said = _captured().get(questions, "")
-        if questions[:1] == ("os",):
-            now = re.sub(r"(?<=begin clock\n)[0-9.]+", str(time.time()), said)
+    def _as_captured(self, name: str, sections: tuple[str, ...]) -> str:
+        output = _load_captures().get(sections, "")
+        if sections[:1] == ("os",):
+            now = re.sub(r"(?<=begin clock\n)[0-9.]+", str(time.time()), output)
             return now.replace(ADDRESSES[NAMES[0]], ADDRESSES[name])
-        if questions == ("hosts", "template"):
-            return said.replace(END_MARKER, f"{LOCAL_SITE_ADDRESS} www.gonzalonazareno.com\n{END_MARKER}")
-        if "pool" in questions:  # a node does not name itself among its peers
-            said = re.sub(rf"\b{name}\b(?=</hostname>)", NAMES[0], said)
-        if "privileges" in questions:
-            said = re.sub(r"\*[0-9A-F]{40}", hash_native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), said)
-        if "modules" in questions:
-            return said.replace("begin modules\n", "begin modules\nssl.load\n").replace(
+        if sections == ("hosts", "template"):
+            return output.replace(END_MARKER, f"{LOCAL_SITE_ADDRESS} www.gonzalonazareno.com\n{END_MARKER}")
+        if "pool" in sections:  # a node does not name itself among its peers
+            output = re.sub(rf"\b{name}\b(?=</hostname>)", NAMES[0], output)
+        if "privileges" in sections:
+            output = re.sub(r"\*[0-9A-F]{40}", hash_native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), output)
+        if "modules" in sections:
+            return output.replace("begin modules\n", "begin modules\nssl.load\n").replace(
                 "begin confs\n", "begin confs\nwebha-server.conf\n"
             )
-        if "in force" in questions and (rules := self.files.get((name, webha.firewall.state.RULES_FILE))):
+        if "in force" in sections and (rules := self.files.get((name, webha.firewall.state.RULES_FILE))):
             return re.sub(
                 r"(begin text\n).*?(\n*@@webha-end text)",
-                lambda one: f"{one[1]}{rules.content}\n{one[2]}",
-                said,
+                lambda match: f"{match[1]}{rules.content}\n{match[2]}",
+                output,
                 flags=re.DOTALL,
             )
-        if questions == ("cib",) and self.configuration:
-            return re.sub("<configuration>.*</configuration>", lambda _: self.configuration, said, flags=re.DOTALL)
-        if "certificates" in questions:  # of another authority than this run's
-            said = re.sub(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n", "", said, flags=re.DOTALL)
-        return said
+        if sections == ("cib",) and self.configuration:
+            return re.sub("<configuration>.*</configuration>", lambda _: self.configuration, output, flags=re.DOTALL)
+        if "certificates" in sections:  # they are signed by another run's CA
+            output = re.sub(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n", "", output, flags=re.DOTALL)
+        return output
 
     def _files(self, name: str, command: str) -> str:
         paths = shlex.split(re.search(r"for f in (.*?); do", command)[1])
-        said = []
+        entries = []
         for path in paths:
             file = None if (name, path) in self.absent else self.files.get((name, path))
-            said.append(
+            entries.append(
                 "absent" if file is None else f"{file.mode} {file.owner}\n{sha256(file.raw).hexdigest()}  -\nours"
             )
-        return _framed(files="\n".join(said), paths="\n".join(paths))
+        return _frame(files="\n".join(entries), paths="\n".join(paths))
 
     def _packages(self, name: str, command: str) -> str:
         names = shlex.split(re.search(r"Package}\\n' (.*?)\n", command)[1])
-        return _framed(
-            packages="\n".join(f"ii  {one}" for one in names if (name, one) not in self.missing),
+        return _frame(
+            packages="\n".join(f"ii  {package}" for package in names if (name, package) not in self.missing),
             audit="",
             block=("", 1),
         )
@@ -204,11 +203,11 @@ class Cluster:
     def _units(self, _name: str, command: str) -> str:
         names = shlex.split(re.search(r"DropInPaths -- (.*?)\n", command)[1])
         block = "Id={}\nLoadState=loaded\nActiveState=active\nUnitFileState=enabled\nNeedDaemonReload=no\nDropInPaths="
-        return _framed(units="\n\n".join(map(block.format, names)), **{"drop-ins": ""})
+        return _frame(units="\n\n".join(map(block.format, names)), **{"drop-ins": ""})
 
 
 class Node(FakeConnector):
-    """Asks its class's cluster."""
+    """A connector that gets its output from ``cluster``."""
 
     cluster: Cluster
 
@@ -216,61 +215,59 @@ class Node(FakeConnector):
         raw = command if isinstance(command, str) else f"{command.get_raw_value()}\n{given(command)}"
         self.cluster.before(self.host.name, raw)
         self.cluster.sent.append((self.host.name, raw))
-        said = self.cluster.say(self.host.name, raw)
-        return True, CommandOutput([OutputLine("stdout", line) for line in (*echo_marker(raw), *said.splitlines())])
+        output = self.cluster.say(self.host.name, raw)
+        return True, CommandOutput([OutputLine("stdout", line) for line in (*echo_marker(raw), *output.splitlines())])
 
 
 def learned() -> Cluster:
-    """Return a cluster that has all that a deploy brings."""
+    """Return a cluster that has everything that a deploy installs."""
     cluster = Cluster()
-    with _learning(cluster):
+    with _record_deployed_state(cluster):
         run(cluster)
     cluster.forget()
     return cluster
 
 
 @contextmanager
-def _learning(cluster: Cluster) -> Iterator[None]:
-    """Have the nodes hold whatever a run would place."""
+def _record_deployed_state(cluster: Cluster) -> Iterator[None]:
+    """Store on the fake nodes every file and CIB change that a run would write."""
 
-    def same(self: File, _state: Any) -> bool:
+    def record_existing(self: File, _state: Any) -> bool:
         cluster.files[pyinfra.host.name, self.path] = self
         return False
 
-    def noted(*arguments: Any) -> File:
+    def record_file(*arguments: Any) -> File:
         file = File(*arguments)
         cluster.files[pyinfra.host.name, file.path] = file
         return file
 
-    merged = webha.cluster.cib.merge_desired_objects
+    merge = webha.cluster.cib.merge_desired_objects
 
-    def kept(live: Any, wanted: Any) -> tuple[str, list[str]]:
-        cluster.configuration, _ = merged(live, wanted)
+    def record_cib(live: Any, desired: Any) -> tuple[str, list[str]]:
+        cluster.configuration, _ = merge(live, desired)
         return cluster.configuration, []
 
     with (
-        patch.object(File, "needs_update", same),
-        patch.object(webha.firewall.operations, "File", noted),
+        patch.object(File, "needs_update", record_existing),
+        patch.object(webha.firewall.operations, "File", record_file),
         patch.object(
             webha.site.installation,
             "build_write_if_absent_command",
-            lambda file: build_write_if_absent_command(noted(*astuple(file))),
+            lambda file: build_write_if_absent_command(record_file(*astuple(file))),
         ),
-        patch.object(webha.cluster.cib, "merge_desired_objects", kept),
+        patch.object(webha.cluster.cib, "merge_desired_objects", record_cib),
     ):
         yield
 
 
-class Beginnings(BaseStateCallback):
-    """Calls ``tell`` with the name of each operation as it begins on the nodes, when all that is asked before was
-    asked.
-    """
+class OperationStartCallback(BaseStateCallback):
+    """Calls ``callback`` with each operation's name when it starts on a node, after its facts have been read."""
 
-    def __init__(self, tell: Callable[[str], None]) -> None:
-        self.tell = tell
+    def __init__(self, callback: Callable[[str], None]) -> None:
+        self.callback = callback
 
     def operation_host_start(self, state: State, _host: Any, op_hash: str) -> None:
-        self.tell(next(iter(state.get_op_meta(op_hash).names)).rpartition("| ")[2])
+        self.callback(next(iter(state.get_op_meta(op_hash).names)).rpartition("| ")[2])
 
 
 def run(
@@ -281,15 +278,15 @@ def run(
     begins: Callable[[str], None] = lambda _name: None,
     **overrides: Any,
 ) -> State:
-    """Run a deploy file as ``pyinfra -y`` does; without ``yes`` its changes are looked for first."""
+    """Run a deploy file as ``pyinfra -y`` does. Without ``yes``, detect the changes first."""
     inventory = _inventory(ROOT, overrides, "", RUNS, control=True)
     for host in inventory:
         host.connector_cls = type("Node", (Node,), {"cluster": cluster})
     state = State(inventory, Config(), check_for_changes=not yes)
     state.cwd = str(ROOT)
-    state.callback_handlers.append(Beginnings(begins))
+    state.callback_handlers.append(OperationStartCallback(begins))
     contexts = [(ctx_state, state), (ctx_inventory, inventory), (ctx_config, state.config)]
-    before = [context.get() for context, _ in contexts]
+    previous_values = [context.get() for context, _ in contexts]
     for context, value in contexts:
         context.set(value)
     try:
@@ -305,13 +302,13 @@ def run(
             connect_all(state)
             state.set_stage(StateStage.Prepare)
             load_deploy_file(state, str(ROOT / file))
-            if not yes:  # and a person presses Enter
+            if not yes:  # as if the user confirmed
                 pyinfra_cli.cli.print_meta(state)
             state.set_stage(StateStage.Execute)
             run_ops(state)
             state.set_stage(StateStage.Disconnect)
             pyinfra_cli.cli.disconnect_all(state)
     finally:
-        for (context, _), value in zip(contexts, before, strict=True):
+        for (context, _), value in zip(contexts, previous_values, strict=True):
             context.set(value)
     return state

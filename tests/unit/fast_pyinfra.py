@@ -1,4 +1,4 @@
-"""pyinfra's questions about itself, answered at once: it asks them anew for each operation."""
+"""Speed up the introspection that pyinfra repeats for each operation."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -20,11 +20,10 @@ _executing = cache(get_execution_connectors)
 
 @contextmanager
 def quick() -> Iterator[None]:
-    """Answer pyinfra's questions about itself, which it asks for each operation, as the standard library does, but at
-    once.
+    """Replace pyinfra's introspection with cached or cheaper equivalents.
 
-    From a test's deep stack, ``inspect`` alone would take more time than all else together: it looks for the source of
-    each frame, of which pyinfra takes the file's name and the line.
+    On a test's deep stack, ``inspect`` alone would take most of the time. It reads the source of each frame, although
+    pyinfra uses only the file name and line number.
     """
     with ExitStack() as stack:
         for module, name, value in (

@@ -1,4 +1,4 @@
-"""pyinfra's Prepare of a deploy file for the default inventory, over the @fake connector: no host is reached."""
+"""Run pyinfra's Prepare stage for the default inventory over the @fake connector, without contacting any host."""
 
 import json
 import runpy
@@ -63,7 +63,7 @@ RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@web
 
 @dataclass
 class Plan:
-    """What would be run, in order, and what was rendered: host, template, values, text; each host's node.json."""
+    """The operations in order, the rendered templates (host, template, values, text), and each host's node.json."""
 
     operations: list[str] = field(default_factory=list)
     hosts: dict[str, set[str]] = field(default_factory=dict)
@@ -81,10 +81,10 @@ class MarkerEchoingConnector(FakeConnector):
 
 
 def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, control: bool) -> Inventory:
-    listed = runpy.run_path(str(root / "inventory.py"))["nodes"]
+    nodes = runpy.run_path(str(root / "inventory.py"))["nodes"]
     defaults = {k: v for k, v in runpy.run_path(str(root / "group_data/all.py")).items() if k[0] != "_"}
     defaults["drupal_feed"] = None  # no test asks drupal.org
-    defaults["drupal_archive"] = None  # nor takes what this machine's environment names
+    defaults["drupal_archive"] = None  # or uses this machine's WEBHA_DRUPAL_ARCHIVE
     defaults["drupal_releases"] = dict.fromkeys(
         ("12", "13"), ("https://d.org/drupal-11.4.14.tar.gz", f"md5:{'1' * 32}")
     )
@@ -97,10 +97,10 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                 "fake_delay_jitter": 0,
                 "fake_responses": {
                     "timeout -k 1 45 ": text(BARE[0], "belongings"),
-                    # What a bare node says of what a step would overwrite.
+                    # A bare node's output for the facts that look for existing data.
                     **{
-                        f"@@webha-begin {question}'": text(BARE[0], fact)
-                        for fact, question in (
+                        f"@@webha-begin {section}'": text(BARE[0], fact)
+                        for fact, section in (
                             ("galera", "grastate"),
                             ("cluster", "running key"),
                             ("gluster", "brick"),
@@ -120,7 +120,7 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                 },
             },
         )
-        for name, data in listed
+        for name, data in nodes
     ]
     groups = {"nodes": ([name for name, _ in hosts], {})}
     if control:
@@ -139,11 +139,11 @@ def prepare(
     plan = Plan()
     render = webha.ground.render.render
 
-    def recorded(template: str, **values: Any) -> str:
+    def record_render(template: str, **values: Any) -> str:
         plan.rendered.append((ctx_host.get().name, template, values, render(template, **values)))
         return plan.rendered[-1][3]
 
-    def noted(path: str, content: str | bytes) -> File:
+    def record_file(path: str, content: str | bytes) -> File:
         if path == NODE_VALUES_FILE:
             plan.values[ctx_host.get().name] = json.loads(content)
         return File(path, content)
@@ -153,7 +153,7 @@ def prepare(
     state = State(inventory, Config())
     state.cwd = str(root)
     contexts = [(ctx_state, state), (ctx_inventory, inventory), (ctx_config, state.config)]
-    before = [context.get() for context, _ in contexts]
+    previous_values = [context.get() for context, _ in contexts]
     for context, value in contexts:
         context.set(value)
     try:
@@ -162,12 +162,12 @@ def prepare(
             TemporaryDirectory() as secrets,
             patch.object(webha.secrets.keys, "SECRETS_DIR", Path(secrets)),
             patch.object(pyinfra, "is_cli", new=True),
-            patch.object(webha.ground.render, "render", recorded),
-            patch.object(webha.programs.values, "File", noted),
+            patch.object(webha.ground.render, "render", record_render),
+            patch.object(webha.programs.values, "File", record_file),
             patch.dict(webha.run.survey._collected_answers, clear=True),
             patch.object(
                 webha.run.prefetch, "defer_change_detection", return_value=False
-            ),  # each operation is judged at its call
+            ),  # evaluate each operation when it is called
             patch.dict(webha.secrets.rotation._stages_by_part, clear=True),
             patch.object(webha.run.summary, "add_final_note"),
             patch.object(webha.run.summary, "set_summary_rows"),
@@ -181,14 +181,14 @@ def prepare(
             for identity in state.get_op_order():
                 (name,) = state.get_op_meta(identity).names
                 plan.operations.append(name.rsplit("| ", 1)[-1])
-                plan.hosts[plan.operations[-1]] = {one.name for one in inventory if identity in state.ops[one]}
+                plan.hosts[plan.operations[-1]] = {host.name for host in inventory if identity in state.ops[host]}
     finally:
-        for (context, _), value in zip(contexts, before, strict=True):
+        for (context, _), value in zip(contexts, previous_values, strict=True):
             context.set(value)
     return plan
 
 
 @cache
 def planned(file: str, **overrides: Any) -> Plan:
-    """Return what :func:`prepare` does, once for all tests: they read it and change nothing of it."""
+    """Return the cached result of :func:`prepare`. Tests share it and must not modify it."""
     return prepare(file, **overrides)

@@ -21,7 +21,7 @@ ROOT = Path(__file__).parents[2]
 
 
 def given(command: StringCommand) -> str:
-    """What the command reads from its standard input, as pyinfra writes it."""
+    """Return the command's standard input, as pyinfra writes it."""
     stdin = command.connector_arguments.get("_stdin")
     lines = [] if stdin is None else [stdin] if isinstance(stdin, str) else stdin
     return "".join(line if line.endswith("\n") else f"{line}\n" for line in lines)
@@ -41,7 +41,7 @@ class Outcome:
 
     @property
     def texts(self) -> list[str]:
-        return [one.get_raw_value() for one in self.commands]
+        return [command.get_raw_value() for command in self.commands]
 
     @property
     def text(self) -> str:
@@ -49,7 +49,7 @@ class Outcome:
 
     @property
     def stdin(self) -> str:
-        return "\n".join(given(one).removesuffix("\n") for one in self.commands)
+        return "\n".join(given(command).removesuffix("\n") for command in self.commands)
 
     @property
     def refused(self) -> str | None:
@@ -60,13 +60,13 @@ class Outcome:
 
     @property
     def idle(self) -> bool:
-        """Whether it did nothing and said why."""
+        """Whether the operation did nothing and gave a reason."""
         return not self.commands and len(self.noops) == 1 and bool(self.noops[0])
 
 
 @dataclass
 class Host:
-    """What operations ask of pyinfra's host."""
+    """The part of pyinfra's host that operations use."""
 
     name: str
     facts: Mapping[type, Any]
@@ -75,7 +75,7 @@ class Host:
     data: SimpleNamespace = field(default_factory=SimpleNamespace)
 
     def get_fact(self, fact: type, **arguments: Any) -> Any:
-        fact().command(**arguments)  # the arguments are those that the fact takes
+        fact().command(**arguments)  # fails if the fact does not take these arguments
         self.asked.append((fact, arguments))
         return self.facts[fact]
 
@@ -89,23 +89,23 @@ def perform(
     on: str = NAMES[0],
     facts: Mapping[type, Any] | None = None,
     peers: Mapping[str, Any] | None = None,
-    **named: Any,
+    **keywords: Any,
 ) -> Outcome:
-    """Run an operation's generator to its end on a host whose facts are ``facts``; ``peers``: what everyone answers."""
+    """Run an operation's generator on a host whose facts are ``facts``. ``peers`` holds each node's fact value."""
     host = Host(on, facts or {})
-    before = ctx_host.get()
+    previous_host = ctx_host.get()
     ctx_host.set(host)
     module = sys.modules[operation._inner.__module__]
-    asked = (
+    patches = (
         {}
         if peers is None
         else {"get_fact_from_hosts": lambda _fact, names, **_arguments: {name: peers[name] for name in names}}
     )
     try:
-        with patch.multiple(module, **asked) if asked else nullcontext():
-            return Outcome(list(operation._inner(*arguments, **named)), host.noops)
+        with patch.multiple(module, **patches) if patches else nullcontext():
+            return Outcome(list(operation._inner(*arguments, **keywords)), host.noops)
     finally:
-        ctx_host.set(before)
+        ctx_host.set(previous_host)
 
 
 def execute(command: StringCommand, **arguments: Any) -> subprocess.CompletedProcess[str]:
@@ -122,7 +122,7 @@ def execute(command: StringCommand, **arguments: Any) -> subprocess.CompletedPro
 
 
 def fake_program(directory: Path, name: str, body: str) -> None:
-    """Put a shell script in the place of a node's program."""
+    """Write a shell script that stands in for a node's program."""
     directory.mkdir(exist_ok=True)
     path = directory / name
     path.write_text(f"#!/bin/sh\n{body}\n")

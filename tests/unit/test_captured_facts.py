@@ -1,4 +1,4 @@
-"""Every fact's typed value, from what its command printed on real nodes."""
+"""Each fact's parsed value, from output that was captured on real nodes."""
 
 import re
 
@@ -55,8 +55,10 @@ def test_grants_fact_fails_on_a_node_without_mariadb(suite):
 
 
 def test_grants_fact_is_empty_for_a_nonexistent_database_account():
-    said = "ERROR 1141 (42000) at line 1: No existe permiso definido para usuario 'www-data' en el servidor 'localhost'"
-    assert galera.AccountGrants().process(["@@webha-begin grants", said, "", "@@webha-end grants 1"]) == set()
+    output = (
+        "ERROR 1141 (42000) at line 1: No existe permiso definido para usuario 'www-data' en el servidor 'localhost'"
+    )
+    assert galera.AccountGrants().process(["@@webha-begin grants", output, "", "@@webha-end grants 1"]) == set()
 
 
 @on_converged
@@ -72,11 +74,11 @@ def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
     assert "cluster_name: hacloud" in peer.configuration
     assert peer.status.quorate
     assert peer.status.dc in ("nodoha", "nodoha2", "nodoha3")
-    assert [(one.name, one.online) for one in peer.status.nodes] == [
-        (n, True) for n in ("nodoha", "nodoha2", "nodoha3")
+    assert [(member.name, member.online) for member in peer.status.nodes] == [
+        (name, True) for name in ("nodoha", "nodoha2", "nodoha3")
     ]
-    assert {one.id for one in peer.status.resources} == {"HA_VIP", "WebServer"}
-    assert all((one.failed, one.blocked) == (False, False) for one in peer.status.resources)
+    assert {resource.id for resource in peer.status.resources} == {"HA_VIP", "WebServer"}
+    assert all((resource.failed, resource.blocked) == (False, False) for resource in peer.status.resources)
     assert len(peer.status.get_active_nodes("HA_VIP")) == 1
     assert peer.status.get_active_nodes("WebServer") == {"nodoha", "nodoha2", "nodoha3"}
 
@@ -120,12 +122,12 @@ def test_cib_fact_fails_on_a_node_without_pacemaker(suite):
 
 @on_converged
 def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
-    store = fact(suite, "gluster")
-    assert (store.installed, store.glusterd, store.brick) == (True, "active", "used")
-    assert (store.mounted, store.reachable, store.sealed) == ("fuse.glusterfs", True, True)
-    assert len(store.pool) == 2
-    assert all(peer.is_connected_member for peer in store.pool)
-    (volume,) = store.volumes
+    gluster = fact(suite, "gluster")
+    assert (gluster.installed, gluster.glusterd, gluster.brick) == (True, "active", "used")
+    assert (gluster.mounted, gluster.reachable, gluster.sealed) == ("fuse.glusterfs", True, True)
+    assert len(gluster.pool) == 2
+    assert all(peer.is_connected_member for peer in gluster.pool)
+    (volume,) = gluster.volumes
     assert (volume.name, volume.status, volume.replica) == ("fs_ha", "Started", 3)
     assert volume.bricks == ("nodoha:/gluster", "nodoha2:/gluster", "nodoha3:/gluster")
     assert volume.options["network.ping-timeout"] == "10"
@@ -133,9 +135,9 @@ def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
 
 @on_bare
 def test_gluster_fact_parses_a_node_without_glusterfs(suite):
-    store = fact(suite, "gluster")
-    assert (store.installed, store.pool, store.volumes, store.brick) == (False, None, None, "absent")
-    assert (store.mounted, store.reachable, store.sealed) == (None, False, None)
+    gluster = fact(suite, "gluster")
+    assert (gluster.installed, gluster.pool, gluster.volumes, gluster.brick) == (False, None, None, "absent")
+    assert (gluster.mounted, gluster.reachable, gluster.sealed) == (None, False, None)
 
 
 @on_converged
@@ -194,7 +196,8 @@ def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
 
 
 @pytest.mark.parametrize(
-    ("suite", "status"), [*((s, PageResponse(200, "hacloud")) for s in CONVERGED), *((s, None) for s in BARE)]
+    ("suite", "status"),
+    [*((suite, PageResponse(200, "hacloud")) for suite in CONVERGED), *((suite, None) for suite in BARE)],
 )
 def test_site_page_fact_returns_200_after_a_deploy_and_fails_before(suite, status):
     if status is None:
@@ -215,10 +218,10 @@ def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(
     assert machine.disk_mb > 3000
     assert "10.0.0.133" in machine.addresses
     assert machine.vip_holder is None
-    assert all(re.fullmatch("(..:){5}..", one) for one in machine.hardware)
-    held = {one.port: one.process for one in machine.listeners}
-    assert held[22] == "sshd"
-    assert held.get(3306) == (None if suite in BARE else "mariadbd")
+    assert all(re.fullmatch("(..:){5}..", mac) for mac in machine.hardware)
+    processes = {listener.port: listener.process for listener in machine.listeners}
+    assert processes[22] == "sshd"
+    assert processes.get(3306) == (None if suite in BARE else "mariadbd")
 
 
 @pytest.mark.parametrize("suite", SUITES)
@@ -230,8 +233,8 @@ def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
     assert files["/nonexistent"] == node.FileState(None, None, None)
     assert fact(suite, "directories") == {"/etc": "755 root:root", "/nonexistent": None}
     assert fact(suite, "packages") == node.PackageState(frozenset() if bare else frozenset({"corosync"}), False, False)
-    left = Leftovers((), ()) if bare else Leftovers(("corosync",), ())  # a folder of the package's is not ours
-    assert fact(suite, "remains") == left
+    leftovers = Leftovers((), ()) if bare else Leftovers(("corosync",), ())  # the package's folder is not managed
+    assert fact(suite, "remains") == leftovers
     belongings = fact(suite, "belongings")
     assert (
         find_foreign_data_problems(
@@ -256,9 +259,9 @@ def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_units_fact_marks_a_unit_stale_if_systemd_has_not_loaded_its_drop_in(suite):
-    read = "DropInPaths=/etc/systemd/system/corosync.service.d/webha.conf"
-    assert read in text(suite, "units")
-    units = node.Units().process(text(suite, "units").replace(read, "DropInPaths=").splitlines())
+    loaded_line = "DropInPaths=/etc/systemd/system/corosync.service.d/webha.conf"
+    assert loaded_line in text(suite, "units")
+    units = node.Units().process(text(suite, "units").replace(loaded_line, "DropInPaths=").splitlines())
     assert units["corosync.service"].stale
     assert not units["apache2.service"].stale
 
@@ -268,7 +271,7 @@ def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
     state = fact(suite, "firewall")
     assert find_firewall_problems(state, enabled=True) == []
     assert (state.ssh, state.others) == ((22,), ())
-    assert {one.port for one in state.listeners} >= {22, 80, 3306, 4567, 5405, 24007}
+    assert {listener.port for listener in state.listeners} >= {22, 80, 3306, 4567, 5405, 24007}
 
 
 @on_bare
@@ -276,13 +279,13 @@ def test_firewall_fact_parses_a_node_without_firewall_rules(suite):
     state = fact(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
     assert find_firewall_problems(state, enabled=False) == []
-    assert [(one.port, one.peer) for one in fact(suite, "connections")] == [(22, "10.0.0.1")]
+    assert [(connection.port, connection.peer) for connection in fact(suite, "connections")] == [(22, "10.0.0.1")]
 
 
 @on_converged
 def test_connections_fact_lists_only_cluster_peers_and_the_control_machine(suite):
     nodes = {"10.0.0.133", "10.0.0.134", "10.0.0.135"}
-    found = fact(suite, "connections")
-    assert {one.peer for one in found} >= nodes - {"10.0.0.133"}
-    assert {one.peer for one in found} <= nodes | {"10.0.0.1"}
-    assert {24007, 4567} & {port for one in found for port in (one.port, one.peer_port)}
+    connections = fact(suite, "connections")
+    assert {connection.peer for connection in connections} >= nodes - {"10.0.0.133"}
+    assert {connection.peer for connection in connections} <= nodes | {"10.0.0.1"}
+    assert {24007, 4567} & {port for connection in connections for port in (connection.port, connection.peer_port)}

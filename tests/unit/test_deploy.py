@@ -29,10 +29,10 @@ LAYERS = [
     "Fencing",
     "VIP",
 ]
-# reset needs a confirmation; guards and status only judge.
-# The last three need more than bare nodes: see tests/unit/replace and tests/unit/recover.
-OTHERS = ("reset", "guards", "status", "replace", "nodes", "recover")
-TASKS = sorted(one.stem for one in (ROOT / "tasks").glob("*.py") if one.stem not in OTHERS)
+# reset needs a confirmation, and guards and status only check. The last three need deployed nodes: see
+# tests/unit/replace and tests/unit/recover.
+EXCLUDED_TASKS = ("reset", "guards", "status", "replace", "nodes", "recover")
+TASKS = sorted(path.stem for path in (ROOT / "tasks").glob("*.py") if path.stem not in EXCLUDED_TASKS)
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +63,7 @@ def test_sample_deploy_output_in_the_docs_lists_every_operation(plan):
 
 
 @pytest.mark.parametrize(
-    ("first", "then"),
+    ("first", "second"),
     [
         ("Firewall: enabled at boot", "Packages: all steps' packages"),
         ("Packages: all steps' packages", "Galera: packages"),
@@ -103,9 +103,9 @@ def test_sample_deploy_output_in_the_docs_lists_every_operation(plan):
         ("VIP: Apache everywhere, address on one node", "VIP: site is reachable"),
     ],
 )
-def test_deploy_runs_each_operation_after_its_prerequisite(plan, first, then):
+def test_deploy_runs_each_operation_after_its_prerequisite(plan, first, second):
     last = len(plan.operations) - 1 - plan.operations[::-1].index(first)
-    assert last < plan.operations.index(then)
+    assert last < plan.operations.index(second)
 
 
 def test_every_deploy_operation_includes_all_nodes_so_they_stay_in_step(plan):
@@ -127,7 +127,7 @@ def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
 
 
 def test_openstack_operations_run_last_and_are_the_only_ones_on_the_control_machine():
-    """Operations of one host alone would run first: pyinfra orders by what hosts share."""
+    """pyinfra orders operations by the hosts that they share, so operations of a single host would run first."""
     plan = prepare("deploy.py", openstack_cloud="lab", openstack_security_group="webha")
     cloud = [name for name in plan.operations if name.startswith("Cloud: ")]
     assert [name for name, hosts in plan.hosts.items() if "@local" in hosts] == cloud
@@ -143,17 +143,17 @@ def test_openstack_task_fails_if_the_inventory_has_no_control_machine():
 
 def test_deploy_refuses_ubuntu_nodes_by_name_before_any_change():
     machine = text(BARE[0], "machine").replace("debian 13", "ubuntu 24.04")
-    with pytest.raises(PyinfraError, match="nothing was changed") as stopped:
+    with pytest.raises(PyinfraError, match="nothing was changed") as error:
         prepare("deploy.py", machine=machine)
-    assert all(f"{name}: runs ubuntu" in str(stopped.value) for name in NAMES)
+    assert all(f"{name}: runs ubuntu" in str(error.value) for name in NAMES)
 
 
 @pytest.mark.parametrize(
-    ("overrides", "words"), [({"vip": "10.0.1.250"}, "outside"), ({"vip": "10.0.0.133"}, "is the vip")]
+    ("overrides", "message"), [({"vip": "10.0.1.250"}, "outside"), ({"vip": "10.0.0.133"}, "is the vip")]
 )
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/vip.py"])
-def test_invalid_vip_stops_the_deploy_and_the_vip_task(file, overrides, words):
-    with pytest.raises(PyinfraError, match=words):
+def test_invalid_vip_stops_the_deploy_and_the_vip_task(file, overrides, message):
+    with pytest.raises(PyinfraError, match=message):
         prepare(file, **overrides)
 
 
@@ -165,10 +165,15 @@ def test_reset_is_refused_without_confirmation_or_with_an_unknown_layer(override
 
 def test_reset_removes_the_layers_from_top_to_bottom():
     names = prepare("tasks/reset.py", confirm="hacloud", openstack_cloud="lab").operations
-    at = next(number for number, name in enumerate(names) if name.endswith(": packages"))
-    layers = [layer for layer, _ in groupby(name.split()[1].rstrip(":") for name in names[:at] + names[at + 2 :])]
+    packages_index = next(number for number, name in enumerate(names) if name.endswith(": packages"))
+    layers = [
+        layer
+        for layer, _ in groupby(
+            name.split()[1].rstrip(":") for name in names[:packages_index] + names[packages_index + 2 :]
+        )
+    ]
     assert layers == list(reset.LAYERS)
-    assert names[at + 1] == "Reset galera: databases", "whose MariaDB stays, keeps his data"
+    assert names[packages_index + 1] == "Reset galera: databases", "whose MariaDB stays, keeps his data"
 
 
 def test_a_reset_of_one_layer_touches_no_other():
@@ -181,10 +186,11 @@ LOCKED = RUNS.replace("\n\n@@webha-end lock 3", f"\n{encoded(run().file_content)
 
 
 @pytest.mark.parametrize(
-    "task", ["deploy.py", "tasks/guards.py", "tasks/reset.py", *(f"tasks/{one}.py" for one in TASKS if one != "cloud")]
+    "task",
+    ["deploy.py", "tasks/guards.py", "tasks/reset.py", *(f"tasks/{task}.py" for task in TASKS if task != "cloud")],
 )
 def test_cluster_lock_of_another_run_blocks_the_deploy_and_every_node_task(task):
-    """OpenStack has its own; and nothing on a node is changed by it."""
+    """The OpenStack task is exempt, because it changes nothing on a node."""
     with pytest.raises(PyinfraError, match=r"nothing was changed on any node:\n    a run of ana@control from /srv/ha"):
         prepare(task, runs=LOCKED, confirm="hacloud", part="ca", database=DUMP, node=NAMES[0])
 

@@ -1,4 +1,4 @@
-"""The deploy files of examples/, prepared as somebody's own: their folders have none of the package's tasks."""
+"""The deploy files in examples/, planned as a user's project that contains none of the package's tasks."""
 
 import subprocess
 import sys
@@ -31,20 +31,20 @@ def test_galera_example_plans_the_same_operations_as_the_galera_task() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "galera")
     assert plan.operations == planned("tasks/galera.py").operations
     assert set().union(*plan.hosts.values()) == {"db1", "db2", "db3"}
-    (shown,) = {
+    (galera_cnf,) = {
         text
         for host, name, values, text in plan.rendered
         if name == "galera/galera.cnf.j2" and host == "db1" and values["encryption"] == "on"
     }
-    assert 'wsrep_cluster_name = "shop"' in shown
-    assert "gcomm://10.0.0.11,10.0.0.12,10.0.0.13" in shown
+    assert 'wsrep_cluster_name = "shop"' in galera_cnf
+    assert "gcomm://10.0.0.11,10.0.0.12,10.0.0.13" in galera_cnf
 
 
 def test_full_stack_example_is_the_standard_deploy_plus_one_custom_operation() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack")
-    own = plan.operations.index("Somewhere for our own reports")
-    assert plan.operations[own + 1].startswith("Fencing: ")
-    assert plan.operations[:own] + plan.operations[own + 1 :] == planned("deploy.py").operations
+    custom_index = plan.operations.index("Somewhere for our own reports")
+    assert plan.operations[custom_index + 1].startswith("Fencing: ")
+    assert plan.operations[:custom_index] + plan.operations[custom_index + 1 :] == planned("deploy.py").operations
 
 
 def test_full_stack_example_ends_with_the_openstack_step_if_a_cloud_is_configured() -> None:
@@ -57,10 +57,10 @@ def test_every_layer_package_offers_deploy_without_importing_pyinfra() -> None:
         f"import sys, webha\nfor one in {LAYERS}: __import__(f'webha.{{one}}'); assert callable(getattr(webha, "
         "one).deploy)\n"
     )
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", f"{program}assert 'pyinfra' not in sys.modules"],
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr

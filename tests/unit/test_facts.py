@@ -1,4 +1,4 @@
-"""Every fact against what its command printed on real nodes, and against that output cut off anywhere."""
+"""Every fact, tested with output captured on real nodes and with truncated copies of it."""
 
 import json
 import re
@@ -21,19 +21,20 @@ from webha.vip.facts import PublicLinkProblem
 from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, fact, text
 
 
-def all_facts():
-    """Every fact class that a layer defines."""
-    waiting, found = [Probe], set()
-    while waiting:
-        for one in waiting.pop().__subclasses__():
-            waiting.append(one)
-            if one.__module__.startswith("webha.") and one.__module__.endswith(".facts"):
-                found.add(one)
-    return found
+def list_fact_classes():
+    """Return every fact class that a layer defines."""
+    pending, classes = [Probe], set()
+    while pending:
+        for subclass in pending.pop().__subclasses__():
+            pending.append(subclass)
+            if subclass.__module__.startswith("webha.") and subclass.__module__.endswith(".facts"):
+                classes.add(subclass)
+    return classes
 
 
-# Places is made of answers that are captured for other facts; the others are our own programs' words, or none.
-ELSEWHERE = {WebConfiguration, NodeResources} | {
+# These have no capture of their own: ClusterMembership combines other facts' output, and the rest print nothing or the
+# output of this project's programs.
+FACTS_WITHOUT_CAPTURE = {WebConfiguration, NodeResources} | {
     HealthPage,
     ClusterMembership,
     PythonWorks,
@@ -53,20 +54,20 @@ def test_captured_command_output_exists_for_deployed_and_undeployed_nodes():
 
 @pytest.mark.parametrize("suite", SUITES)
 def test_every_fact_has_captured_output_from_real_nodes(suite):
-    assert {one.stem for one in (CAPTURED / suite).iterdir()} == set(FACTS)
-    assert all_facts() - ELSEWHERE == {one for one, _ in FACTS.values()}
+    assert {path.stem for path in (CAPTURED / suite).iterdir()} == set(FACTS)
+    assert list_fact_classes() - FACTS_WITHOUT_CAPTURE == {fact_class for fact_class, _ in FACTS.values()}
 
 
-@pytest.mark.parametrize("one", sorted(all_facts(), key=lambda one: one.__name__))
-def test_every_fact_defaults_to_none(one):
-    assert one.default() is None
-    assert one().default() is None
+@pytest.mark.parametrize("fact_class", sorted(list_fact_classes(), key=lambda cls: cls.__name__))
+def test_every_fact_defaults_to_none(fact_class):
+    assert fact_class.default() is None
+    assert fact_class().default() is None
 
 
 @pytest.mark.parametrize("name", FACTS)
 def test_every_fact_command_has_valid_shell_syntax(name):
-    one, arguments = FACTS[name]
-    command = one().command(**arguments)
+    fact_class, arguments = FACTS[name]
+    command = fact_class().command(**arguments)
     assert not isinstance(command, StringCommand)
     subprocess.run(["sh", "-n"], input=command, text=True, check=True)
 
@@ -74,29 +75,31 @@ def test_every_fact_command_has_valid_shell_syntax(name):
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
 def test_captured_output_has_every_section_that_the_fact_queries(suite, name):
-    one, arguments = FACTS[name]
-    asked = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", one().command(**arguments))  # not those of a probe inside
-    assert re.findall(r"^@@webha-begin (.+)$", text(suite, name), re.MULTILINE) == asked
+    fact_class, arguments = FACTS[name]
+    sections = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact_class().command(**arguments))  # skips nested probes
+    assert re.findall(r"^@@webha-begin (.+)$", text(suite, name), re.MULTILINE) == sections
 
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
 def test_truncated_fact_output_never_yields_a_value(suite, name):
-    whole = text(suite, name).rstrip("\n")
-    one = FACTS[name][0]()
-    ends = set(range(0, len(whole), max(1, len(whole) // 60)))
-    for mark in re.finditer(r"^(\|?)@@webha-(begin|end)\b.*", whole, re.MULTILINE):
+    output = text(suite, name).rstrip("\n")
+    parser = FACTS[name][0]()
+    ends = set(range(0, len(output), max(1, len(output) // 60)))
+    for mark in re.finditer(r"^(\|?)@@webha-(begin|end)\b.*", output, re.MULTILINE):
         ends |= {mark.start() - 1, mark.start(), mark.end() - 1, mark.end()}
-        if not mark[1]:  # of a part inside an answer, which is a fact of its own and cut there: the whole line alone
+        if not mark[1]:  # a nested probe's markers are cut only at line boundaries
             ends |= {
-                mark.start() + one for word in re.finditer(r"\S+", mark[0]) for one in (*word.span(), word.end() - 1)
+                mark.start() + offset
+                for word in re.finditer(r"\S+", mark[0])
+                for offset in (*word.span(), word.end() - 1)
             }
-    for end in sorted(end for end in ends if 0 <= end < len(whole)):
+    for end in sorted(end for end in ends if 0 <= end < len(output)):
         try:
-            value = one.process(whole[:end].splitlines())
+            value = parser.process(output[:end].splitlines())
         except FactProcessError:
             continue
-        assert value is None, whole[:end]
+        assert value is None, output[:end]
 
 
 @pytest.mark.parametrize("name", FACTS)
@@ -118,10 +121,10 @@ def test_every_fact_fails_on_empty_or_unrelated_output(name, output):
 
 
 @pytest.mark.parametrize(
-    ("name", "question"),
+    ("name", "section"),
     [
-        *(("galera", one) for one in ("unit", "grastate", "databases", "configured", "running")),
-        *(("cluster", one) for one in ("units", "key", "configuration")),
+        *(("galera", section) for section in ("unit", "grastate", "databases", "configured", "running")),
+        *(("cluster", section) for section in ("units", "key", "configuration")),
         ("cib", "cib"),
         ("directories", "/etc"),
         ("directories", "/nonexistent"),
@@ -130,14 +133,14 @@ def test_every_fact_fails_on_empty_or_unrelated_output(name, output):
         ("units", "units"),
     ],
 )
-@pytest.mark.parametrize("said", [True, False], ids=["said", "silent"])
+@pytest.mark.parametrize("has_output", [True, False], ids=["said", "silent"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(suite, name, question, said):
-    frame = f"@@webha-begin {re.escape(question)}\n(.*?)@@webha-end {re.escape(question)} 0"
+def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(suite, name, section, has_output):
+    frame = f"@@webha-begin {re.escape(section)}\n(.*?)@@webha-end {re.escape(section)} 0"
     broken, count = re.subn(
         frame,
-        lambda found: (
-            found[0].removesuffix("0") + "1" if said else f"@@webha-begin {question}\n@@webha-end {question} 1"
+        lambda match: (
+            match[0].removesuffix("0") + "1" if has_output else f"@@webha-begin {section}\n@@webha-end {section} 1"
         ),
         text(suite, name),
         flags=re.DOTALL,
@@ -147,15 +150,15 @@ def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(s
         FACTS[name][0]().process(broken.splitlines())
 
 
-@pytest.mark.parametrize("question", ["pool", "volumes"])
+@pytest.mark.parametrize("section", ["pool", "volumes"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_gluster_timeout_makes_peers_and_volumes_unknown_instead_of_empty(suite, question):
-    broken = text(suite, "gluster").replace(f"@@webha-end {question} 0", f"@@webha-end {question} 124")
-    assert getattr(FACTS["gluster"][0]().process(broken.splitlines()), question) is None
+def test_gluster_timeout_makes_peers_and_volumes_unknown_instead_of_empty(suite, section):
+    broken = text(suite, "gluster").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
+    assert getattr(FACTS["gluster"][0]().process(broken.splitlines()), section) is None
 
 
-@pytest.mark.parametrize("question", ["tables", "status"])
+@pytest.mark.parametrize("section", ["tables", "status"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_database_timeout_makes_the_sites_table_count_unknown_instead_of_zero(suite, question):
-    broken = text(suite, "drupal").replace(f"@@webha-end {question} 0", f"@@webha-end {question} 124")
+def test_database_timeout_makes_the_sites_table_count_unknown_instead_of_zero(suite, section):
+    broken = text(suite, "drupal").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
     assert FACTS["drupal"][0]().process(broken.splitlines()).tables is None

@@ -12,7 +12,7 @@ from .captured_facts import CAPTURED_ON_VMS, VM_FACTS
 MACHINES = sorted(folder.name for folder in CAPTURED_ON_VMS.iterdir())  # SUITE-KIND, or SUITE-KIND-bare
 BARE = [machine for machine in MACHINES if machine.endswith("-bare")]
 DEPLOYED = [machine for machine in MACHINES if machine not in BARE]
-# These ask a program that a bare machine does not have.
+# These facts run a program that a bare machine does not have.
 NEED_A_DEPLOY = {"account", "cib", "debts", "http", "pool", "release", "work"}
 
 
@@ -28,8 +28,8 @@ def parse(machine, name):
 @pytest.mark.parametrize("machine", MACHINES)
 def test_every_fact_parses_output_captured_on_virtual_machines(machine, name):
     fact, arguments = VM_FACTS[name]
-    asked = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact().command(**arguments))
-    assert re.findall(r"^@@webha-begin (.+)$", read_output(machine, name), re.MULTILINE) == asked, "capture it again"
+    sections = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact().command(**arguments))
+    assert re.findall(r"^@@webha-begin (.+)$", read_output(machine, name), re.MULTILINE) == sections, "capture it again"
     if machine in BARE and name in NEED_A_DEPLOY:
         with pytest.raises(FactProcessError, match=r"^cannot read "):
             parse(machine, name)

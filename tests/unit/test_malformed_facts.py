@@ -1,6 +1,4 @@
-"""Every fact fed with what no daemon promises: a value, or unknown in a sentence; never a traceback, never "nothing
-there".
-"""
+"""Given malformed output, a fact returns a value or fails with a message. It never crashes or reports absence."""
 
 import re
 from contextlib import suppress
@@ -12,87 +10,108 @@ from pyinfra.api.exceptions import FactProcessError
 
 from .captured_facts import CAPTURED, CONVERGED, FACTS, text
 
-modest = settings(
+limited_examples = settings(
     max_examples=200, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
 ERRORS = (
-    *("sh: 1: gluster: not found", "bash: mariadb: orden no encontrada", "Permiso denegado", (
-"timeout: no se pudo ejecutar la orden"
-)),
+    *(
+        "sh: 1: gluster: not found",
+        "bash: mariadb: orden no encontrada",
+        "Permiso denegado",
+        "timeout: no se pudo ejecutar la orden",
+    ),
     "System has not been booted with systemd as init system (PID 1). Can't operate.",
-    *((
-"ERROR 1698 (28000): Access denied for user 'root'@'localhost'"
-), "dpkg-query: Fehler: Datenbank gesperrt", "Último acceso: hoy"),
-    *("@@webha-begin unit", (
-"@@webha-end unit 0"
-), "@@webha-end x y", "@@webha-begin ", "|@@webha-begin os", "@@webha-end clock"),
-    *((
-"\x00\x01\x1b[31m\ufffd"
-), "", " ", "=", "\t", ": ", "<?xml version='1.0'?>", "<cib>", "{}", "null", "-1", "9" * 400, "nan", "a b c d e", "%"),
-)  # fmt: skip
+    *(
+        "ERROR 1698 (28000): Access denied for user 'root'@'localhost'",
+        "dpkg-query: Fehler: Datenbank gesperrt",
+        "Último acceso: hoy",
+    ),
+    *(
+        "@@webha-begin unit",
+        "@@webha-end unit 0",
+        "@@webha-end x y",
+        "@@webha-begin ",
+        "|@@webha-begin os",
+        "@@webha-end clock",
+    ),
+    *(
+        "\x00\x01\x1b[31m\ufffd",
+        "",
+        " ",
+        "=",
+        "\t",
+        ": ",
+        "<?xml version='1.0'?>",
+        "<cib>",
+        "{}",
+        "null",
+        "-1",
+        "9" * 400,
+        "nan",
+        "a b c d e",
+        "%",
+    ),
+)
 SEEDS = [(suite, name) for suite in CONVERGED for name in FACTS if (CAPTURED / suite / f"{name}.txt").exists()]
 
 
 @st.composite
-def outputs(draw):
-    """Draw a fact and what its command printed somewhere, with lines gone, doubled, replaced, cut, or of others
-    between.
-    """
+def corrupted_outputs(draw):
+    """Draw a fact and its captured output, with lines removed, doubled, replaced, truncated, inserted or joined."""
     suite, name = draw(st.sampled_from(SEEDS))
     lines = text(suite, name).splitlines()
     for _ in range(draw(st.integers(1, 4))):
-        at, to = sorted((draw(st.integers(0, len(lines))), draw(st.integers(0, len(lines)))))
-        to = min(to, at + draw(st.sampled_from([1, 1, 2, 30])))
-        other = draw(st.sampled_from(ERRORS) | st.text(max_size=8))
+        start, stop = sorted((draw(st.integers(0, len(lines))), draw(st.integers(0, len(lines)))))
+        stop = min(stop, start + draw(st.sampled_from([1, 1, 2, 30])))
+        noise = draw(st.sampled_from(ERRORS) | st.text(max_size=8))
         change = draw(st.sampled_from(["gone", "doubled", "replaced", "between", "cut", "glued"]))
         if change == "cut":
-            lines[at:] = [line[:2] for line in lines[at : at + 1]]
+            lines[start:] = [line[:2] for line in lines[start : start + 1]]
         else:
-            lines[at:to] = {
+            lines[start:stop] = {
                 "gone": [],
-                "doubled": lines[at:to] * 2,
-                "replaced": [other],
-                "between": [other, *lines[at:to]],
-                "glued": [" ".join(lines[at:to])],
+                "doubled": lines[start:stop] * 2,
+                "replaced": [noise],
+                "between": [noise, *lines[start:stop]],
+                "glued": [" ".join(lines[start:stop])],
             }[change]
     return name, lines
 
 
-@modest
-@given(outputs())
-def test_corrupted_command_output_never_crashes_a_fact_parser(drawn):
-    name, lines = drawn
+@limited_examples
+@given(corrupted_outputs())
+def test_corrupted_command_output_never_crashes_a_fact_parser(example):
+    name, lines = example
     with suppress(FactProcessError):
         FACTS[name][0]().process(lines)
 
 
-QUESTIONS = [
-    (name, question)
+SECTIONS = [
+    (name, section)
     for name in FACTS
-    if ("trixie", name) in SEEDS
-    and name not in ("status", "belongings")  # of parts, each of which may be unknown by itself
-    for question in re.findall(r"^@@webha-begin (.+)$", text("trixie", name), re.MULTILINE)
+    if ("trixie", name) in SEEDS and name not in ("status", "belongings")  # their parts can be unknown individually
+    for section in re.findall(r"^@@webha-begin (.+)$", text("trixie", name), re.MULTILINE)
 ]
 
 
-def ended(name, question, status, said):
-    frame = rf"^@@webha-begin {re.escape(question)}\n.*?^@@webha-end {re.escape(question)} \d+$"
-    new = f"@@webha-begin {question}\n{said}\n@@webha-end {question} {status}"
+def parse_with_exit_status(name, section, status, output):
+    frame = rf"^@@webha-begin {re.escape(section)}\n.*?^@@webha-end {re.escape(section)} \d+$"
+    new = f"@@webha-begin {section}\n{output}\n@@webha-end {section} {status}"
     broken, count = re.subn(frame, lambda _: new, text("trixie", name), flags=re.DOTALL | re.MULTILINE)
     assert count == 1
     return FACTS[name][0]().process(broken.splitlines())
 
 
-@pytest.mark.parametrize(("name", "question"), QUESTIONS)
-def test_unexpected_exit_status_of_any_command_fails_the_fact(name, question):
-    for status in {1, 2, 4, 124, 126, 127, 137} - set(FACTS[name][0].statuses.get(question, ())):
-        for said in ("", "sh: 1: orden no encontrada"):
-            with pytest.raises(FactProcessError, match=re.escape(question)):
-                ended(name, question, status, said)
+@pytest.mark.parametrize(("name", "section"), SECTIONS)
+def test_unexpected_exit_status_of_any_command_fails_the_fact(name, section):
+    for status in {1, 2, 4, 124, 126, 127, 137} - set(FACTS[name][0].statuses.get(section, ())):
+        for output in ("", "sh: 1: orden no encontrada"):
+            with pytest.raises(FactProcessError, match=re.escape(section)):
+                parse_with_exit_status(name, section, status, output)
 
 
 @pytest.mark.parametrize(
-    ("name", "question", "unknown"),
+    ("name", "section", "unknown"),
     [
         ("apache", "status", {"loaded_at": None}),
         ("apache", "unit", {"handed": None}),
@@ -110,13 +129,13 @@ def test_unexpected_exit_status_of_any_command_fails_the_fact(name, question):
     ],
 )
 @pytest.mark.parametrize("status", [1, 124, 127])
-def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, question, unknown, status):
-    value = ended(name, question, status, "sh: 1: orden no encontrada")
+def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, section, unknown, status):
+    value = parse_with_exit_status(name, section, status, "sh: 1: orden no encontrada")
     assert {key: getattr(value, key) for key in unknown} == unknown
 
 
 @pytest.mark.parametrize(
-    ("name", "question"),
+    ("name", "section"),
     [
         ("cluster", "units"),
         ("connections", "connections"),
@@ -130,19 +149,19 @@ def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, qu
         ("units", "units"),
     ],
 )
-def test_facts_ignore_a_stray_message_after_a_complete_list(name, question):
-    output, end = text("trixie", name), f"@@webha-end {question} "
+def test_facts_ignore_a_stray_message_after_a_complete_list(name, section):
+    output, end = text("trixie", name), f"@@webha-end {section} "
     with_message = output.replace(end, f"Failed to open a file of no interest\n{end}")
     assert FACTS[name][0]().process(with_message.splitlines()) == FACTS[name][0]().process(output.splitlines())
 
 
 def test_units_fact_fails_if_systemctl_prints_a_message_instead_of_units():
     with pytest.raises(FactProcessError, match="no answer from systemd"):
-        ended("units", "units", 0, "Running in chroot, ignoring command 'show'")
+        parse_with_exit_status("units", "units", 0, "Running in chroot, ignoring command 'show'")
 
 
 def test_site_fact_fails_on_a_mariadb_error_instead_of_reporting_no_site():
-    """A reset would leave it, a deploy would make it anew."""
-    for question in ("database", "made", "user"):
-        with pytest.raises(FactProcessError, match=question):
-            ended("drupal", question, 1, "ERROR 1044 (42000): Acceso denegado")
+    """Otherwise a reset would leave the site in place, and a deploy would install it again."""
+    for section in ("database", "made", "user"):
+        with pytest.raises(FactProcessError, match=section):
+            parse_with_exit_status("drupal", section, 1, "ERROR 1044 (42000): Acceso denegado")

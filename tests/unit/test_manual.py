@@ -1,6 +1,4 @@
-"""The manual's commands in their order, typed on a machine without nodes: the folder, the files and the tasks that
-they name are there.
-"""
+"""Run the manual's commands in order on a machine without nodes, to check that their folders, files and tasks exist."""
 
 import os
 import shutil
@@ -52,10 +50,12 @@ def test_every_command_in_the_manual_works_in_the_documented_order_and_folder(re
     reader.types("docs/install.md", "OpenStack", reader.folder)
     reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
     manual.brings_a_site(reader, lambda: None)
-    commands = [one for page in manual.PAGES for block in manual.blocks(page) for one in block]
-    unread = [str(one) for one in commands if one not in reader.seen]
+    commands = [command for page in manual.PAGES for block in manual.list_code_blocks(page) for command in block]
+    unread = [str(command) for command in commands if command not in reader.seen]
     assert unread == [], "tests/manual.py neither types these nor says why not"
-    assert [start for start in manual.LEFT_OUT if not any(one.text.startswith(start) for one in commands)] == []
+    assert [
+        start for start in manual.SKIPPED_COMMANDS if not any(command.text.startswith(start) for command in commands)
+    ] == []
 
 
 def test_failing_manual_command_is_reported_with_its_page_and_line(reader, tmp_path, monkeypatch):

@@ -1,5 +1,6 @@
-"""All nodes have an operation in common where pyinfra tells operations apart by their arguments, too
-(docs/decisions/0001-pyinfra-3.10.md).
+"""All nodes share each operation, even if pyinfra identifies operations by their arguments.
+
+See docs/decisions/0001-pyinfra-3.10.md.
 """
 
 import sys
@@ -16,23 +17,25 @@ from .stubs import NAMES
 
 
 def test_deploy_operations_have_the_same_arguments_on_every_node() -> None:
-    """Else each node would do the step in a turn of its own. What only the first node does needs no company."""
+    """Otherwise the nodes would run the step one after another. Operations for the first node only are exempt."""
     hosts: dict[str, set[str]] = {}
-    of_the_first = set()
+    first_node_only = set()
 
     def identity(position: list[Any]) -> str:
         call = sys._getframe(2).f_locals  # of pyinfra's wrapper around the operation that is being added
-        given = [_get_arg_value(one) for one in call["args"]]
-        named = {key: _get_arg_value(value) for key, value in call["kwargs"].items()}
-        found = make_hash([position, sorted(call["names"]), given, named])
-        shown = f"{found} {' '.join(call['names'])}"
-        hosts.setdefault(shown, set()).add(call["host"].name)
-        conditions = call["global_arguments"]["_if"]  # of a list all have to hold
+        positional = [_get_arg_value(argument) for argument in call["args"]]
+        keywords = {key: _get_arg_value(value) for key, value in call["kwargs"].items()}
+        digest = make_hash([position, sorted(call["names"]), positional, keywords])
+        label = f"{digest} {' '.join(call['names'])}"
+        hosts.setdefault(label, set()).add(call["host"].name)
+        conditions = call["global_arguments"]["_if"]  # all of a list must hold
         if context.is_first_node in (conditions if isinstance(conditions, list) else [conditions]):
-            of_the_first.add(shown)
-        return found
+            first_node_only.add(label)
+        return digest
 
     with patch.object(sys.modules[_get_arg_value.__module__], "make_hash", identity):
         prepare("deploy.py")
     assert len(hosts) > 50
-    assert [one for one, among in hosts.items() if among != set(NAMES) and one not in of_the_first] == []
+    assert [
+        operation for operation, names in hosts.items() if names != set(NAMES) and operation not in first_node_only
+    ] == []

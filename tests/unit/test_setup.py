@@ -1,6 +1,4 @@
-"""script/setup with a Python and a dpkg that only write down what they are asked: each command installs what it
-needs, once.
-"""
+"""script/setup installs what each mode needs, once. A fake Python and a fake dpkg record the calls."""
 
 import shutil
 import subprocess
@@ -9,7 +7,7 @@ import pytest
 
 from .stubs import ROOT
 
-# Makes a copy of itself where it is asked for an environment, and knows one package of each extra.
+# Copies itself when it creates a virtual environment, and reports one package for each extra.
 PYTHON = """#!/bin/sh
 case "$*" in
     "-m venv "*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
@@ -26,7 +24,7 @@ printf '%s=installed\\n' "$@"
 
 @pytest.fixture
 def setup(tmp_path):
-    """Run script/setup in a folder of its own; return what pip was asked to install, a line each time."""
+    """Run script/setup in a temporary folder, and return the arguments of each pip call."""
     (tmp_path / "script").mkdir()
     (tmp_path / "bin").mkdir()
     for name in ("script/setup", "pyproject.toml"):
@@ -34,18 +32,18 @@ def setup(tmp_path):
     for name, text in (("python3", PYTHON), ("dpkg-query", DPKG)):
         (tmp_path / "bin" / name).write_text(text)
         (tmp_path / "bin" / name).chmod(0o755)
-    asked = tmp_path / "asked"
-    environment = {"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "ASKED": str(asked), "WEBHA_PYTHON": "python3"}
+    pip_log = tmp_path / "asked"
+    environment = {"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "ASKED": str(pip_log), "WEBHA_PYTHON": "python3"}
 
     def run(*commands):
-        asked.write_text("")
-        running = [
-            subprocess.Popen([tmp_path / "script/setup", *words.split()], env=environment, stderr=subprocess.PIPE)
-            for words in commands
+        pip_log.write_text("")
+        processes = [
+            subprocess.Popen([tmp_path / "script/setup", *arguments.split()], env=environment, stderr=subprocess.PIPE)
+            for arguments in commands
         ]
-        said = [process.communicate()[1].decode() for process in running]
-        assert [process.returncode for process in running] == [0] * len(commands), said
-        return asked.read_text().replace(str(tmp_path), "HERE").splitlines()
+        errors = [process.communicate()[1].decode() for process in processes]
+        assert [process.returncode for process in processes] == [0] * len(commands), errors
+        return pip_log.read_text().replace(str(tmp_path), "HERE").splitlines()
 
     run.root = tmp_path
     return run
@@ -93,5 +91,5 @@ def test_setup_script_reinstalls_after_pyproject_changes(setup):
 
 
 def test_setup_script_refuses_an_unknown_option(setup):
-    done = subprocess.run([setup.root / "script/setup", "--labs"], capture_output=True, text=True, check=False)
-    assert (done.returncode, "--labs" in done.stderr) == (1, True)
+    result = subprocess.run([setup.root / "script/setup", "--labs"], capture_output=True, text=True, check=False)
+    assert (result.returncode, "--labs" in result.stderr) == (1, True)

@@ -1,4 +1,4 @@
-"""apache.loaded_at, guards.shortcomings' neighbours reset.plan and secrets: small modules, one file."""
+"""Tests of three small modules: Apache's start time, the reset plan, and secrets."""
 
 import os
 import stat
@@ -99,22 +99,22 @@ def test_secret_is_generated_once_and_then_reused(directory):
 
 
 def test_generated_secret_is_readable_only_by_its_owner(directory):
-    before = os.umask(0)
+    previous_umask = os.umask(0)
     try:
         secrets.get_or_create_secret("drupal_token", directory)
     finally:
-        os.umask(before)
+        os.umask(previous_umask)
     assert stat.S_IMODE((directory / "drupal_token").stat().st_mode) == 0o600
     assert stat.S_IMODE(directory.stat().st_mode) == 0o700
-    assert [one.name for one in directory.iterdir()] == ["drupal_token"]
+    assert [path.name for path in directory.iterdir()] == ["drupal_token"]
 
 
 def test_secret_from_the_environment_overrides_the_stored_one_without_replacing_it(directory, monkeypatch):
-    kept = secrets.get_or_create_secret("drupal_token", directory)
+    stored = secrets.get_or_create_secret("drupal_token", directory)
     monkeypatch.setenv("WEBHA_DRUPAL_TOKEN", "from outside")
     assert secrets.get_or_create_secret("drupal_token", directory) == "from outside"
     monkeypatch.delenv("WEBHA_DRUPAL_TOKEN")
-    assert secrets.get_or_create_secret("drupal_token", directory) == kept
+    assert secrets.get_or_create_secret("drupal_token", directory) == stored
 
 
 def test_secret_is_generated_if_its_environment_variable_is_empty(directory, monkeypatch):
@@ -131,13 +131,13 @@ def test_manually_written_secret_is_read_without_its_trailing_newline(directory)
 def test_process_that_loses_the_race_to_create_a_secret_uses_the_winners_value(directory, monkeypatch):
     link = os.link
 
-    def beaten(new, path):
+    def link_after_rival(new, path):
         path.write_text("the first one's\n")
         link(new, path)
 
-    monkeypatch.setattr(os, "link", beaten)
+    monkeypatch.setattr(os, "link", link_after_rival)
     assert secrets.get_or_create_secret("drupal_token", directory) == "the first one's"
-    assert [one.name for one in directory.iterdir()] == ["drupal_token"]
+    assert [path.name for path in directory.iterdir()] == ["drupal_token"]
 
 
 def test_concurrent_processes_get_the_same_generated_secret(directory):
@@ -145,14 +145,14 @@ def test_concurrent_processes_get_the_same_generated_secret(directory):
         "import sys, pathlib; from webha.secrets.credentials import get_or_create_secret as secret; sys.stdin.read(); "
         "print(secret('drupal_token', pathlib.Path(sys.argv[1])))"
     )
-    makers = [
+    processes = [
         subprocess.Popen(
             [sys.executable, "-c", code, directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         for _ in range(4)
     ]
-    for maker in makers:
-        maker.stdin.close()
-    said = {maker.stdout.read() for maker in makers}
-    assert [maker.wait(10) for maker in makers] == [0] * 4
-    assert said == {(directory / "drupal_token").read_text()}
+    for process in processes:
+        process.stdin.close()
+    outputs = {process.stdout.read() for process in processes}
+    assert [process.wait(10) for process in processes] == [0] * 4
+    assert outputs == {(directory / "drupal_token").read_text()}

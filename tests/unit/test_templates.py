@@ -13,19 +13,17 @@ from webha_node.site.apps import APPS
 from .prepared import SECRETS, planned, prepare
 from .stubs import NAMES, ROOT
 
-TEMPLATES = sorted(str(one.relative_to(ROOT / "templates")) for one in (ROOT / "templates").rglob("*.j2"))
+TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
 
-OWN = ("galera/galera.cnf.j2", "metrics/exporter.service.conf.j2")  # with the node's address in it
+PER_NODE_TEMPLATES = ("galera/galera.cnf.j2", "metrics/exporter.service.conf.j2")  # with the node's address in it
 
 
 @pytest.fixture(scope="module")
 def rendered():
-    """By template, then by node: every text that was rendered there, by default, and of what only another
-    application has.
-    """
-    found = {}
+    """Return the rendered texts by template and node, for the default settings and for each optional feature."""
+    texts = {}
     for node, template, _, text in planned("deploy.py").rendered:
-        found.setdefault(template, {}).setdefault(node, []).append(text)
+        texts.setdefault(template, {}).setdefault(node, []).append(text)
     for task, prefix, settings in (
         ("backups", "backup/", {"backup_target": "/srv/backup"}),
         ("metrics", "metrics/", {"metrics": True}),
@@ -37,20 +35,20 @@ def rendered():
     ):
         for node, template, _, text in prepare(f"tasks/{task}.py", **settings).rendered:
             if template.startswith(prefix):
-                found.setdefault(template, {}).setdefault(node, []).append(text)
-    found["fencing/password.sh.j2"] = {name: [render("fencing/password.sh.j2", password="x")] for name in NAMES}
-    found["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
+                texts.setdefault(template, {}).setdefault(node, []).append(text)
+    texts["fencing/password.sh.j2"] = {name: [render("fencing/password.sh.j2", password="x")] for name in NAMES}
+    texts["fencing/sbd.j2"] = {name: [render_sbd_config(5)] for name in NAMES}
     for template in ("recover/galera.cnf.j2", "recover/corosync.service.conf.j2", "recover/docroot.mount.conf.j2"):
-        found[template] = {name: [render(template, volume="fs_ha")] for name in NAMES}  # only a survivor has these
+        texts[template] = {name: [render(template, volume="fs_ha")] for name in NAMES}  # only a survivor has these
     for app in {app.family for app in APPS.values()}:
-        known = set(found)
+        known = set(texts)
         for node, template, _, text in prepare("tasks/drupal.py", app=app).rendered:
             if template not in known:
-                found.setdefault(template, {}).setdefault(node, []).append(text)
-    return found
+                texts.setdefault(template, {}).setdefault(node, []).append(text)
+    return texts
 
 
-def one(rendered, template, node=NAMES[0]):
+def get_last_text(rendered, template, node=NAMES[0]):
     return rendered[template][node][-1]
 
 
@@ -61,23 +59,23 @@ def test_every_template_renders_on_every_node_without_leftover_placeholders(rend
         for text in texts:
             assert text.endswith("\n")
             assert not re.search(r"\{\{|\}\}|\{%|%\}|\{#|Undefined", text)
-            if not template.endswith(".py.j2"):  # whose own words these are
-                ours = re.sub("AllowOverride(List)? None|If-None-Match", "", text)  # Apache's own word
-                assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", ours)
+            if not template.endswith(".py.j2"):  # these are Python keywords
+                remainder = re.sub("AllowOverride(List)? None|If-None-Match", "", text)  # valid in Apache
+                assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", remainder)
 
 
 def test_behind_a_load_balancer_the_handover_unit_stops_before_pacemaker_and_gets_the_grace_time(rendered):
     plan = prepare("tasks/vip.py", vip=None, web_sources=["10.0.0.2"], balancer_grace_seconds=100)
     unit = next(text for _, template, _, text in plan.rendered if template == "vip/webha-handover.service.j2")
     assert "\nAfter=pacemaker.service webha-ready.service" in unit
-    assert "After=pacemaker" not in one(rendered, "vip/webha-handover.service.j2")
+    assert "After=pacemaker" not in get_last_text(rendered, "vip/webha-handover.service.j2")
     graces = {program: values["grace"] for program, values in plan.values[NAMES[0]].items() if "grace" in values}
     assert set(graces.values()) == {100}
     assert set(graces) >= {"handover", "departure", "docroot-keeper", "upkeep"}
 
 
 def test_no_template_contains_a_python_program():
-    """Those are in webha_node, where a type checker sees them; values reach them as JSON."""
+    """Programs belong in webha_node, where the type checker sees them. They get their values as JSON."""
     for path in (ROOT / "templates").rglob("*"):
         assert path.is_dir() or (".py" not in path.name and "python" not in path.read_text().splitlines()[0])
 
@@ -88,13 +86,13 @@ def test_rendering_a_template_without_its_variables_fails(template):
         render(template)
 
 
-@pytest.mark.parametrize("template", [name for name in TEMPLATES if name not in OWN])
+@pytest.mark.parametrize("template", [name for name in TEMPLATES if name not in PER_NODE_TEMPLATES])
 def test_rendered_files_without_a_node_address_are_identical_on_all_nodes(rendered, template):
     assert len({tuple(texts) for texts in rendered[template].values()}) == 1
 
 
 def test_galera_cnf_differs_between_nodes_only_in_name_and_address(rendered):
-    lines = {node: one(rendered, "galera/galera.cnf.j2", node).splitlines() for node in NAMES}
+    lines = {node: get_last_text(rendered, "galera/galera.cnf.j2", node).splitlines() for node in NAMES}
     different = [row for row in zip(*lines.values(), strict=True) if len(set(row)) > 1]
     numbers = (133, 134, 135)
     assert different == [
@@ -106,20 +104,20 @@ def test_galera_cnf_differs_between_nodes_only_in_name_and_address(rendered):
 
 
 def test_galera_cnf_lists_all_cluster_members(rendered):
-    text = one(rendered, "galera/galera.cnf.j2")
+    text = get_last_text(rendered, "galera/galera.cnf.j2")
     assert 'wsrep_cluster_address = "gcomm://10.0.0.133,10.0.0.134,10.0.0.135"' in text
     assert 'wsrep_provider_options = "gcache.size=256M;socket.dynamic=no;socket.ssl=yes;' in text
 
 
 def test_corosync_conf_has_one_key_or_brace_per_line(rendered):
-    text = one(rendered, "cluster/corosync.conf.j2")
+    text = get_last_text(rendered, "cluster/corosync.conf.j2")
     for line in text.splitlines():
         assert re.fullmatch(r"\s*(#.*|[a-z_]+ \{|\}|[a-z_0-9]+: \S+)?", line), line
     assert text.count("{") == text.count("}")
 
 
 def test_corosync_conf_lists_every_node(rendered):
-    values = parse_dotted_keys(one(rendered, "cluster/corosync.conf.j2"))
+    values = parse_dotted_keys(get_last_text(rendered, "cluster/corosync.conf.j2"))
     assert [values[f"nodelist.node.{i}.name"] for i in range(3)] == list(NAMES)
     assert [values[f"nodelist.node.{i}.nodeid"] for i in range(3)] == ["1", "2", "3"]
     assert values["totem.cluster_name"] == "hacloud"
@@ -154,7 +152,8 @@ def test_secrets_appear_only_in_site_settings_and_backup_env_and_are_quoted_for_
 def test_site_php_settings_check_the_restore_flag_before_the_request_locks(rendered, template):
     for text in rendered[template][NAMES[0]]:
         gates = [
-            text.index(one) for one in ("/run/webha/site.restoring", "/run/webha/pages.gate", "/run/webha/pages.inside")
+            text.index(path)
+            for path in ("/run/webha/site.restoring", "/run/webha/pages.gate", "/run/webha/pages.inside")
         ]
         assert gates == sorted(gates)
 
@@ -195,13 +194,13 @@ def test_daemon_units_always_restart_and_only_the_vip_guard_has_oom_protection(r
 
 
 def test_vip_handover_unit_stops_before_mariadb_gluster_and_the_network(rendered):
-    text = one(rendered, "vip/webha-handover.service.j2")
+    text = get_last_text(rendered, "vip/webha-handover.service.j2")
     (after,) = re.findall(r"^After=(.*)$", text, re.MULTILINE)
     assert {"mariadb.service", "glusterd.service", "var-www-html-drupal.mount", "network.target"} <= set(after.split())
     assert "pacemaker" not in after
 
 
 def test_docroot_mount_unit_mounts_the_gluster_volume_at_the_docroot(rendered):
-    text = one(rendered, "gluster/docroot.mount.j2")
+    text = get_last_text(rendered, "gluster/docroot.mount.j2")
     assert "Where=/var/www/html/drupal\n" in text
     assert "What=localhost:/fs_ha\n" in text

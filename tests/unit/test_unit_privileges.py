@@ -1,4 +1,4 @@
-"""Whatever of ours runs as root on a node has its rights written down, and nothing else has."""
+"""Every program that runs as root in one of this project's systemd units declares its privileges."""
 
 import re
 
@@ -10,10 +10,9 @@ from webha_node import PROGRAMS
 from .prepared import planned
 from .stubs import NAMES, ROOT
 
-UNITS = [one for one in (ROOT / "templates").rglob("*.service.j2") if "User=" not in one.read_text()]
-# The last three run in Debian's own units and programs: mariadb.service, before it stops, apt-daily-upgrade.service,
-# and apt. What upkeep does a person does at root's prompt. "release" runs in a transient unit, whose sandbox
-# webha_node.site.fetch sets.
+UNITS = [path for path in (ROOT / "templates").rglob("*.service.j2") if "User=" not in path.read_text()]
+# These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
+# an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {
     "release",
     "site",
@@ -30,12 +29,12 @@ WITHOUT_A_UNIT = {
 
 @pytest.fixture(scope="module")
 def units():
-    """By template: the units of the first node."""
-    found = {}
+    """Return the first node's rendered units, by template."""
+    texts = {}
     for node, template, _, text in planned("deploy.py", backup_target="/srv/backup").rendered:
         if node == NAMES[0]:
-            found.setdefault(template, []).append(text)
-    return found
+            texts.setdefault(template, []).append(text)
+    return texts
 
 
 def test_every_node_program_with_a_systemd_unit_declares_its_capabilities():
@@ -45,25 +44,23 @@ def test_every_node_program_with_a_systemd_unit_declares_its_capabilities():
         rights.get_program_rights("departure")
 
 
-@pytest.mark.parametrize("path", UNITS, ids=[one.name for one in UNITS])
+@pytest.mark.parametrize("path", UNITS, ids=[path.name for path in UNITS])
 def test_systemd_unit_gets_only_the_capabilities_and_socket_families_of_its_program(units, path):
     for text in units[str(path.relative_to(ROOT / "templates"))]:
         program = re.search(r"node\.pyz (\S+)", text)
-        wanted = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
-        assert f"\nCapabilityBoundingSet={' '.join(wanted.capabilities)}\n" in text
-        assert f"\nRestrictAddressFamilies={' '.join(wanted.families)}\n" in text
+        expected = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
+        assert f"\nCapabilityBoundingSet={' '.join(expected.capabilities)}\n" in text
+        assert f"\nRestrictAddressFamilies={' '.join(expected.families)}\n" in text
         assert "\nNoNewPrivileges=yes\n" in text
-        assert ("\nProtectSystem=full\n" in text) == (not wanted.shared)
+        assert ("\nProtectSystem=full\n" in text) == (not expected.shared)
 
 
 def test_only_mount_boot_and_shutdown_units_run_without_protectsystem(units):
-    """What mounts for all, or runs at a boot or a shutdown, when such a tree may not be made, lives in the
-    machine's.
-    """
+    """They mount for the whole machine, or run at boot or shutdown, when a mount namespace may be unavailable."""
     shared = {
         template for template, texts in units.items() for text in texts if "NoNew" in text and "ProtectS" not in text
     }
-    assert {one.rpartition("/")[2] for one in shared} == {
+    assert {template.rpartition("/")[2] for template in shared} == {
         "webha-docroot.service.j2",
         "webha-firewall.service.j2",
         "webha-handover.service.j2",

@@ -1,20 +1,20 @@
-"""What `script/test --fast` leaves out, and how a run without the lab ends."""
+"""Which tests ``script/test --fast`` skips, and how a run without the lab reports failures."""
 
 from pathlib import Path
 
 from tests import without_lab
-from tests.without_lab import SLOW, UNIT, unconcerned
+from tests.without_lab import SLOW, UNIT, list_unaffected_slow_files
 
 
 def test_fast_test_run_skips_all_slow_files_if_nothing_was_edited():
-    assert unconcerned(frozenset()) == [name for name in SLOW if (UNIT / name).is_file()]
+    assert list_unaffected_slow_files(frozenset()) == [name for name in SLOW if (UNIT / name).is_file()]
 
 
 def test_fast_test_run_includes_a_slow_file_if_it_or_its_imports_were_edited():
     edited = frozenset({Path("src/webha_node/monitor/alerts/outbox.py"), Path("tests/unit/test_wheel.py")})
-    left = unconcerned(edited)
-    assert not {"node/monitor/alerts/test_delivery.py", "test_wheel.py"} & set(left)
-    assert "node/backup/test_restic.py" in left
+    skipped = list_unaffected_slow_files(edited)
+    assert not {"node/monitor/alerts/test_delivery.py", "test_wheel.py"} & set(skipped)
+    assert "node/backup/test_restic.py" in skipped
 
 
 def test_test_runner_summary_reports_a_failure_in_the_first_half_of_the_files(tmp_path, monkeypatch, capsys):
@@ -22,7 +22,7 @@ def test_test_runner_summary_reports_a_failure_in_the_first_half_of_the_files(tm
     (tmp_path / "test_b.py").write_text("def test_b():\n    assert True\n")
     monkeypatch.setattr(without_lab, "UNIT", tmp_path)
     monkeypatch.setattr(without_lab, "CHECKS", ())
-    assert without_lab.everything() == 1
+    assert without_lab.run_all_checks() == 1
     assert capsys.readouterr().out.splitlines()[-1] == "FAILED, see above: pytest, half 1 of 2"
 
 
@@ -37,7 +37,7 @@ def test_a_shellcheck_finding_fails_the_checks(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(without_lab, "UNIT", tmp_path)
     monkeypatch.setattr(without_lab, "CHECKS", [check for check in without_lab.CHECKS if "shellcheck" in check])
     monkeypatch.setattr(without_lab, "list_shell_scripts", lambda: [tmp_path / "unquoted.sh"])
-    assert without_lab.everything() == 1
+    assert without_lab.run_all_checks() == 1
     output = capsys.readouterr().out
     assert "SC2086" in output
     assert output.splitlines()[-1] == "FAILED, see above: shellcheck"

@@ -101,7 +101,9 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     print(f"{len(writers)} writes were acknowledged, {writers.count(VM)} of them by the VM")
     assert VM in writers
     assert set(writers) != {VM}
-    assert audit.judge(*audit.look(site.acknowledged), site.acknowledged).missing == dict.fromkeys(ADDRESSES, 0)
+    assert audit.evaluate_outputs(*audit.query_nodes(site.acknowledged), site.acknowledged).missing == dict.fromkeys(
+        ADDRESSES, 0
+    )
     # A mount shows a file that any brick has, so look at the VM's own copy, and at its content.
     on_brick = on(VM, "cat /gluster/.webha-faults/*/*").split()
     assert site.acknowledged <= set(map(int, on_brick))

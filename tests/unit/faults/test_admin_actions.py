@@ -1,4 +1,4 @@
-"""What administrators do by habit, and machines of other kinds: how the benches judge what they saw."""
+"""How the benchmarks of admin actions and of machine variants evaluate their results."""
 
 import pytest
 
@@ -7,24 +7,24 @@ from lab.variant import PLAIN, VARIANTS
 from tests.faults import hands, reach, variants
 from tests.faults.acts import NotDoneError, Scene
 from tests.faults.catalogue import FAULTS
-from tests.faults.course import sound, summarised
+from tests.faults.course import has_passed, summarize_runs
 
 SCENE = ("nodoha2", ("nodoha", "nodoha3"))
 
 
-def run(name="logrotate", **more):
-    return {"fault": name, "outcome": "whole", "gap_s": 0.2, "errors": 0, "requests": 200, "notes": []} | more
+def make_run(name="logrotate", **overrides):
+    return {"fault": name, "outcome": "whole", "gap_s": 0.2, "errors": 0, "requests": 200, "notes": []} | overrides
 
 
 def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
-    acts = hands.seen([
-        run(),
-        run(errors=3, gap_s=1.5, missing={"nodoha": 1}, notes=["masked"]),
-        run(outcome="not whole: x", errors=1),
-        run(),
-        run("detach"),
+    actions = hands.summarize_actions([
+        make_run(),
+        make_run(errors=3, gap_s=1.5, missing={"nodoha": 1}, notes=["masked"]),
+        make_run(outcome="not whole: x", errors=1),
+        make_run(),
+        make_run("detach"),
     ])  # fmt: skip
-    assert acts["logrotate"] == {
+    assert actions["logrotate"] == {
         "outcome": "not whole: x",
         "requests": 800,
         "failed": 3,
@@ -32,88 +32,92 @@ def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
         "lost_writes": 1,
         "notes": ["masked"],
     }
-    assert acts["detach"]["failed"] == 0
+    assert actions["detach"]["failed"] == 0
 
 
 def test_admin_action_that_never_started_is_not_reported_as_a_success():
-    assert hands.seen([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"] == "not begun: x"
+    assert (
+        hands.summarize_actions([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"] == "not begun: x"
+    )
 
 
 def test_admin_actions_and_injected_faults_have_distinct_names():
-    assert not set(hands.HANDS) & set(FAULTS)
-    assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(hands.HANDS)
+    assert not set(hands.ADMIN_ACTIONS) & set(FAULTS)
+    assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(hands.ADMIN_ACTIONS)
 
 
 @pytest.fixture
-def nodes(monkeypatch):
-    """What was typed where; a command with 'masked' in its unit fails."""
-    typed = []
+def sent_commands(monkeypatch):
+    """Record each command with its node. Commands that mention apache2 fail with "masked"."""
+    commands = []
 
-    def told(name, command, seconds):
+    def try_command(name, command, seconds):
         assert seconds
-        typed.append((name, command))
+        commands.append((name, command))
         return f"{name}: {command}: exit code 1: masked" if "apache2" in command else ""
 
-    monkeypatch.setattr(reach, "told", told)
-    monkeypatch.setattr(reach, "ask", lambda *_: "3")
-    return typed
+    monkeypatch.setattr(reach, "try_command", try_command)
+    monkeypatch.setattr(reach, "query_node", lambda *_: "3")
+    return commands
 
 
-def test_failed_admin_command_is_noted_without_aborting_the_benchmark(nodes):
+def test_failed_admin_command_is_noted_without_aborting_the_benchmark(sent_commands):
     scene = Scene(*SCENE)
-    hands.HANDS["restart-apache"].strike(scene)
+    hands.ADMIN_ACTIONS["restart-apache"].strike(scene)
     assert scene.notes == ["nodoha2: systemctl restart apache2: exit code 1: masked"]
-    assert nodes == [("nodoha2", "systemctl restart apache2")]
+    assert sent_commands == [("nodoha2", "systemctl restart apache2")]
 
 
-def test_failed_prerequisite_command_aborts_the_admin_action(nodes):
-    hands.needed("true")(Scene(*SCENE))
+def test_failed_prerequisite_command_aborts_the_admin_action(sent_commands):
+    hands.run_prerequisite("true")(Scene(*SCENE))
     with pytest.raises(NotDoneError, match="masked"):
-        hands.needed("apache2 -t")(Scene(*SCENE))
-    assert len(nodes) == 2
+        hands.run_prerequisite("apache2 -t")(Scene(*SCENE))
+    assert len(sent_commands) == 2
 
 
-def test_detach_action_stops_pacemaker_on_all_nodes_before_restarting_it_in_maintenance_mode(nodes):
+def test_detach_action_stops_pacemaker_on_all_nodes_before_restarting_it_in_maintenance_mode(sent_commands):
     scene = Scene(*SCENE)
-    hands.detached(scene)
+    hands.detach_cluster(scene)
     assert scene.notes == []
-    words = [command for _, command in nodes]
-    assert words[0].endswith("maintenance-mode --update true")
-    assert words[1:4] == ["systemctl stop pacemaker corosync"] * 3
-    assert words[4:7] == ["systemctl start corosync pacemaker"] * 3
-    assert words[7].endswith("maintenance-mode --delete")
-    assert {name for name, _ in nodes[1:4]} == {"nodoha", "nodoha2", "nodoha3"}
+    commands = [command for _, command in sent_commands]
+    assert commands[0].endswith("maintenance-mode --update true")
+    assert commands[1:4] == ["systemctl stop pacemaker corosync"] * 3
+    assert commands[4:7] == ["systemctl start corosync pacemaker"] * 3
+    assert commands[7].endswith("maintenance-mode --delete")
+    assert {name for name, _ in sent_commands[1:4]} == {"nodoha", "nodoha2", "nodoha3"}
 
 
-def test_detach_action_ends_maintenance_mode_even_if_a_node_stays_offline(nodes, monkeypatch):
+def test_detach_action_ends_maintenance_mode_even_if_a_node_stays_offline(sent_commands, monkeypatch):
     def wait(*_):
         raise NotDoneError("after 120 s still not: all nodes online again")
 
     monkeypatch.setattr(hands, "wait", wait)
     with pytest.raises(NotDoneError):
-        hands.detached(Scene(*SCENE))
-    assert nodes[-1][1].endswith("--delete")
+        hands.detach_cluster(Scene(*SCENE))
+    assert sent_commands[-1][1].endswith("--delete")
 
 
 def test_benchmark_summary_reports_the_highest_error_count_of_all_runs():
-    one = {"two_owners_s": 0.0}
-    assert summarised([run(errors=2, **one), run(errors=5, **one)])["logrotate"]["errors_worst"] == 5
+    fields = {"two_owners_s": 0.0}
+    assert (
+        summarize_runs([make_run(errors=2, **fields), make_run(errors=5, **fields)])["logrotate"]["errors_worst"] == 5
+    )
 
 
 @pytest.mark.parametrize(
-    ("result", "is_sound"),
+    ("result", "is_expected_to_pass"),
     [
-        ({"runs": [run(audit=[])], "at_the_end": []}, True),
-        ({"runs": [run(audit=["x"])], "at_the_end": []}, False),
-        ({"runs": [run(outcome="not whole: x")], "at_the_end": []}, False),
-        ({"runs": [run()], "at_the_end": ["x"]}, False),
+        ({"runs": [make_run(audit=[])], "at_the_end": []}, True),
+        ({"runs": [make_run(audit=["x"])], "at_the_end": []}, False),
+        ({"runs": [make_run(outcome="not whole: x")], "at_the_end": []}, False),
+        ({"runs": [make_run()], "at_the_end": ["x"]}, False),
     ],
 )
-def test_fault_benchmark_passes_only_if_the_cluster_recovered_and_audits_found_nothing(result, is_sound):
-    assert sound(result) is is_sound
+def test_fault_benchmark_passes_only_if_the_cluster_recovered_and_audits_found_nothing(result, is_expected_to_pass):
+    assert has_passed(result) is is_expected_to_pass
 
 
-WELL = {"second_run_changes": 0, "healthy": True, "healthy_again": True, "sound": True, "lost_writes": 0}
+PASSING_RESULT = {"second_run_changes": 0, "healthy": True, "healthy_again": True, "sound": True, "lost_writes": 0}
 
 
 @pytest.mark.parametrize(
@@ -129,18 +133,20 @@ WELL = {"second_run_changes": 0, "healthy": True, "healthy_again": True, "sound"
     ],
 )
 def test_machine_variant_benchmark_passes_only_if_every_check_passed(change):
-    assert variants.well(WELL)
-    assert not variants.well(WELL | change)
+    assert variants.has_variant_passed(PASSING_RESULT)
+    assert not variants.has_variant_passed(PASSING_RESULT | change)
 
 
-def test_machine_variant_benchmark_records_a_failed_deploy_with_its_partial_results(nodes, monkeypatch, tmp_path):
+def test_machine_variant_benchmark_records_a_failed_deploy_with_its_partial_results(
+    sent_commands, monkeypatch, tmp_path
+):
     monkeypatch.setattr(variants, "run_command", lambda *_: "")
     monkeypatch.setattr(variants, "time_pyinfra_run", lambda *_: (_ for _ in ()).throw(LabError("pyinfra failed")))
-    found = variants.measure(VARIANTS["used"], "trixie", "document", tmp_path)
-    assert (found["variant"], found["failed"]) == ("used", "pyinfra failed")
-    assert "up_s" in found
-    assert nodes == [("nodoha", "systemctl stop mariadb")]
-    assert not variants.well(found)
+    result = variants.measure(VARIANTS["used"], "trixie", "document", tmp_path)
+    assert (result["variant"], result["failed"]) == ("used", "pyinfra failed")
+    assert "up_s" in result
+    assert sent_commands == [("nodoha", "systemctl stop mariadb")]
+    assert not variants.has_variant_passed(result)
 
 
 def test_variant_benchmark_defaults_to_the_hardened_spanish_and_used_machines():

@@ -1,19 +1,19 @@
-"""What the bench of messages takes for right."""
+"""Which alerts the alert benchmark expects."""
 
 import pytest
 
 from tests.faults.catalogue import FAULTS
-from tests.faults.told import ALL_OFF, MISSED_LATER, NEEDS_NOBODY, told_rightly
+from tests.faults.told import ALL_OFF, LONGER_ALERT_TIMEOUTS, NEEDS_NOBODY, has_expected_alerts
 
 QUIET = {"outcome": "whole", "messages": [], "signs_of_life": 2, "no_sign_of_life_s": 60}
 
 
 def test_alert_benchmark_names_only_faults_from_the_fault_catalogue():
-    assert {*ALL_OFF, *NEEDS_NOBODY, *MISSED_LATER} <= set(FAULTS)
+    assert {*ALL_OFF, *NEEDS_NOBODY, *LONGER_ALERT_TIMEOUTS} <= set(FAULTS)
 
 
 @pytest.mark.parametrize(
-    ("name", "kinds", "silence", "right"),
+    ("name", "kinds", "silence", "expected"),
     [
         ("power-cut-active", ["problem", "over"], 60, True),
         ("power-cut-active", [], 60, False),
@@ -26,11 +26,13 @@ def test_alert_benchmark_names_only_faults_from_the_fault_catalogue():
         ("vip-claimed-by-stranger", [], 60, False),
     ],
 )
-def test_alert_benchmark_expects_one_alert_and_one_recovery_message_if_an_admin_is_needed(name, kinds, silence, right):
-    seen = QUIET | {"messages": [{"kind": one} for one in kinds], "no_sign_of_life_s": silence}
-    assert told_rightly(name, seen) is right
+def test_alert_benchmark_expects_one_alert_and_one_recovery_message_if_an_admin_is_needed(
+    name, kinds, silence, expected
+):
+    result = QUIET | {"messages": [{"kind": kind} for kind in kinds], "no_sign_of_life_s": silence}
+    assert has_expected_alerts(name, result) is expected
 
 
-@pytest.mark.parametrize("void", [{"signs_of_life": 0}, {"outcome": "not begun: nodoha does not answer"}])
-def test_alert_benchmark_rejects_a_run_without_heartbeats_or_without_an_injected_fault(void):
-    assert not told_rightly("reboot-active", QUIET | void)
+@pytest.mark.parametrize("overrides", [{"signs_of_life": 0}, {"outcome": "not begun: nodoha does not answer"}])
+def test_alert_benchmark_rejects_a_run_without_heartbeats_or_without_an_injected_fault(overrides):
+    assert not has_expected_alerts("reboot-active", QUIET | overrides)

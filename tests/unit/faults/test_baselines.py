@@ -1,13 +1,13 @@
-"""What is measured by turns, and what is read of the yardsticks' own words."""
+"""Alternating measurements, and parsing the output of the baseline tools."""
 
 import pytest
 
 from lab.bench import format_last_lines
 from lab.layout import LabError
-from tests.faults.playbook import PLAYBOOK, changes, changing
-from tests.faults.static import rate, same_rules
-from tests.faults.trips import requests
-from tests.faults.turns import by_turns, checkout, compared
+from tests.faults.playbook import PLAYBOOK, count_changes, list_changed_tasks
+from tests.faults.static import build_local_copy_config, parse_ab_rate
+from tests.faults.trips import count_sessions
+from tests.faults.turns import compare_medians, prepare_checkout, rotate_names
 
 from ..stubs import ROOT
 
@@ -46,20 +46,20 @@ Starting session: command for root from 10.0.0.1 port 50000 id 0
 
 
 def test_benchmark_rotates_which_candidate_runs_first_in_each_round():
-    assert list(by_turns(["a", "b", "c"], 3)) == ["a", "b", "c", "b", "c", "a", "c", "a", "b"]
+    assert list(rotate_names(["a", "b", "c"], 3)) == ["a", "b", "c", "b", "c", "a", "c", "a", "b"]
 
 
 def test_benchmark_comparison_divides_the_median_times():
-    found = compared({"ours": [30.0, 20.0, 90.0], "by hand": [10.0, 11.0, 10.0]}, "by hand")
-    assert found["median"] == {"ours": 30.0, "by hand": 10.0}
-    assert found["ratio"] == {"ours / by hand": 3.0}
+    comparison = compare_medians({"ours": [30.0, 20.0, 90.0], "by hand": [10.0, 11.0, 10.0]}, "by hand")
+    assert comparison["median"] == {"ours": 30.0, "by hand": 10.0}
+    assert comparison["ratio"] == {"ours / by hand": 3.0}
 
 
 def test_benchmark_refuses_a_baseline_folder_that_is_not_another_checkout(tmp_path):
     with pytest.raises(LabError, match=r"has no deploy\.py"):
-        checkout(tmp_path)
+        prepare_checkout(tmp_path)
     with pytest.raises(LabError, match="is this checkout"):
-        checkout(ROOT)
+        prepare_checkout(ROOT)
 
 
 def test_format_last_lines_keeps_and_indents_the_end_of_the_output():
@@ -67,25 +67,25 @@ def test_format_last_lines_keeps_and_indents_the_end_of_the_output():
 
 
 def test_ansible_output_parser_counts_and_lists_the_changed_tasks():
-    assert changes(ANSIBLE) == 3
-    assert changing(ANSIBLE) == ["Firewall rules (nodoha2, nodoha3)", "Gluster pool (nodoha)"]
+    assert count_changes(ANSIBLE) == 3
+    assert list_changed_tasks(ANSIBLE) == ["Firewall rules (nodoha2, nodoha3)", "Gluster pool (nodoha)"]
 
 
 def test_aborted_ansible_run_is_an_error_instead_of_zero_changes():
     with pytest.raises(LabError, match="no hosts matched"):
-        changes("ERROR! no hosts matched")
+        count_changes("ERROR! no hosts matched")
 
 
 def test_apachebench_parser_returns_the_request_rate_only_if_all_responses_succeeded():
-    assert rate(AB) == 12306.31
+    assert parse_ab_rate(AB) == 12306.31
     with pytest.raises(LabError, match="Non-2xx"):
-        rate(AB + "Non-2xx responses:      61532\n")
+        parse_ab_rate(AB + "Non-2xx responses:      61532\n")
     with pytest.raises(LabError, match="nothing"):
-        rate("apr_socket_recv: Connection refused (111)")
+        parse_ab_rate("apr_socket_recv: Connection refused (111)")
 
 
 def test_ssh_session_count_excludes_the_benchmarks_own_connection():
-    assert requests(SSHD, "50000") == 2
+    assert count_sessions(SSHD, "50000") == 2
 
 
 def test_static_file_benchmark_applies_the_docroots_apache_rules_to_its_local_copy():
@@ -93,7 +93,7 @@ def test_static_file_benchmark_applies_the_docroots_apache_rules_to_its_local_co
         "<VirtualHost *:80>\nDocumentRoot /srv/www\n<Directory /srv/www>\nRewriteCond /srv/www/sites -l\n"
         "</Directory>\n</VirtualHost>"
     )
-    text = same_rules(vhost, "<Directory /srv/www>\n</Directory>")
+    text = build_local_copy_config(vhost, "<Directory /srv/www>\n</Directory>")
     assert "/srv/www" not in text
     assert text.count("<Directory /var/lib/webha-bench>") == 2
     assert "VirtualHost" not in text

@@ -1,13 +1,13 @@
-"""What the audit makes of the nodes' answers, and what the fault tests call whole."""
+"""How the fault benchmark's audit evaluates the nodes' output, and when it considers the cluster healthy."""
 
 import json
 
 import pytest
 
 from lab.packet_loss import LossRule, find_rule_handles
-from tests.faults.audit import judge, sections
-from tests.faults.scenarios import command_of_status
-from tests.faults.trial import after, unsaid
+from tests.faults.audit import evaluate_outputs, split_sections
+from tests.faults.scenarios import parse_bootstrap_advice
+from tests.faults.trial import check_status_reports_fault, compute_overlap_after_resume
 from tests.lab.nodes import ADDRESSES, resources_problem
 from webha.galera.recovery import describe_recovery_options
 from webha.galera.state import GaleraNodeState
@@ -17,7 +17,9 @@ NODE = '<node name="{}" online="{}" standby="{}" pending="false" unclean="false"
 RESOURCE = '<resource id="{}" role="Started" active="true" failed="{}" blocked="false"><node name="{}"/></resource>'
 
 
-def crm(*, web=tuple(ADDRESSES), vip=("nodoha",), cloned=True, online="true", standby="false", failed="false"):
+def build_crm_mon_xml(
+    *, web=tuple(ADDRESSES), vip=("nodoha",), cloned=True, online="true", standby="false", failed="false"
+):
     nodes = "".join(NODE.format(name, online if name == "nodoha2" else "true", standby) for name in ADDRESSES)
     servers = "".join(RESOURCE.format("WebServer", failed, name) for name in web)
     addresses = "".join(RESOURCE.format("HA_VIP", "false", name) for name in vip)
@@ -29,7 +31,7 @@ WSREP = (
     "wsrep_cluster_size\t3\nwsrep_cluster_state_uuid\tu\nwsrep_cluster_status\tPrimary\n"
     "wsrep_local_state_comment\tSynced"
 )
-WHOLE = {
+HEALTHY_NODE = {
     "vip": "0",
     "cib": "abc -",
     "membership": "Total votes:      3\nQuorate:          Yes",
@@ -40,27 +42,33 @@ WHOLE = {
     "disk": " 41%\n 41%",
     "page": "200",
 }
-OF_ALL = {
-    "crm": crm(),
+HEALTHY_CLUSTER = {
+    "crm": build_crm_mon_xml(),
     "heal": "Number of entries: 0\n" * 3,
     "split": "Number of entries in split-brain: 0\n" * 3,
 }
 
 
-def answers(**of_the_second):
-    return {"nodoha": WHOLE | {"vip": "1"}, "nodoha2": WHOLE | of_the_second, "nodoha3": dict(WHOLE)}
+def build_node_outputs(**second_node_overrides):
+    return {
+        "nodoha": HEALTHY_NODE | {"vip": "1"},
+        "nodoha2": HEALTHY_NODE | second_node_overrides,
+        "nodoha3": dict(HEALTHY_NODE),
+    }
 
 
-def sentences(numbers=(1001, 1003), of_all=None, **of_the_second):
-    return judge(answers(**of_the_second), OF_ALL | (of_all or {}), numbers).sentences
+def list_findings(numbers=(1001, 1003), cluster_overrides=None, **second_node_overrides):
+    return evaluate_outputs(
+        build_node_outputs(**second_node_overrides), HEALTHY_CLUSTER | (cluster_overrides or {}), numbers
+    ).sentences
 
 
 def test_audit_of_a_healthy_cluster_has_no_findings():
-    assert sentences() == []
+    assert list_findings() == []
 
 
 @pytest.mark.parametrize(
-    ("wrong", "said"),
+    ("overrides", "message"),
     [
         ({"vip": "1"}, "nodoha and nodoha2 holds 10.0.0.250"),
         ({"cib": "abd -"}, "cluster configurations differ"),
@@ -72,89 +80,95 @@ def test_audit_of_a_healthy_cluster_has_no_findings():
         ({"disk": "95%\n41%"}, "disks are [95, 41] % full"),
     ],
 )
-def test_audit_reports_one_finding_for_each_kind_of_node_problem(wrong, said):
-    found = sentences(**wrong)
-    assert len(found) == 1
-    assert said in found[0]
+def test_audit_reports_one_finding_for_each_kind_of_node_problem(overrides, message):
+    findings = list_findings(**overrides)
+    assert len(findings) == 1
+    assert message in findings[0]
 
 
 def test_audit_reports_an_unreachable_node():
-    seen = answers() | {"nodoha3": {}}
-    assert "nodoha3: does not answer" in judge(seen, OF_ALL, []).sentences
+    outputs = build_node_outputs() | {"nodoha3": {}}
+    assert "nodoha3: does not answer" in evaluate_outputs(outputs, HEALTHY_CLUSTER, []).sentences
 
 
 def test_audit_reports_acknowledged_writes_that_are_missing_on_a_node():
-    found = judge(answers(rows="1001"), OF_ALL, [1001, 1003, 1005])
-    assert found.missing == {"nodoha": 1, "nodoha2": 2, "nodoha3": 1}
-    assert "nodoha2 lacks 2 acknowledged writes, 2 of them as rows and 0 as files" in found.sentences
+    findings = evaluate_outputs(build_node_outputs(rows="1001"), HEALTHY_CLUSTER, [1001, 1003, 1005])
+    assert findings.missing == {"nodoha": 1, "nodoha2": 2, "nodoha3": 1}
+    assert "nodoha2 lacks 2 acknowledged writes, 2 of them as rows and 0 as files" in findings.sentences
 
 
 def test_audit_reports_duplicate_database_rows():
-    seen = {name: said | {"rows": "1001\n1001\n1003"} for name, said in answers().items()}
-    found = judge(seen, OF_ALL, [1001])
-    assert found.duplicates == 1
-    assert found.sentences == ["1 numbers were written more than once"]
+    outputs = {name: output | {"rows": "1001\n1001\n1003"} for name, output in build_node_outputs().items()}
+    findings = evaluate_outputs(outputs, HEALTHY_CLUSTER, [1001])
+    assert findings.duplicates == 1
+    assert findings.sentences == ["1 numbers were written more than once"]
 
 
 def test_audit_reports_pending_heals_and_an_unknown_split_brain_state():
-    assert sentences(of_all={"heal": "Number of entries: 3"}) == ["files wait for healing: 3"]
-    assert sentences(of_all={"split": ""}) == ["whether files are in split-brain was not told"]
+    assert list_findings(cluster_overrides={"heal": "Number of entries: 3"}) == ["files wait for healing: 3"]
+    assert list_findings(cluster_overrides={"split": ""}) == ["whether files are in split-brain was not told"]
     unconnected = {"split": "Number of entries in split-brain: -"}
-    assert sentences(of_all=unconnected) == ["a brick did not tell whether files are in split-brain: -"]
+    assert list_findings(cluster_overrides=unconnected) == ["a brick did not tell whether files are in split-brain: -"]
 
 
 def test_audit_output_is_split_into_named_sections():
-    assert sections("@@ vip\n1\n@@ rows\n@@ page\n200") == {"vip": "1", "rows": "", "page": "200"}
-    assert sections("") == {}
+    assert split_sections("@@ vip\n1\n@@ rows\n@@ page\n200") == {"vip": "1", "rows": "", "page": "200"}
+    assert split_sections("") == {}
 
 
 class TestResources:
     def test_apache_on_every_node_and_the_vip_on_one_node_is_healthy(self):
-        assert resources_problem(crm()) == ""
+        assert resources_problem(build_crm_mon_xml()) == ""
 
     def test_single_apache_is_healthy_only_on_the_node_with_the_vip(self):
-        assert resources_problem(crm(web=("nodoha",), cloned=False)) == ""
-        assert "active" in resources_problem(crm(web=("nodoha2",), cloned=False))
+        assert resources_problem(build_crm_mon_xml(web=("nodoha",), cloned=False)) == ""
+        assert "active" in resources_problem(build_crm_mon_xml(web=("nodoha2",), cloned=False))
 
     @pytest.mark.parametrize(
         "shape",
-        [{"web": ("nodoha", "nodoha2")}, {"vip": ()}, {"vip": ("nodoha", "nodoha3")}, {"online": "false"}, {(
-"standby"
-): "true"}],
-    )  # fmt: skip
+        [
+            {"web": ("nodoha", "nodoha2")},
+            {"vip": ()},
+            {"vip": ("nodoha", "nodoha3")},
+            {"online": "false"},
+            {"standby": "true"},
+        ],
+    )
     def test_missing_apache_missing_or_duplicate_vip_or_inactive_node_is_unhealthy(self, shape):
-        assert resources_problem(crm(**shape)) != ""
+        assert resources_problem(build_crm_mon_xml(**shape)) != ""
 
     def test_resource_check_names_a_failed_pacemaker_resource(self):
-        assert resources_problem(crm(failed="true")) == "failed: ['WebServer']"
+        assert resources_problem(build_crm_mon_xml(failed="true")) == "failed: ['WebServer']"
 
     def test_resource_check_reports_a_crm_mon_error_as_unhealthy(self):
         assert resources_problem("crm_mon: Error: cluster is not available") == "crm_mon does not answer"
 
 
 def test_fault_benchmark_extracts_the_galera_bootstrap_command_from_the_status_output():
-    past = {
+    states = {
         name: GaleraNodeState(True, "activating", grastate=Grastate("772159c2", seqno, False))
         for name, seqno in (("nodoha2", 411), ("nodoha3", 412))
     }
-    line = f"galera   PROBLEM  - no primary component: {describe_recovery_options({'nodoha': None, **past})}"
-    name, command = command_of_status(f"hosts  fine\n{line}\n")
+    line = f"galera   PROBLEM  - no primary component: {describe_recovery_options({'nodoha': None, **states})}"
+    name, command = parse_bootstrap_advice(f"hosts  fine\n{line}\n")
     assert name == "nodoha3"
     assert command.startswith("sed -i ")
     assert command.endswith("&& galera_new_cluster")
-    assert command_of_status("hosts  fine") is None
+    assert parse_bootstrap_advice("hosts  fine") is None
 
 
 def test_fault_benchmark_reports_a_status_that_misses_the_injected_fault():
-    assert unsaid("galera", 1, "galera: nodoha3 is down") == []
-    assert unsaid("galera", 1, "hosts: down") == ["while the fault lasted the status did not say 'galera'"]
-    assert unsaid("galera", 0, "galera ok") == ["while the fault lasted the status found all well"]
+    assert check_status_reports_fault("galera", 1, "galera: nodoha3 is down") == []
+    assert check_status_reports_fault("galera", 1, "hosts: down") == [
+        "while the fault lasted the status did not say 'galera'"
+    ]
+    assert check_status_reports_fault("galera", 0, "galera ok") == ["while the fault lasted the status found all well"]
 
 
 def test_time_with_two_vip_owners_after_a_paused_node_resumes_is_measured_separately():
-    held = {"old": [(0.0, 2.0), (62.0, 62.5)], "new": [(1.5, 90.0)]}
-    assert after(held, [62.0]) == 0.5
-    assert after(held, []) == 0
+    vip_spans = {"old": [(0.0, 2.0), (62.0, 62.5)], "new": [(1.5, 90.0)]}
+    assert compute_overlap_after_resume(vip_spans, [62.0]) == 0.5
+    assert compute_overlap_after_resume(vip_spans, []) == 0
 
 
 def test_packet_loss_rule_is_rendered_in_nftables_syntax():

@@ -6,17 +6,17 @@ import pytest
 from webha.ground import probe
 
 
-def asked(questions):
-    done = subprocess.run(["sh", "-c", probe.build_script(questions)], capture_output=True, text=True, check=True)
-    return done.stdout
+def run_script(commands):
+    result = subprocess.run(["sh", "-c", probe.build_script(commands)], capture_output=True, text=True, check=True)
+    return result.stdout
 
 
-def answered(questions):
-    return probe.parse_answers(asked(questions).splitlines())
+def run_and_parse(commands):
+    return probe.parse_answers(run_script(commands).splitlines())
 
 
 def test_probe_script_returns_a_separate_result_for_each_command():
-    answers = answered({"one": "echo 1", "two words": "echo 2; echo 3"})
+    answers = run_and_parse({"one": "echo 1", "two words": "echo 2; echo 3"})
     assert answers["one"] == probe.Answer("1", 0)
     assert answers["two words"] == probe.Answer("2\n3", 0)
 
@@ -34,25 +34,25 @@ def test_probe_script_returns_a_separate_result_for_each_command():
     ],
 )
 def test_probe_result_holds_the_commands_output_and_exit_status(command, text, status):
-    assert answered({"it": command, "after": "echo yes"}) == {
+    assert run_and_parse({"it": command, "after": "echo yes"}) == {
         "it": probe.Answer(text, status),
         "after": probe.Answer("yes", 0),
     }
 
 
 def test_failing_probe_command_does_not_stop_the_following_commands():
-    answers = answered({"bad": "exit 1", "worse": "cd /nonexistent", "good": "pwd"})
+    answers = run_and_parse({"bad": "exit 1", "worse": "cd /nonexistent", "good": "pwd"})
     assert not answers["bad"].ok
     assert not answers["worse"].ok
     assert answers["good"].ok
 
 
 def test_cd_in_one_probe_command_does_not_affect_the_next_command():
-    assert answered({"one": "cd /usr", "two": "cd /; pwd"})["two"].text == "/"
+    assert run_and_parse({"one": "cd /usr", "two": "cd /; pwd"})["two"].text == "/"
 
 
 def test_probe_parser_ignores_login_banners_outside_its_markers():
-    output = ["Welcome to Debian", *asked({"one": "echo 1"}).splitlines(), "logout"]
+    output = ["Welcome to Debian", *run_script({"one": "echo 1"}).splitlines(), "logout"]
     assert probe.parse_answers(output) == {"one": probe.Answer("1", 0)}
 
 
@@ -62,13 +62,13 @@ def test_missing_probe_result_raises_instead_of_being_empty():
 
 
 def test_truncated_probe_output_is_never_parsed_as_a_complete_result():
-    whole = asked({"one": "echo some text; echo more"}).rstrip("\n")
-    for end in range(len(whole)):
+    output = run_script({"one": "echo some text; echo more"}).rstrip("\n")
+    for end in range(len(output)):
         try:
-            answers = probe.parse_answers(whole[:end].splitlines())
+            answers = probe.parse_answers(output[:end].splitlines())
         except ValueError:
             continue
-        assert "one" not in answers, whole[:end]
+        assert "one" not in answers, output[:end]
 
 
 def test_probe_result_without_its_end_marker_is_discarded():
@@ -107,10 +107,10 @@ def test_probe_result_lines_omit_blank_lines():
     ],
 )
 def test_probe_result_drops_warnings_on_stderr_but_keeps_the_same_text_on_stdout(warning):
-    answers = answered({"warned": f"echo {quote(warning)} >&2; echo 42", "data": f"echo {quote(warning)}"})
+    answers = run_and_parse({"warned": f"echo {quote(warning)} >&2; echo 42", "data": f"echo {quote(warning)}"})
     assert answers == {"warned": probe.Answer("42", 0), "data": probe.Answer(warning, 0)}
 
 
 def test_probe_result_keeps_an_error_message_from_inside_a_pipeline():
-    answer = answered({"it": "{ echo 'ls: Input/output error' >&2; echo first; } | head -n 5"})["it"]
+    answer = run_and_parse({"it": "{ echo 'ls: Input/output error' >&2; echo first; } | head -n 5"})["it"]
     assert answer == probe.Answer("first\nls: Input/output error", 0)

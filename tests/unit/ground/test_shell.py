@@ -1,6 +1,4 @@
-"""What a script makes has Debian's own modes, and its programs speak English, whatever the login's umask and
-language are.
-"""
+"""Scripts on a node use Debian's file modes and English messages, whatever the login's umask and locale are."""
 
 import os
 import stat
@@ -18,49 +16,54 @@ from ..stubs import execute, fake_program
 
 
 @pytest.fixture(params=[0o022, 0o027, 0o077], ids=oct)
-def login(request):
-    """A login with this umask: root's on a hardened image is 027."""
-    before = os.umask(request.param)
+def login_umask(request):
+    """Set the login's umask. On a hardened image, root's is 027."""
+    previous_umask = os.umask(request.param)
     yield request.param
-    os.umask(before)
+    os.umask(previous_umask)
 
 
-def mode(path):
+def get_mode(path):
     return stat.S_IMODE(path.stat().st_mode)
 
 
-@pytest.mark.usefixtures("login")
+@pytest.mark.usefixtures("login_umask")
 def test_files_created_by_node_scripts_are_world_readable_under_any_login_umask(tmp_path):
-    done = execute(shell.build_script('mkdir -p "$1/a/b"; : > "$1/a/b/c"', str(tmp_path)))
-    assert (done.returncode, done.stderr) == (0, "")
-    assert [mode(tmp_path / one) for one in ("a", "a/b", "a/b/c")] == [0o755, 0o755, 0o644]
+    result = execute(shell.build_script('mkdir -p "$1/a/b"; : > "$1/a/b/c"', str(tmp_path)))
+    assert (result.returncode, result.stderr) == (0, "")
+    assert [get_mode(tmp_path / name) for name in ("a", "a/b", "a/b/c")] == [0o755, 0o755, 0o644]
 
 
-@pytest.mark.usefixtures("login")
+@pytest.mark.usefixtures("login_umask")
 def test_written_file_gets_its_mode_and_new_parent_directories_get_755_under_any_umask(tmp_path):
     owner = f"{os.getuid()}:{os.getgid()}"
-    done = execute(build_write_command(File(str(tmp_path / "new/deep/file"), "text\n", "640", owner)))
-    assert (done.returncode, done.stderr) == (0, "")
-    assert [mode(tmp_path / one) for one in ("new", "new/deep", "new/deep/file")] == [0o755, 0o755, 0o640]
+    result = execute(build_write_command(File(str(tmp_path / "new/deep/file"), "text\n", "640", owner)))
+    assert (result.returncode, result.stderr) == (0, "")
+    assert [get_mode(tmp_path / name) for name in ("new", "new/deep", "new/deep/file")] == [0o755, 0o755, 0o640]
 
 
-SPANISH = {"PATH": os.environ["PATH"], "LC_ALL": "es_ES.UTF-8", "LANG": "es_ES.UTF-8", "LANGUAGE": "es_ES:es"}
-SAYS = 'echo "$LC_ALL ${LANGUAGE-none}"'
+SPANISH_ENVIRONMENT = {
+    "PATH": os.environ["PATH"],
+    "LC_ALL": "es_ES.UTF-8",
+    "LANG": "es_ES.UTF-8",
+    "LANGUAGE": "es_ES:es",
+}
+PRINT_LOCALE = 'echo "$LC_ALL ${LANGUAGE-none}"'
 
 
 @pytest.mark.parametrize(
     "command",
     [
-        shell.build_script(SAYS).get_raw_value(),
-        shell.build_wait_command(f"{SAYS}; true", 1, "said").get_raw_value(),
-        probe.build_script({"it": SAYS}),
-        probe.build_parallel_script({"it": SAYS}, 2),
+        shell.build_script(PRINT_LOCALE).get_raw_value(),
+        shell.build_wait_command(f"{PRINT_LOCALE}; true", 1, "said").get_raw_value(),
+        probe.build_script({"it": PRINT_LOCALE}),
+        probe.build_parallel_script({"it": PRINT_LOCALE}, 2),
     ],
     ids=["script", "until", "probe", "together"],
 )
 def test_node_scripts_run_in_the_c_locale_even_if_the_login_is_spanish(command):
-    done = subprocess.run(["sh", "-c", command], env=SPANISH, capture_output=True, text=True, check=True)
-    assert "C.UTF-8 none" in done.stdout
+    result = subprocess.run(["sh", "-c", command], env=SPANISH_ENVIRONMENT, capture_output=True, text=True, check=True)
+    assert "C.UTF-8 none" in result.stdout
 
 
 @pytest.mark.parametrize(("overtime", "code"), [("touch {}", 0), ("true", 1), ("touch {}; false", 1)])
@@ -89,15 +92,15 @@ def test_uploaded_file_of_any_size_arrives_intact_with_mode_600(tmp_path, size):
     (tmp_path / "local").write_bytes(content)
     remote = tmp_path / "remote.tar"
     (tmp_path / "remote.tar.abcdef").write_text("of a run that was cut off")
-    done = execute(build_upload_command(tmp_path / "local", str(remote)))
-    assert (done.returncode, done.stderr) == (0, "")
+    result = execute(build_upload_command(tmp_path / "local", str(remote)))
+    assert (result.returncode, result.stderr) == (0, "")
     assert remote.read_bytes() == content
-    assert mode(remote) == 0o600
-    assert {one.name for one in tmp_path.iterdir()} == {"local", "remote.tar"}
+    assert get_mode(remote) == 0o600
+    assert {path.name for path in tmp_path.iterdir()} == {"local", "remote.tar"}
 
 
 def test_upload_streams_the_local_file_in_chunks_at_send_time(tmp_path):
-    """By pyinfra's own hand."""
+    """Uses pyinfra's own function for writing standard input."""
     local = tmp_path / "local"
     local.write_bytes(b"")
     command = build_upload_command(local, "/remote")
@@ -111,7 +114,7 @@ def test_upload_to_a_full_disk_fails_shows_disk_usage_and_leaves_no_partial_file
     (tmp_path / "local").write_bytes(os.urandom(4 * BYTES_PER_LINE))
     fake_program(tmp_path / "bin", "base64", "exit 1")
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
-    done = execute(build_upload_command(tmp_path / "local", str(tmp_path / "remote.tar")), env={"PATH": path})
-    assert done.returncode == 1
-    assert "%" in done.stderr  # df's
-    assert {one.name for one in tmp_path.iterdir()} == {"local", "bin"}
+    result = execute(build_upload_command(tmp_path / "local", str(tmp_path / "remote.tar")), env={"PATH": path})
+    assert result.returncode == 1
+    assert "%" in result.stderr  # df's
+    assert {path.name for path in tmp_path.iterdir()} == {"local", "bin"}

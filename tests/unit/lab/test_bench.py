@@ -1,4 +1,4 @@
-"""A program that a bench runs: its time and words, and what is said where it fails."""
+"""Timing a benchmark's command, and the error message when it fails."""
 
 import os
 import tempfile
@@ -15,8 +15,8 @@ def logs(tmp_path, monkeypatch):
 
 
 def test_time_command_returns_the_duration_and_standard_output(tmp_path):
-    seconds, said = time_command("it", ["sh", "-c", "echo page; echo progress >&2"], tmp_path, os.environ)
-    assert (seconds < 60, said) == (True, "page\n")
+    seconds, output = time_command("it", ["sh", "-c", "echo page; echo progress >&2"], tmp_path, os.environ)
+    assert (seconds < 60, output) == (True, "page\n")
 
 
 def test_failed_benchmark_command_reports_its_exit_code_log_file_and_last_output(tmp_path):

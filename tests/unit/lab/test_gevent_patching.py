@@ -1,4 +1,4 @@
-"""What gevent is kept from in the process of the lab's tests."""
+"""gevent must not patch the standard library in the process that runs the lab tests."""
 
 import subprocess
 import sys
@@ -7,5 +7,5 @@ from ..stubs import ROOT
 
 
 def test_importing_pyinfra_in_the_lab_tests_does_not_let_gevent_patch_threads():
-    asked = "import tests.lab.conftest, pyinfra_cli, gevent.monkey as m; print(m.is_anything_patched())"
-    assert subprocess.check_output([sys.executable, "-c", asked], cwd=ROOT, text=True) == "False\n"
+    program = "import tests.lab.conftest, pyinfra_cli, gevent.monkey as m; print(m.is_anything_patched())"
+    assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True) == "False\n"

@@ -1,4 +1,4 @@
-"""How much patience a machine gets."""
+"""Scaling the lab's timeouts to the machine's speed."""
 
 from functools import cache
 

@@ -1,4 +1,4 @@
-"""The lab's kinds of machines: each has its scripts, and what lies over what."""
+"""The lab's machine variants: their scripts and the order of their image layers."""
 
 import subprocess
 from pathlib import Path
@@ -19,9 +19,9 @@ def _without_this_machines_lab(tmp_path, monkeypatch):
 
 
 def test_every_lab_image_script_belongs_to_a_machine_variant():
-    named = {name for one in VARIANTS.values() for name in (*one.everywhere, *one.first)}
-    named |= {"vm", *(f"vm-{kind}" for kind in vm.KINDS)}
-    assert named == {path.stem for path in SCRIPTS}
+    expected_names = {name for entry in VARIANTS.values() for name in (*entry.everywhere, *entry.first)}
+    expected_names |= {"vm", *(f"vm-{kind}" for kind in vm.KINDS)}
+    assert expected_names == {path.stem for path in SCRIPTS}
     assert set(VARIANTS) == {PLAIN, "hardened", "packaged", "spanish", "used"}
 
 
@@ -31,15 +31,15 @@ def test_lab_image_script_has_valid_shell_syntax(path):
 
 
 @pytest.fixture
-def made(tmp_path, monkeypatch):
-    """The layers that were made, in their order; the images of a machine that has none yet."""
+def built_layers(tmp_path, monkeypatch):
+    """Start without cached layers, and record the names of the layers that are built, in order."""
     names = []
 
-    def build(name, made, images, script):
+    def build(name, layer_path, images, script):
         names.append(name)
         assert "install_packages()" in script
-        assert all(one.exists() for one in images)
-        made.mkdir(parents=True)
+        assert all(image.exists() for image in images)
+        layer_path.mkdir(parents=True)
 
     base = tmp_path / "images/trixie-0123"
     base.mkdir(parents=True)
@@ -49,21 +49,21 @@ def made(tmp_path, monkeypatch):
     return names
 
 
-def test_lab_image_layers_are_stacked_on_the_base_image_and_built_once(made):
+def test_lab_image_layers_are_stacked_on_the_base_image_and_built_once(built_layers):
     images = layers.ensure_node_images("trixie", VARIANTS["used"])
-    assert made == ["used", "used-first"]
-    names = [[one.name.rsplit("-", 1)[0] for one in images[node]] for node in NODES]
+    assert built_layers == ["used", "used-first"]
+    names = [[image.name.rsplit("-", 1)[0] for image in images[node]] for node in NODES]
     assert names == [["used-first", "used", "trixie"], ["used", "trixie"], ["used", "trixie"]]
     assert layers.ensure_node_images("trixie", VARIANTS["used"]) == images
-    assert made == ["used", "used-first"]
-    assert {len(one) for one in layers.ensure_node_images("trixie", VARIANTS[PLAIN]).values()} == {1}
+    assert built_layers == ["used", "used-first"]
+    assert {len(stack) for stack in layers.ensure_node_images("trixie", VARIANTS[PLAIN]).values()} == {1}
 
 
-def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeouts(made, monkeypatch):
+def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeouts(built_layers, monkeypatch):
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     vm.set_kinds({NODES[1].name: "cloud"})
     images = layers.ensure_node_images("trixie", VARIANTS["packaged"])
-    assert made == ["packaged", "vm-cloud"]
+    assert built_layers == ["packaged", "vm-cloud"]
     assert images[NODES[1]][1:] == images[NODES[0]]
     assert access.build_environment()["WEBHA_SSH_USER"] == "debian"
     assert scale_timeout(10, NODES[0]) < scale_timeout(10, NODES[1]) == scale_timeout(10)
@@ -71,27 +71,27 @@ def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeo
     assert vm.get_kinds() == {}
 
 
-def test_lab_image_layer_is_rebuilt_for_a_different_base_image(made, tmp_path, monkeypatch):
-    over = layers.ensure_node_images("trixie", VARIANTS["hardened"])[NODES[0]][0]
-    other = tmp_path / "images/bookworm-4567"
-    other.mkdir()
-    monkeypatch.setattr(layers.image, "ensure_base_image", lambda _suite: other)
-    assert layers.ensure_node_images("bookworm", VARIANTS["hardened"])[NODES[0]][0] != over
-    assert made == ["hardened"] * 2
+def test_lab_image_layer_is_rebuilt_for_a_different_base_image(built_layers, tmp_path, monkeypatch):
+    trixie_layer = layers.ensure_node_images("trixie", VARIANTS["hardened"])[NODES[0]][0]
+    bookworm_image = tmp_path / "images/bookworm-4567"
+    bookworm_image.mkdir()
+    monkeypatch.setattr(layers.image, "ensure_base_image", lambda _suite: bookworm_image)
+    assert layers.ensure_node_images("bookworm", VARIANTS["hardened"])[NODES[0]][0] != trixie_layer
+    assert built_layers == ["hardened"] * 2
 
 
 @pytest.mark.parametrize(
-    ("name", "given", "user"),
+    ("name", "configured_user", "user"),
     [(None, None, None), ("spanish", None, None), ("hardened", None, "debian"), ("hardened", "root", "root")],
 )
 def test_lab_ssh_user_defaults_to_the_machine_variants_user_unless_set_in_the_environment(
-    tmp_path, monkeypatch, name, given, user
+    tmp_path, monkeypatch, name, configured_user, user
 ):
     monkeypatch.setattr(variant, "VARIANT_FILE", tmp_path / "variant")
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     if name:
         (tmp_path / "variant").write_text(name)
-    if given:
-        monkeypatch.setenv("WEBHA_SSH_USER", given)
+    if configured_user:
+        monkeypatch.setenv("WEBHA_SSH_USER", configured_user)
     assert variant.get_current_variant().name == (name or PLAIN)
     assert access.build_environment().get("WEBHA_SSH_USER") == user

@@ -1,4 +1,4 @@
-"""What stands in a rendered file besides its values: sections, keys, directives. No value of a datum may change it."""
+"""The structure of a rendered file: its sections, keys and directives. No setting's value may change it."""
 
 import json
 import re
@@ -15,31 +15,31 @@ _PHP = re.compile(r"'(?:[^'\\]|\\.)*'|//[^\n]*|/\*.*?\*/", re.DOTALL)
 
 
 class BrokenError(AssertionError):
-    """The text is none of its format."""
+    """The text is not valid in its format."""
 
 
-def _my_cnf(text: str) -> list[str]:
-    found = []
+def _parse_my_cnf(text: str) -> list[str]:
+    structure = []
     for line in text.splitlines():
         key, _, value = line.partition(" = ")
-        found.append(key if not line.startswith("#") else "#")
+        structure.append(key if not line.startswith("#") else "#")
         if not re.fullmatch(r'"[^"\\]*"|[^"\'#;\\]*', value):
             raise BrokenError(line)
-    return found
+    return structure
 
 
-def _php_ini(text: str) -> list[str]:
-    found = []
+def _parse_php_ini(text: str) -> list[str]:
+    structure = []
     for line in text.splitlines():
         key, _, value = line.partition(" = ")
-        found.append(key)
+        structure.append(key)
         constants = r"~?[A-Z_]+( *[&|^] *~?[A-Z_]+)*"
         if not line.startswith("; ") and not re.fullmatch(rf"'[^']*'|[A-Za-z0-9_.,:/+-]*|{constants}", value):
             raise BrokenError(line)
-    return found
+    return structure
 
 
-def _unit(text: str) -> list[str]:
+def _parse_unit(text: str) -> list[str]:
     parser = RawConfigParser(delimiters="=", comment_prefixes="#", strict=False, allow_no_value=False)
     parser.optionxform = str  # type: ignore[assignment,method-assign]
     parser.read_string(text)
@@ -49,69 +49,69 @@ def _unit(text: str) -> list[str]:
     return [line.partition("=")[0] if "=" in line else line for line in lines]
 
 
-def _nft(text: str) -> list[str]:
-    """Openings are the data's; all else, and that each of them is one, is ours."""
-    found = []
+def _parse_nft(text: str) -> list[str]:
+    """Return the fixed rules. Rules that open ports come from the settings, so only their syntax is checked."""
+    structure = []
     for line in map(str.strip, text.splitlines()):
         if line.startswith("#"):
             if not line.isprintable():
                 raise BrokenError(line)
         elif not _OPENING.fullmatch(line) and not re.fullmatch(r"udp sport \d+ accept", line):
-            found.append(re.sub(r"[0-9.]{7,}|\{ \d+(, \d+)* \}", "*", line))
-    return found
+            structure.append(re.sub(r"[0-9.]{7,}|\{ \d+(, \d+)* \}", "*", line))
+    return structure
 
 
-def _apache(text: str) -> list[str]:
-    found = []
+def _parse_apache(text: str) -> list[str]:
+    structure = []
     for line in text.splitlines():
         if line.count('"') % 2:
             raise BrokenError(line)
-        found.append(line.split()[0] if line.split() else "")
-    return found
+        structure.append(line.split()[0] if line.split() else "")
+    return structure
 
 
-def _php(text: str) -> list[str]:
-    left = _PHP.sub("''", text)
-    if left.replace("''", "").count("'"):
-        raise BrokenError(left)
-    return re.sub(r"(''|\s)+", " ", left).split(",")
+def _parse_php(text: str) -> list[str]:
+    code = _PHP.sub("''", text)
+    if code.replace("''", "").count("'"):
+        raise BrokenError(code)
+    return re.sub(r"(''|\s)+", " ", code).split(",")
 
 
-def _corosync(text: str) -> list[str]:
+def _parse_corosync(text: str) -> list[str]:
     for line in text.splitlines():
         if not re.fullmatch(r"\s*(#.*|[a-z_]+ \{|\}|[a-z_0-9]+: \S+)?", line):
             raise BrokenError(line)
     return [key for key in parse_dotted_keys(text) if key != "totem.token_coefficient"]
 
 
-def _tmpfiles(text: str) -> list[str]:
+def _parse_tmpfiles(text: str) -> list[str]:
     return [str(len(line.split())) for line in text.splitlines() if not line.startswith("#")]
 
 
 def of(template: str, text: str) -> list[str]:
-    """Return the skeleton of what ``template`` was rendered to; raise where it is broken."""
-    kinds = {
-        ".cnf.j2": _my_cnf,
-        ".ini.j2": _php_ini,
-        "corosync.conf.j2": _corosync,
-        "tmpfiles.conf.j2": _tmpfiles,
-        ".service.conf.j2": _unit,
-        ".service.j2": _unit,
-        ".timer.j2": _unit,
-        ".mount.j2": _unit,
-        ".conf.j2": _apache,
-        ".nft.j2": _nft,
-        ".php.j2": _php,
+    """Return the structure of ``text``, which was rendered from ``template``. Raise if its syntax is invalid."""
+    parsers = {
+        ".cnf.j2": _parse_my_cnf,
+        ".ini.j2": _parse_php_ini,
+        "corosync.conf.j2": _parse_corosync,
+        "tmpfiles.conf.j2": _parse_tmpfiles,
+        ".service.conf.j2": _parse_unit,
+        ".service.j2": _parse_unit,
+        ".timer.j2": _parse_unit,
+        ".mount.j2": _parse_unit,
+        ".conf.j2": _parse_apache,
+        ".nft.j2": _parse_nft,
+        ".php.j2": _parse_php,
         ".sh.j2": str.splitlines,
     }
-    return next(read for ending, read in kinds.items() if template.endswith(ending))(text)
+    return next(parse for ending, parse in parsers.items() if template.endswith(ending))(text)
 
 
 def json_keys(text: str) -> list[str]:
-    """Return the names in a JSON text."""
+    """Return the keys of a JSON object."""
     return sorted(json.loads(text))
 
 
 def xml_text(element: ET.Element) -> str:
-    """Return an element as Pacemaker would get it, read back once."""
+    """Serialize an element and parse it again, as Pacemaker would."""
     return ET.tostring(ET.fromstring(ET.tostring(element)), encoding="unicode")  # noqa: S314 (our own)

@@ -1,4 +1,4 @@
-"""What a datum may be, and what is said of one that is not."""
+"""Validation of settings, and its error messages."""
 
 import runpy
 from pathlib import Path
@@ -63,9 +63,9 @@ def test_every_setting_has_a_validator_that_accepts_its_default():
     ],
 )
 def test_setting_of_the_wrong_type_or_range_is_rejected_with_the_allowed_values(key, value, allowed):
-    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
-    assert said.startswith(f"{key} is {value!r}: allowed is ")
-    assert allowed in said
+    (problem,) = find_invalid_value_problems(DEFAULTS | {key: value})
+    assert problem.startswith(f"{key} is {value!r}: allowed is ")
+    assert allowed in problem
 
 
 @pytest.mark.parametrize(
@@ -91,7 +91,7 @@ def test_valid_non_default_setting_values_are_accepted(key, value):
 
 
 @pytest.mark.parametrize(
-    ("key", "value", "read"),
+    ("key", "value", "normalized"),
     [
         ("backup_host_key", "ssh-ed25519 AAAA root@backup", "ssh-ed25519 AAAA"),  # /etc/ssh/ssh_host_ed25519_key.pub
         ("backup_host_key", "backup ssh-ed25519 AAAA", "ssh-ed25519 AAAA"),  # ssh-keyscan
@@ -107,18 +107,21 @@ def test_valid_non_default_setting_values_are_accepted(key, value):
         ("domain", "münchen.example", "xn--mnchen-3ya.example"),
     ],
 )
-def test_setting_in_a_common_alternative_format_is_normalized(key, value, read):
+def test_setting_in_a_common_alternative_format_is_normalized(key, value, normalized):
     assert find_invalid_value_problems({key: value}) == []
-    assert getattr(Settings({key: value}), key) == read
+    assert getattr(Settings({key: value}), key) == normalized
 
 
 def test_php_settings_are_merged_with_the_defaults_but_backup_keep_replaces_them():
-    own = {"php_settings": {"memory_limit": "1G", "upload_max_filesize": None, "x": True}, "backup_keep": {"daily": 1}}
-    assert find_invalid_value_problems({"php_settings": own["php_settings"]}) == []
-    found = Settings(own)
-    without = {key: value for key, value in DEFAULTS["php_settings"].items() if key != "upload_max_filesize"}
-    assert found.php_settings == without | {"memory_limit": "1G", "x": True}
-    assert found.backup_keep == {"daily": 1}
+    overrides = {
+        "php_settings": {"memory_limit": "1G", "upload_max_filesize": None, "x": True},
+        "backup_keep": {"daily": 1},
+    }
+    assert find_invalid_value_problems({"php_settings": overrides["php_settings"]}) == []
+    settings = Settings(overrides)
+    remaining = {key: value for key, value in DEFAULTS["php_settings"].items() if key != "upload_max_filesize"}
+    assert settings.php_settings == remaining | {"memory_limit": "1G", "x": True}
+    assert settings.backup_keep == {"daily": 1}
 
 
 def test_settings_fall_back_to_their_defaults_and_are_read_only():
@@ -144,8 +147,8 @@ def test_takeover_option_accepts_only_booleans(value):
     ],
 )
 def test_failover_profile_with_an_invalid_timer_is_rejected(changes):
-    (said,) = find_invalid_value_problems({"failovers": {"mine": DEFAULTS["failovers"]["fast"] | changes}})
-    assert "allowed is columns, each with corosync_token" in said
+    (problem,) = find_invalid_value_problems({"failovers": {"mine": DEFAULTS["failovers"]["fast"] | changes}})
+    assert "allowed is columns, each with corosync_token" in problem
 
 
 def test_failover_profile_with_missing_timers_is_rejected():
@@ -153,11 +156,11 @@ def test_failover_profile_with_missing_timers_is_rejected():
 
 
 @pytest.mark.parametrize(
-    ("key", "near"),
+    ("key", "suggestion"),
     [("failver", "failover"), ("vipp", "vip"), ("wsrep_slave_thread", "wsrep_slave_threads"), ("comfirm", "confirm")],
 )
-def test_misspelled_command_line_setting_is_rejected_with_a_suggestion(key, near):
-    assert find_unknown_key_problems([key]) == [f"{key}: no such setting, did you mean {near}?"]
+def test_misspelled_command_line_setting_is_rejected_with_a_suggestion(key, suggestion):
+    assert find_unknown_key_problems([key]) == [f"{key}: no such setting, did you mean {suggestion}?"]
 
 
 def test_unknown_setting_without_a_close_match_is_rejected_with_a_link_to_the_docs():
@@ -180,26 +183,26 @@ def test_every_setting_and_task_option_is_accepted_on_the_command_line(key):
     assert find_unknown_key_problems([key]) == []
 
 
-# Each runs through everything that prepares, too: what the kinds let pass must not end in a traceback.
+# Arbitrary values: whatever the validators accept must not cause a traceback later.
 ANYTHING = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=9)
 ANYTHING |= st.lists(ANYTHING, max_size=2) | st.dictionaries(st.text(max_size=3), ANYTHING, max_size=2)
 
 
 @given(st.sampled_from(sorted(VALIDATORS)), ANYTHING)
 def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_never_crashes(key, value):
-    """Whatever it is: never a traceback, and what is said names the key and what is allowed."""
-    said = find_invalid_value_problems({key: value})
+    """No value causes a traceback, and the message names the key and the allowed values."""
+    problems = find_invalid_value_problems({key: value})
     assert (
-        said == []
+        problems == []
         if VALIDATORS[key].fits(value)
-        else said[0].startswith(
+        else problems[0].startswith(
             (f"{key} is {value!r}: allowed is {VALIDATORS[key].allowed}", f"{key} holds a number of more")
         )
     )
 
 
 @pytest.mark.parametrize(
-    ("key", "value", "words"),
+    ("key", "value", "message"),
     ids=range(7),
     argvalues=[
         ("drupal_site_name", "x" * 4097, "a text of 4097 characters, and 4096 are taken"),
@@ -211,10 +214,10 @@ def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_neve
         ("failovers", {"mine": {"gluster_options": {"a": "1" * 5000}}}, "a text of 5000 characters"),
     ],
 )
-def test_oversized_setting_is_rejected_with_a_short_message(key, value, words):
-    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
-    assert said.startswith(f"{key} holds {words}")
-    assert len(said) < 100
+def test_oversized_setting_is_rejected_with_a_short_message(key, value, message):
+    (problem,) = find_invalid_value_problems(DEFAULTS | {key: value})
+    assert problem.startswith(f"{key} holds {message}")
+    assert len(problem) < 100
 
 
 def test_setting_at_the_maximum_size_is_accepted():
@@ -228,37 +231,37 @@ def test_size_limits_do_not_apply_to_drush_commands_or_custom_data():
     assert find_invalid_value_problems({"run": "php:eval " + "x" * 5000, "files": ["/srv/a"] * 2000}) == []
 
 
-COLUMN = DEFAULTS["failovers"]["fast"]
+PROFILE = DEFAULTS["failovers"]["fast"]
 
 
-@given(st.sampled_from(sorted(COLUMN)), ANYTHING)
+@given(st.sampled_from(sorted(PROFILE)), ANYTHING)
 def test_every_accepted_failover_profile_gives_a_positive_detection_time(key, value):
-    table = {"mine": COLUMN | {key: value}}
+    table = {"mine": PROFILE | {key: value}}
     if find_invalid_value_problems({"failovers": table}) == []:
-        found = failover.adjust_timers_to_token(failover.resolve_profile("mine", table, {}, {}), 3)
-        assert Timers(**found).detection > 0
+        timers = failover.adjust_timers_to_token(failover.resolve_profile("mine", table, {}, {}), 3)
+        assert Timers(**timers).detection > 0
 
 
 @pytest.mark.parametrize(
-    ("data", "words"),
+    ("data", "message"),
     [
         ({"failver": "fast"}, "failver: no such setting, did you mean failover?"),
         ({"gluster_brick": "gluster"}, "gluster_brick is 'gluster': allowed is"),
     ],
 )
 @pytest.mark.parametrize("task", ["deploy.py", "tasks/vip.py", "tasks/reset.py", "tasks/cloud.py"])
-def test_invalid_setting_stops_a_run_before_any_change(task, data, words):
-    given_ = {"confirm": "hacloud"} if "reset" in task else {}
+def test_invalid_setting_stops_a_run_before_any_change(task, data, message):
+    options = {"confirm": "hacloud"} if "reset" in task else {}
     with pytest.raises(PyinfraError) as refused:
-        prepare(task, **given_, **data)
+        prepare(task, **options, **data)
     assert "nothing was changed on any node:" in str(refused.value)
-    assert words in str(refused.value)
+    assert message in str(refused.value)
 
 
-@pytest.mark.parametrize("word", ["--serial", "--no-wait"])
-def test_pyinfra_options_serial_and_no_wait_are_refused(monkeypatch, word):
-    monkeypatch.setattr("sys.argv", ["pyinfra", word, "inventory.py", "deploy.py"])
-    with pytest.raises(PyinfraError, match=f"{word} is not supported: run without it"):
+@pytest.mark.parametrize("option", ["--serial", "--no-wait"])
+def test_pyinfra_options_serial_and_no_wait_are_refused(monkeypatch, option):
+    monkeypatch.setattr("sys.argv", ["pyinfra", option, "inventory.py", "deploy.py"])
+    with pytest.raises(PyinfraError, match=f"{option} is not supported: run without it"):
         prepare("tasks/galera.py")
 
 
@@ -268,8 +271,8 @@ def test_reset_with_a_misspelled_confirm_option_suggests_the_right_spelling():
 
 
 def test_status_checks_the_cluster_even_if_a_setting_is_invalid():
-    """It changes nothing, and one unfit value of PHP's must not keep a person from seeing the cluster."""
-    with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):  # of machines that answer nothing here
+    """The status changes nothing, so an invalid PHP setting must not keep an administrator from running it."""
+    with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):  # the fake nodes return nothing
         prepare("tasks/status.py", php_settings="nonsense")
 
 

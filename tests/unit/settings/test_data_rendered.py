@@ -1,4 +1,4 @@
-"""No datum that validation takes breaks what is rendered of it; one that it refuses is refused in a sentence."""
+"""A setting that passes validation never breaks a rendered file, and one that fails gets a clear message."""
 
 import re
 
@@ -22,34 +22,34 @@ from ..cluster.test_cib import EMPTY, element
 from ..prepared import planned, prepare
 from ..stubs import NAMES
 from . import skeleton
-from .drawn_data import DEFAULTS, PIECES, changed, taken
+from .drawn_data import DEFAULTS, PIECES, mutated_setting, taken
 
 TASKS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "vip")
-modest = settings(
+limited_examples = settings(
     max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
 
 
 @pytest.fixture(scope="module")
-def default():
-    """Every template with the values that it gets of the default data, on the first node."""
-    found = {}
+def default_variables():
+    """Return each template's variables for the default settings, on the first node."""
+    variables = {}
     for name in TASKS:
-        found |= {
+        variables |= {
             template: values for host, template, values, _ in planned(f"tasks/{name}.py").rendered if host == NAMES[0]
         }
-    return found
+    return variables
 
 
-def php_settings(template, data):
-    """What PHP is told in a file: the mail's way out in both, ``php_settings`` in that of the pages alone."""
-    found = {"sendmail_path": f"{SENDMAIL_PATH} -t"} if data["site_mail_relay"] else {}
-    return found if "commands.ini" in template else found | data["php_settings"]
+def build_php_settings(template, data):
+    """Return a file's PHP settings: the sendmail path in both files, and ``php_settings`` only in the web server's."""
+    base = {"sendmail_path": f"{SENDMAIL_PATH} -t"} if data["site_mail_relay"] else {}
+    return base if "commands.ini" in template else base | data["php_settings"]
 
 
-def fresh(data):
-    """What the tasks take from ``data`` for all templates, by the value's name."""
-    found = failover.resolve_profile(
+def derive_variables(data):
+    """Return the template variables that the tasks derive from ``data``."""
+    timers = failover.resolve_profile(
         data["failover"] if data["failover"] in data["failovers"] else "document",
         data["failovers"] if "document" in data["failovers"] else DEFAULTS["failovers"],
         {},
@@ -60,12 +60,12 @@ def fresh(data):
         "sst_method": data["wsrep_sst_method"],
         "applier_threads": data["wsrep_slave_threads"],
         "innodb_buffer_pool_size": data["innodb_buffer_pool_size"],
-        "provider_options": found["wsrep_provider_options"],
+        "provider_options": timers["wsrep_provider_options"],
         "server_name": data["server_name"],
         "drupal_root": data["drupal_root"],
         "root": data["drupal_root"],
         "health_port": data["health_port"],
-        "token": found["corosync_token"],
+        "token": timers["corosync_token"],
         "crypto_cipher": data["corosync_crypto_cipher"],
         "crypto_hash": data["corosync_crypto_hash"],
         "port": data["corosync_port"],
@@ -91,38 +91,42 @@ def fresh(data):
     }
 
 
-def values(template, before, data, shared):
-    """The values of a template as the tasks take them from ``data``; ``shared``: its :func:`fresh`."""
-    own = shared | {
+def build_variables(template, defaults, data, shared):
+    """Return a template's variables for ``data``. ``shared`` is the result of :func:`derive_variables`."""
+    derived = shared | {
         "cluster_name": data["galera_cluster_name" if "galera" in template else "cluster_name"],
-        "settings": php_settings(template, data),
+        "settings": build_php_settings(template, data),
     }
-    return before | {key: value for key, value in own.items() if key in before}
+    return defaults | {key: value for key, value in derived.items() if key in defaults}
 
 
-def alike(template, text, before, given_):
-    """Whether it has the default's skeleton, where that does not hang on how many data there are."""
-    own, known = skeleton.of(template, text), skeleton.of(template, before)
+def has_default_structure(template, text, default_text, variables):
+    """Return whether ``text`` has the default's structure, ignoring parts that depend on the number of values."""
+    structure, default_structure = skeleton.of(template, text), skeleton.of(template, default_text)
     if "php.ini" in template or "commands.ini" in template:
-        return own[1:] == ["expose_php", *sorted(given_["settings"], key=str.lower)]
+        return structure[1:] == ["expose_php", *sorted(variables["settings"], key=str.lower)]
     if "settings." in template:
-        return set(own) <= {*known, " "}
+        return set(structure) <= {*default_structure, " "}
     by_method = {"wsrep_sst_auth", "#"}
-    return [one for one in own if one not in by_method] == [one for one in known if one not in by_method]
+    return [key for key in structure if key not in by_method] == [
+        key for key in default_structure if key not in by_method
+    ]
 
 
-@settings(modest, max_examples=25)  # each draws all data anew
+@settings(limited_examples, max_examples=25)  # each example draws all settings
 @given(taken())
-def test_accepted_setting_values_never_change_the_structure_of_a_rendered_file(default, data):
+def test_accepted_setting_values_never_change_the_structure_of_a_rendered_file(default_variables, data):
     assert find_invalid_value_problems(data) == []
-    shared = fresh(data)
-    for template, before in default.items():
-        given_ = values(template, before, data, shared)
-        text = render(template, **given_)
+    shared = derive_variables(data)
+    for template, defaults in default_variables.items():
+        variables = build_variables(template, defaults, data, shared)
+        text = render(template, **variables)
         text.encode()
-        # Lines that are there only where the datum is.
-        proxies = {"trusted_proxies": ["10.0.0.9"]} if given_.get("trusted_proxies") else {}
-        assert alike(template, text, render(template, **before | proxies), given_), f"{template}\n{text}"
+        # These lines exist only if the setting is not empty.
+        proxies = {"trusted_proxies": ["10.0.0.9"]} if variables.get("trusted_proxies") else {}
+        assert has_default_structure(template, text, render(template, **defaults | proxies), variables), (
+            f"{template}\n{text}"
+        )
 
 
 HOSTILE = {
@@ -144,12 +148,12 @@ HOSTILE = {
 def test_special_characters_in_settings_do_not_break_the_files_that_a_task_renders(task):
     assert find_invalid_value_problems(DEFAULTS | HOSTILE) == []
     before, after = planned(f"tasks/{task}.py").rendered, prepare(f"tasks/{task}.py", **HOSTILE).rendered
-    for (_, template, _, old), (_, _, given_, text) in zip(before, after, strict=True):
-        assert alike(template, text, old, given_), f"{template}\n{text}"
+    for (_, template, _, old), (_, _, variables, text) in zip(before, after, strict=True):
+        assert has_default_structure(template, text, old, variables), f"{template}\n{text}"
 
 
-@modest
-@given(changed())
+@limited_examples
+@given(mutated_setting())
 @example(("php_settings", {"memory_limit\nextension": "x.so"}))
 @example(("php_settings", {"memory_limit": "1'\nx"}))
 @example(("wsrep_provider_options", {"gcache.size": '1M"\nwsrep_on=OFF'}))
@@ -159,18 +163,20 @@ def test_special_characters_in_settings_do_not_break_the_files_that_a_task_rende
 @example(("apache_packages", ["php-"]))
 @example(("vip", "10.0.0.٣"))
 @example(("drupal_site_name", "\udcff"))
-def test_error_for_an_invalid_setting_names_its_key_and_value(given_):
-    key, value = given_
-    said = find_invalid_value_problems(DEFAULTS | {key: value})
+def test_error_for_an_invalid_setting_names_its_key_and_value(setting):
+    key, value = setting
+    problems = find_invalid_value_problems(DEFAULTS | {key: value})
     if not VALIDATORS[key].fits(value):
-        much = isinstance(value, int) and abs(value) >= 10**18
+        is_huge = isinstance(value, int) and abs(value) >= 10**18
         shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
-        words = "holds a number of more than 18 digits" if much else f"is {shown}: allowed is {VALIDATORS[key].allowed}"
-        assert said[0].startswith(f"{key} {words}")
-        said[0].encode()
-        assert len(said) == 1
+        message = (
+            "holds a number of more than 18 digits" if is_huge else f"is {shown}: allowed is {VALIDATORS[key].allowed}"
+        )
+        assert problems[0].startswith(f"{key} {message}")
+        problems[0].encode()
+        assert len(problems) == 1
     else:
-        assert said == []
+        assert problems == []
 
 
 REFUSED = {
@@ -196,8 +202,8 @@ REFUSED = {
 
 @pytest.mark.parametrize(("key", "value"), REFUSED.values(), ids=REFUSED)
 def test_setting_that_could_inject_config_syntax_or_is_malformed_is_rejected(key, value):
-    (said,) = find_invalid_value_problems(DEFAULTS | {key: value})
-    assert said.startswith(f"{key} is {value!r}: allowed is ")
+    (problem,) = find_invalid_value_problems(DEFAULTS | {key: value})
+    assert problem.startswith(f"{key} is {value!r}: allowed is ")
 
 
 @pytest.mark.parametrize(
@@ -218,36 +224,52 @@ def test_php_ini_values_are_quoted_only_where_needed(value, line):
     assert line in render("apache/php.ini.j2", settings={"x": value}).splitlines()
 
 
-@modest
+@limited_examples
 @given(taken(("resource_defaults", "cluster_properties")))
 def test_pacemaker_properties_produce_valid_cib_xml_with_valid_ids(data):
     text, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     root = element(text)
     skeleton.xml_text(root)
-    assert all(re.fullmatch(r"[A-Za-z_][\w.-]*", one) for one in collect_object_ids(root))
-    pairs = {one.get("name"): one.get("value") for one in root.iter("nvpair")}
+    assert all(re.fullmatch(r"[A-Za-z_][\w.-]*", object_id) for object_id in collect_object_ids(root))
+    pairs = {pair.get("name"): pair.get("value") for pair in root.iter("nvpair")}
     assert pairs == {**data["cluster_properties"], **data["resource_defaults"]}
 
 
 NAME = st.sampled_from(
-    ["web1", "WEB", "a", "web-1.x", "x" * 64, "", *(f"web{one}" for one in PIECES), *(f"{one}web" for one in PIECES)]
+    [
+        "web1",
+        "WEB",
+        "a",
+        "web-1.x",
+        "x" * 64,
+        "",
+        *(f"web{piece}" for piece in PIECES),
+        *(f"{piece}web" for piece in PIECES),
+    ]
 )
 ADDRESS = st.sampled_from(
     ["10.0.0.1", "10.0.0.2", "10.0.0.250", "::1", "10.0.0.1\n", "10.0.0.01", "10.0.0", "٣.0.0.1", *PIECES]
 )
 
 
-@modest
+@limited_examples
 @given(st.lists(st.tuples(NAME, ADDRESS), max_size=3), ADDRESS)
-def test_random_inventory_is_rejected_or_renders_valid_corosync_and_galera_configs(default, others, vip):
+def test_random_inventory_is_rejected_or_renders_valid_corosync_and_galera_configs(default_variables, extra_nodes, vip):
     nodes = (Node("web8", "10.0.0.8", "web8.org"), Node("web9", "10.0.0.9", "web9.org"))
-    nodes += tuple(Node(name, address, f"{name}.org") for name, address in others)
-    said = find_inventory_problems(nodes, vip, 24)
-    if said:
-        assert all(isinstance(line, str) and line for line in said)
+    nodes += tuple(Node(name, address, f"{name}.org") for name, address in extra_nodes)
+    problems = find_inventory_problems(nodes, vip, 24)
+    if problems:
+        assert all(isinstance(line, str) and line for line in problems)
         return
     for template in ("cluster/corosync.conf.j2", "galera/galera.cnf.j2"):
-        given_ = default[template] | {"nodes": nodes} | ({"node": nodes[-1]} if "galera" in template else {})
-        text = render(template, **given_)
-        own, known = skeleton.of(template, text), skeleton.of(template, render(template, **default[template]))
-        assert {re.sub(r"\d+", "0", one) for one in own} == {re.sub(r"\d+", "0", one) for one in known}
+        variables = (
+            default_variables[template] | {"nodes": nodes} | ({"node": nodes[-1]} if "galera" in template else {})
+        )
+        text = render(template, **variables)
+        structure, default_structure = (
+            skeleton.of(template, text),
+            skeleton.of(template, render(template, **default_variables[template])),
+        )
+        assert {re.sub(r"\d+", "0", key) for key in structure} == {
+            re.sub(r"\d+", "0", key) for key in default_structure
+        }

@@ -1,4 +1,4 @@
-"""The timer profiles: how they are chosen, that they fit together, and that they arrive where they act."""
+"""The failover profiles: how one is chosen, that its timers are consistent, and that they reach the daemons."""
 
 import runpy
 
@@ -13,33 +13,33 @@ from ..prepared import prepare
 from ..stubs import NAMES, ROOT
 
 DATA = runpy.run_path(str(ROOT / "group_data/all.py"))
-TABLE = DATA["failovers"]
-COLUMNS = ("document", "balanced", "fast")
+PROFILES = DATA["failovers"]
+PROFILE_NAMES = ("document", "balanced", "fast")
 GALERA, GLUSTER = "wsrep_provider_options", "gluster_options"
-SMALL = {"slow": {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}, "fast": {"token": 1}}
-in_each_profile = pytest.mark.parametrize("name", COLUMNS)
+SAMPLE_PROFILES = {"slow": {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}, "fast": {"token": 1}}
+in_each_profile = pytest.mark.parametrize("name", PROFILE_NAMES)
 
 
-def detected(name):
-    return adjust_timers_to_token(TABLE[name], len(NAMES))["detection"]
+def get_detection_seconds(name):
+    return adjust_timers_to_token(PROFILES[name], len(NAMES))["detection"]
 
 
 def test_failover_setting_selects_the_timer_profile_of_that_name():
-    assert resolve_profile("slow", SMALL, {}, {}) == SMALL["slow"]
-    assert resolve_profile("fast", SMALL, {}, {}) == SMALL["fast"]
+    assert resolve_profile("slow", SAMPLE_PROFILES, {}, {}) == SAMPLE_PROFILES["slow"]
+    assert resolve_profile("fast", SAMPLE_PROFILES, {}, {}) == SAMPLE_PROFILES["fast"]
 
 
 @pytest.mark.parametrize("value", [0, 7, False, ""])
 def test_explicit_timer_setting_overrides_the_failover_profile(value):
-    assert resolve_profile("slow", SMALL, {"token": value, "coefficient": None}, {})["token"] == value
+    assert resolve_profile("slow", SAMPLE_PROFILES, {"token": value, "coefficient": None}, {})["token"] == value
 
 
 def test_timer_set_to_none_keeps_the_failover_profiles_value():
-    assert resolve_profile("slow", SMALL, {"token": None}, {})["token"] == 9
+    assert resolve_profile("slow", SAMPLE_PROFILES, {"token": None}, {})["token"] == 9
 
 
 def test_custom_options_are_merged_key_by_key_over_the_failover_profile():
-    assert resolve_profile("slow", SMALL, {}, {"options": {"b": "3", "c": "4"}})["options"] == {
+    assert resolve_profile("slow", SAMPLE_PROFILES, {}, {"options": {"b": "3", "c": "4"}})["options"] == {
         "a": "1",
         "b": "3",
         "c": "4",
@@ -47,14 +47,14 @@ def test_custom_options_are_merged_key_by_key_over_the_failover_profile():
 
 
 def test_overriding_a_timer_does_not_modify_the_failover_profile_table():
-    resolve_profile("slow", SMALL, {"token": 7}, {"options": {"b": "3"}})
-    assert SMALL["slow"] == {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}
+    resolve_profile("slow", SAMPLE_PROFILES, {"token": 7}, {"options": {"b": "3"}})
+    assert SAMPLE_PROFILES["slow"] == {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}
 
 
 @pytest.mark.parametrize("name", ["faster", "", None, "Document"])
 def test_unknown_failover_profile_is_rejected_with_the_list_of_valid_names(name):
     with pytest.raises(ValueError, match="must be one of fast, slow") as refused:
-        resolve_profile(name, SMALL, {}, {})
+        resolve_profile(name, SAMPLE_PROFILES, {}, {})
     assert f"failover is {name!r}" in str(refused.value)
 
 
@@ -72,62 +72,65 @@ def test_unknown_failover_profile_is_rejected_with_the_list_of_valid_names(name)
     ],
 )
 def test_failure_detection_time_is_corosync_token_plus_consensus_timeout(token, coefficient, nodes, seconds):
-    column = {**TABLE["document"], "corosync_token": token, "corosync_token_coefficient": coefficient}
-    assert adjust_timers_to_token(column, nodes)["detection"] == pytest.approx(seconds)
+    profile = {**PROFILES["document"], "corosync_token": token, "corosync_token_coefficient": coefficient}
+    assert adjust_timers_to_token(profile, nodes)["detection"] == pytest.approx(seconds)
 
 
 def test_default_profile_detects_a_dead_node_in_8_seconds_and_the_fast_profile_in_2():
-    assert (detected("document"), detected("fast")) == (pytest.approx(8.03), pytest.approx(2.2))
+    assert (get_detection_seconds("document"), get_detection_seconds("fast")) == (
+        pytest.approx(8.03),
+        pytest.approx(2.2),
+    )
 
 
 def test_default_failover_profile_has_the_timers_of_the_original_how_to():
     assert DATA["failover"] == "document"
-    assert tuple(TABLE) == COLUMNS
-    assert TABLE["document"]["corosync_token"] == 3000
-    assert TABLE["document"]["vip_monitor_interval"] == "20s"
+    assert tuple(PROFILES) == PROFILE_NAMES
+    assert PROFILES["document"]["corosync_token"] == 3000
+    assert PROFILES["document"]["vip_monitor_interval"] == "20s"
 
 
 def test_default_and_fast_failover_profiles_define_the_same_timers():
-    assert TABLE["document"].keys() == TABLE["fast"].keys()
-    assert TABLE["document"][GLUSTER].keys() == TABLE["fast"][GLUSTER].keys()
-    assert TABLE["document"][GALERA].keys() <= TABLE["fast"][GALERA].keys()
+    assert PROFILES["document"].keys() == PROFILES["fast"].keys()
+    assert PROFILES["document"][GLUSTER].keys() == PROFILES["fast"][GLUSTER].keys()
+    assert PROFILES["document"][GALERA].keys() <= PROFILES["fast"][GALERA].keys()
 
 
 def test_no_default_setting_overrides_a_failover_profiles_timers():
-    beside = {key: DATA[key] for key in TABLE["fast"] if key in DATA}
-    assert beside.keys() >= {"corosync_token", "corosync_token_coefficient", GALERA, GLUSTER}
-    for name, column in TABLE.items():
-        assert resolve_profile(name, TABLE, beside, {}) | {GALERA: {}, GLUSTER: {}} == column | {
+    top_level_defaults = {key: DATA[key] for key in PROFILES["fast"] if key in DATA}
+    assert top_level_defaults.keys() >= {"corosync_token", "corosync_token_coefficient", GALERA, GLUSTER}
+    for name, profile in PROFILES.items():
+        assert resolve_profile(name, PROFILES, top_level_defaults, {}) | {GALERA: {}, GLUSTER: {}} == profile | {
             GALERA: {},
             GLUSTER: {},
         }
-        assert not beside[GALERA].keys() & column[GALERA].keys()
-        assert not beside[GLUSTER].keys() & column[GLUSTER].keys()
+        assert not top_level_defaults[GALERA].keys() & profile[GALERA].keys()
+        assert not top_level_defaults[GLUSTER].keys() & profile[GLUSTER].keys()
 
 
 @in_each_profile
 def test_isolated_node_releases_the_vip_before_the_others_detect_its_loss(name):
-    assert 1 < TABLE[name]["guard_patience"] < detected(name)
+    assert 1 < PROFILES[name]["guard_patience"] < get_detection_seconds(name)
 
 
 @in_each_profile
 def test_readiness_timeout_outlasts_failure_detection_and_the_gluster_ping_timeout(name):
-    """A lost node makes every volume wait for its ping time-out and every write for Galera's."""
-    column = TABLE[name]
-    assert column["ready_patience"] > detected(name)
-    assert column["ready_patience"] > int(column[GLUSTER]["network.ping-timeout"])
-    assert 0 < column["ready_interval"] < column["ready_patience"]
+    """After a node is lost, the volume blocks for its ping timeout, and writes block for Galera's timeout."""
+    profile = PROFILES[name]
+    assert profile["ready_patience"] > get_detection_seconds(name)
+    assert profile["ready_patience"] > int(profile[GLUSTER]["network.ping-timeout"])
+    assert 0 < profile["ready_interval"] < profile["ready_patience"]
 
 
 @in_each_profile
 def test_gluster_timeouts_are_shorter_than_the_readiness_timeout(name):
-    options = TABLE[name][GLUSTER]
+    options = PROFILES[name][GLUSTER]
     assert set(options) == {"network.ping-timeout", "client.tcp-user-timeout", "server.tcp-user-timeout"}
-    assert all(0 < int(value) < TABLE[name]["ready_patience"] for value in options.values())
+    assert all(0 < int(value) < PROFILES[name]["ready_patience"] for value in options.values())
 
 
 def test_fast_failover_profile_has_shorter_timers_than_the_default():
-    fast, document = TABLE["fast"], TABLE["document"]
+    fast, document = PROFILES["fast"], PROFILES["document"]
     for key in ("corosync_token", "ready_interval", "ready_patience", "guard_patience"):
         assert fast[key] < document[key], key
     for key in document[GLUSTER]:
@@ -139,7 +142,7 @@ def test_fast_failover_profile_has_shorter_timers_than_the_default():
 def test_fast_profile_keeps_the_order_of_evs_timeouts_that_galera_requires():
     seconds = {
         key.removeprefix("evs."): float(value.removeprefix("PT").removesuffix("S"))
-        for key, value in TABLE["fast"][GALERA].items()
+        for key, value in PROFILES["fast"][GALERA].items()
         if key.startswith("evs.")
     }
     assert seconds["inactive_check_period"] <= seconds["keepalive_period"] < seconds["suspect_timeout"]
@@ -147,10 +150,10 @@ def test_fast_profile_keeps_the_order_of_evs_timeouts_that_galera_requires():
     assert seconds["suspect_timeout"] < seconds["install_timeout"]
 
 
-def rendered(file, template, **overrides):
+def render_on_all_nodes(file, template, **overrides):
     mode = {"galera_tls": False} if "galera" in template else {}
     texts = [text for _, name, _, text in prepare(file, **mode, **overrides).rendered if name == template]
-    if mode:  # of both that a run without TLS may place
+    if mode:  # a run without TLS renders both variants
         texts = [text for text in texts if "socket.ssl" not in text]
     assert len(texts) == len(NAMES)
     return texts
@@ -158,15 +161,17 @@ def rendered(file, template, **overrides):
 
 @in_each_profile
 def test_galera_cnf_has_the_failover_profiles_provider_options(name):
-    for text in rendered("tasks/galera.py", "galera/galera.cnf.j2", failover=name):
+    for text in render_on_all_nodes("tasks/galera.py", "galera/galera.cnf.j2", failover=name):
         (line,) = [line for line in text.splitlines() if line.startswith("wsrep_provider_options = ")]
         options = line.split(" = ", 1)[1].strip('"').split(";")
-        assert sorted(options) == sorted(f"{key}={value}" for key, value in TABLE[name][GALERA].items())
+        assert sorted(options) == sorted(f"{key}={value}" for key, value in PROFILES[name][GALERA].items())
 
 
 def test_custom_galera_provider_options_are_merged_with_the_failover_profile():
-    own = {"gcache.size": "1G", "gcs.fc_limit": "64"}
-    for text in rendered("tasks/galera.py", "galera/galera.cnf.j2", failover="fast", wsrep_provider_options=own):
+    overrides = {"gcache.size": "1G", "gcs.fc_limit": "64"}
+    for text in render_on_all_nodes(
+        "tasks/galera.py", "galera/galera.cnf.j2", failover="fast", wsrep_provider_options=overrides
+    ):
         assert "gcache.size=1G" in text
         assert "gcache.size=256M" not in text
         assert "gcs.fc_limit=64" in text
@@ -175,27 +180,29 @@ def test_custom_galera_provider_options_are_merged_with_the_failover_profile():
 
 @in_each_profile
 def test_corosync_conf_has_the_failover_profiles_token_timeout(name):
-    for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover=name):
+    for text in render_on_all_nodes("tasks/cluster.py", "cluster/corosync.conf.j2", failover=name):
         values = parse_dotted_keys(text)
-        assert values["totem.token"] == str(TABLE[name]["corosync_token"])
+        assert values["totem.token"] == str(PROFILES[name]["corosync_token"])
         assert values.get("totem.token_coefficient") == (None if name == "document" else "0")
 
 
 def test_corosync_token_setting_overrides_the_failover_profile_in_corosync_conf():
-    for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", failover="fast", corosync_token=1500):
+    for text in render_on_all_nodes(
+        "tasks/cluster.py", "cluster/corosync.conf.j2", failover="fast", corosync_token=1500
+    ):
         assert parse_dotted_keys(text)["totem.token"] == "1500"
 
 
 @in_each_profile
 def test_vip_guard_and_readiness_daemons_get_the_failover_profiles_timeouts(name):
-    column = TABLE[name]
+    profile = PROFILES[name]
     values = prepare("tasks/vip.py", failover=name).values
     assert len(values) == 3
-    for one in values.values():
-        assert one["guard"]["patience"] == column["guard_patience"]
-        assert one["guard"]["detection"] == detected(name)
-        assert one["ready"]["patience"] == column["ready_patience"]
-        assert one["ready"]["interval"] == column["ready_interval"]
+    for node_values in values.values():
+        assert node_values["guard"]["patience"] == profile["guard_patience"]
+        assert node_values["guard"]["detection"] == get_detection_seconds(name)
+        assert node_values["ready"]["patience"] == profile["ready_patience"]
+        assert node_values["ready"]["interval"] == profile["ready_interval"]
 
 
 @pytest.mark.parametrize("task", ["galera", "cluster", "gluster", "vip"])
@@ -206,18 +213,18 @@ def test_tasks_refuse_an_unknown_failover_profile(task):
 
 @in_each_profile
 def test_built_in_failover_profiles_need_no_timer_adjustment_for_their_own_corosync_token(name):
-    assert adjust_timers_to_token(TABLE[name], 3) == {
-        "ready_hang_timeout": TABLE[name]["ready_patience"],
-        **TABLE[name],
-        "detection": detected(name),
+    assert adjust_timers_to_token(PROFILES[name], 3) == {
+        "ready_hang_timeout": PROFILES[name]["ready_patience"],
+        **PROFILES[name],
+        "detection": get_detection_seconds(name),
     }
 
 
 def test_vip_guard_and_readiness_timeouts_adapt_to_a_custom_corosync_token():
-    short = adjust_timers_to_token(resolve_profile("document", TABLE, {"corosync_token": 1000}, {}), 3)
+    short = adjust_timers_to_token(resolve_profile("document", PROFILES, {"corosync_token": 1000}, {}), 3)
     assert short["guard_patience"] == pytest.approx(0.75 * 3.63, abs=0.01)
     assert short["ready_patience"] == 20
-    long = adjust_timers_to_token(resolve_profile("fast", TABLE, {"corosync_token": 10000}, {}), 3)
+    long = adjust_timers_to_token(resolve_profile("fast", PROFILES, {"corosync_token": 10000}, {}), 3)
     assert long["guard_patience"] == 1.5
     assert long["ready_patience"] == 44
     assert (short["knet_ping_timeout"], long["knet_ping_timeout"]) == (10000, 20000)
@@ -225,8 +232,8 @@ def test_vip_guard_and_readiness_timeouts_adapt_to_a_custom_corosync_token():
 
 @pytest.mark.parametrize(("name", "token"), [("balanced", "2300"), ("mine", "1234")])
 def test_custom_failover_profiles_work_alongside_the_built_in_ones(name, token):
-    own = {"failover": name, "failovers": {"mine": TABLE["fast"] | {"corosync_token": 1234}}}
-    for text in rendered("tasks/cluster.py", "cluster/corosync.conf.j2", **own):
+    overrides = {"failover": name, "failovers": {"mine": PROFILES["fast"] | {"corosync_token": 1234}}}
+    for text in render_on_all_nodes("tasks/cluster.py", "cluster/corosync.conf.j2", **overrides):
         assert parse_dotted_keys(text)["totem.token"] == token
 
 
@@ -234,7 +241,7 @@ def test_custom_failover_profiles_work_alongside_the_built_in_ones(name, token):
     ("name", "token", "seconds"), [("document", 3000, 20), ("balanced", 2300, 6), ("balanced", 5000, 12.65)]
 )
 def test_readiness_hang_timeout_outlasts_a_pause_that_corosync_tolerates(name, token, seconds):
-    assert adjust_timers_to_token(TABLE[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
+    assert adjust_timers_to_token(PROFILES[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
 
 
 def test_webha_init_selects_the_balanced_failover_profile(tmp_path):

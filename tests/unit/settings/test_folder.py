@@ -1,4 +1,4 @@
-"""A folder of one's own, made by ``webha init``: the same run as from the repository."""
+"""A project folder made by ``webha init`` runs the same deploy as the repository."""
 
 import re
 import runpy
@@ -22,75 +22,77 @@ PLACEHOLDERS = {
 
 
 @pytest.fixture
-def own(tmp_path):
+def project(tmp_path):
     folder.create_project_folder(tmp_path / "own")
     return tmp_path / "own"
 
 
-def test_webha_init_writes_only_the_site_specific_settings_with_placeholders(own):
-    data = runpy.run_path(str(own / "group_data/all.py"))
+def test_webha_init_writes_only_the_site_specific_settings_with_placeholders(project):
+    data = runpy.run_path(str(project / "group_data/all.py"))
     assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
     assert {key: data[key] for key in folder.INITIAL_SETTINGS if data[key] != getattr(Settings, key)} == PLACEHOLDERS
-    assert "gonzalonazareno" not in (own / "group_data/all.py").read_text()
-    assert "/secrets/" in (own / ".gitignore").read_text()
+    assert "gonzalonazareno" not in (project / "group_data/all.py").read_text()
+    assert "/secrets/" in (project / ".gitignore").read_text()
 
 
-def test_webha_init_writes_a_short_wrapper_for_every_task(own):
+def test_webha_init_writes_a_short_wrapper_for_every_task(project):
     names = sorted(path.name for path in (ROOT / "tasks").glob("*.py"))
-    assert sorted(path.name for path in (own / "tasks").iterdir()) == names
-    after_docstrings = [(own / "tasks" / name).read_text().split('"""', 2)[2] for name in names]
+    assert sorted(path.name for path in (project / "tasks").iterdir()) == names
+    after_docstrings = [(project / "tasks" / name).read_text().split('"""', 2)[2] for name in names]
     assert max(len(text.splitlines()) for text in after_docstrings) == 5
 
 
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/galera.py", "tasks/vip.py"])
-def test_project_folder_plans_the_same_operations_and_files_as_the_repository(own, file):
-    here, there = planned(file, **PLACEHOLDERS), prepare(file, root=own)
-    assert here.operations
-    assert (there.operations, there.hosts) == (here.operations, here.hosts)
-    texts = [sorted((host, name, text) for host, name, _, text in plan.rendered) for plan in (here, there)]
+def test_project_folder_plans_the_same_operations_and_files_as_the_repository(project, file):
+    repository_plan, project_plan = planned(file, **PLACEHOLDERS), prepare(file, root=project)
+    assert repository_plan.operations
+    assert (project_plan.operations, project_plan.hosts) == (repository_plan.operations, repository_plan.hosts)
+    texts = [
+        sorted((host, name, text) for host, name, _, text in plan.rendered) for plan in (repository_plan, project_plan)
+    ]
     assert texts[0] == texts[1]
 
 
-def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(own):
+def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(project):
     sources = [*(ROOT / "tasks").glob("*.py"), *(ROOT / "src/webha").rglob("*.py")]
-    named = {name for path in sources for name in re.findall(r"docs/([a-z-]+\.md)", path.read_text())} - {
+    referenced = {name for path in sources for name in re.findall(r"docs/([a-z-]+\.md)", path.read_text())} - {
         "deviations.md"
     }
-    pages = {path.name: path.read_text() for path in (own / "docs").iterdir()}
-    assert sorted(named - pages.keys()) == []
+    pages = {path.name: path.read_text() for path in (project / "docs").iterdir()}
+    assert sorted(referenced - pages.keys()) == []
     links = {link for text in pages.values() for link in re.findall(r"\]\(([^)#\s]+)", text) if "://" not in link}
     assert sorted(links - pages.keys()) == []
     assert not any("(why)" in text for text in pages.values()), "a link in brackets goes with them"
 
 
-def test_setting_in_the_project_folder_overrides_the_package_default(own):
-    with (own / "group_data/all.py").open("a") as file:
+def test_setting_in_the_project_folder_overrides_the_package_default(project):
+    with (project / "group_data/all.py").open("a") as file:
         file.write("corosync_port = 5999\n")
-    plan = prepare("tasks/cluster.py", root=own)
+    plan = prepare("tasks/cluster.py", root=project)
     (text,) = {text for _, name, _, text in plan.rendered if name == "cluster/corosync.conf.j2"}
     assert "mcastport: 5999" in text
 
 
-def test_custom_operation_can_read_a_default_setting_from_host_data(own):
-    (own / "ours.py").write_text(
+def test_custom_operation_can_read_a_default_setting_from_host_data(project):
+    (project / "ours.py").write_text(
         "from pyinfra import host, local\nfrom pyinfra.operations import files\n\n"
         'local.include("tasks/hosts.py")\nfiles.directory(name=f"Ours in {host.data.drupal_root}", path="/srv/ours")\n'
     )
-    assert prepare("ours.py", root=own).operations[-1] == f"Ours in {Settings.drupal_root}"
+    assert prepare("ours.py", root=project).operations[-1] == f"Ours in {Settings.drupal_root}"
 
 
-def test_webha_init_does_not_overwrite_an_existing_project_folder(own):
-    (own / "inventory.py").write_text("mine")
+def test_webha_init_does_not_overwrite_an_existing_project_folder(project):
+    (project / "inventory.py").write_text("mine")
     with pytest.raises(FileExistsError, match=r"has inventory\.py, .* nothing was written"):
-        folder.create_project_folder(own)
-    assert (own / "inventory.py").read_text() == "mine"
+        folder.create_project_folder(project)
+    assert (project / "inventory.py").read_text() == "mine"
 
 
 def test_webha_init_prints_the_next_step_and_refuses_a_second_run(tmp_path):
-    words = ["init", str(tmp_path / "x")]
-    first = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
+    arguments = ["init", str(tmp_path / "x")]
+    first = subprocess.run([sys.executable, "-m", "webha", *arguments], capture_output=True, text=True, check=False)
     assert first.returncode == 0
     assert "webha deploy" in first.stdout
-    second = subprocess.run([sys.executable, "-m", "webha", *words], capture_output=True, text=True, check=False)
+    second = subprocess.run([sys.executable, "-m", "webha", *arguments], capture_output=True, text=True, check=False)
     assert second.returncode == 1
     assert "nothing was written" in second.stderr
