@@ -79,7 +79,10 @@ def test_every_doc_page_mentioned_in_the_code_exists():
     """Covers messages, comments and docstrings."""
     folders = ("src", "tasks", "templates", "tests", "lab", "script", "group_data")
     files = [
-        path for folder in folders for path in (ROOT / folder).rglob("*") if path.suffix in ("", ".py", ".j2", ".part")
+        path
+        for folder in folders
+        for path in (ROOT / folder).rglob("*")
+        if path.suffix in ("", ".py", ".sh", ".j2", ".part")
     ]
     names = {name for path in files if path.is_file() for name in re.findall(r"docs/[\w/.-]+?\.md", path.read_text())}
     assert [name for name in sorted(names) if not (ROOT / name).exists()] == [
@@ -107,7 +110,9 @@ def test_every_setting_assigned_in_the_docs_exists(page):
 
 
 def list_source_strings() -> Iterator[str]:
-    """Yield every string in the code, with "…" in place of each interpolated value."""
+    """Yield every Python string and every shell script, with "…" in place of each interpolated value."""
+    for path in ROOT.glob("src/**/*.sh"):
+        yield re.sub(r"\$(\w+|\{\w+\})", "…", path.read_text())
     for path in [*ROOT.glob("src/**/*.py"), *ROOT.glob("tasks/*.py")]:
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.JoinedStr):

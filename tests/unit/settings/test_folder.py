@@ -54,7 +54,7 @@ def test_project_folder_plans_the_same_operations_and_files_as_the_repository(pr
 
 
 def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(project):
-    sources = [*(ROOT / "tasks").glob("*.py"), *(ROOT / "src/webha").rglob("*.py")]
+    sources = [*(ROOT / "tasks").glob("*.py"), *(ROOT / "src/webha").rglob("*.py"), *(ROOT / "src/webha").rglob("*.sh")]
     referenced = {name for path in sources for name in re.findall(r"docs/([a-z-]+\.md)", path.read_text())} - {
         "deviations.md"
     }
