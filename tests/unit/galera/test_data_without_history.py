@@ -1,4 +1,4 @@
-"""Databases of ours without a history: which are the newest is not known, and nobody's are copied over."""
+"""Managed databases without a cluster history are never overwritten, because it is unknown which are the newest."""
 
 from dataclasses import replace
 
@@ -11,28 +11,28 @@ from webha.galera.recovery import describe_recovery_options
 from webha.galera.state import GaleraNodeState
 from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
-from .test_galera import BARE, OTHER, OURS, WAS_MEMBER, status, stopped, synced
+from .test_galera import BARE, OTHER, OURS, WAS_MEMBER, build_status, stopped, synced
 
 NAMES = ("a", "b", "c")
 DENIED = "ERROR 1045 (28000): Access denied"
 MARKED = replace(BARE, databases=("drupal",), made=("drupal",))
-ZERO = replace(MARKED, grastate=Grastate(NO_HISTORY_UUID, -1, False))
+ZERO_UUID = replace(MARKED, grastate=Grastate(NO_HISTORY_UUID, -1, False))
 UNMARKED = replace(BARE, databases=("drupal",))
-CUT = replace(ZERO, joining=True)
+INTERRUPTED_COPY = replace(ZERO_UUID, joining=True)
 
 
-def of(*members):
+def by_node(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
 @pytest.mark.parametrize(
     "members",
     [
-        of(MARKED, MARKED, MARKED),
-        of(MARKED, MARKED, BARE),
-        of(MARKED, BARE, ZERO),
-        of(BARE, MARKED, ZERO),
-        of(MARKED, CUT, BARE),
+        by_node(MARKED, MARKED, MARKED),
+        by_node(MARKED, MARKED, BARE),
+        by_node(MARKED, BARE, ZERO_UUID),
+        by_node(BARE, MARKED, ZERO_UUID),
+        by_node(MARKED, INTERRUPTED_COPY, BARE),
     ],
 )
 def test_galera_bootstrap_is_refused_if_several_nodes_have_site_data_but_no_cluster_history(members):
@@ -47,19 +47,19 @@ def test_galera_bootstrap_is_refused_if_several_nodes_have_site_data_but_no_clus
 
 
 def test_galera_bootstrap_refusal_marks_the_node_with_an_interrupted_state_transfer():
-    assert "b (drupal, a copy that was cut off)" in decide_bootstrap(of(MARKED, CUT, BARE)).reason
+    assert "b (drupal, a copy that was cut off)" in decide_bootstrap(by_node(MARKED, INTERRUPTED_COPY, BARE)).reason
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (stopped(Grastate(NO_HISTORY_UUID, -1, False)), BARE)])
-@pytest.mark.parametrize("first", [MARKED, ZERO])
+@pytest.mark.parametrize("first", [MARKED, ZERO_UUID])
 def test_galera_is_bootstrapped_if_only_the_first_node_has_databases(first, others):
-    members = of(first, *others)
+    members = by_node(first, *others)
     assert decide_bootstrap(members).action == "bootstrap"
     assert find_deploy_blockers(members, "drupal") == []
 
 
 def test_galera_bootstrap_is_refused_if_the_first_node_would_overwrite_another_nodes_database():
-    for members in (of(BARE, MARKED, BARE), of(stopped(databases=("old",)), MARKED, BARE)):
+    for members in (by_node(BARE, MARKED, BARE), by_node(stopped(databases=("old",)), MARKED, BARE)):
         reason = decide_bootstrap(members).reason
         assert decide_bootstrap(members).action == "refuse"
         assert "Bootstrapping on a would overwrite them, so it was not done. On b: 'rm -f" in reason
@@ -67,34 +67,35 @@ def test_galera_bootstrap_is_refused_if_the_first_node_would_overwrite_another_n
 
 
 def test_galera_bootstrap_advises_a_restore_if_only_incomplete_database_copies_exist():
-    for members in (of(CUT, BARE, BARE), of(CUT, CUT, BARE)):
+    for members in (by_node(INTERRUPTED_COPY, BARE, BARE), by_node(INTERRUPTED_COPY, INTERRUPTED_COPY, BARE)):
         assert "none of them is complete. Restore a backup" in decide_bootstrap(members).reason
         assert "galera_new_cluster" not in decide_bootstrap(members).reason
 
 
 def test_deploy_advises_listing_the_node_with_the_database_first_if_galera_is_not_configured():
-    bare = replace(MARKED, configured=None)
-    (said,) = find_deploy_blockers(of(bare, bare, BARE))
+    unconfigured = replace(MARKED, configured=None)
+    (message,) = find_deploy_blockers(by_node(unconfigured, unconfigured, BARE))
     assert (
         "Put the node whose data you keep first in inventory.py, save the content of /var/lib/mysql on the others"
-        in said
+        in message
     )
-    assert "galera_new_cluster" not in said
-    (said,) = find_deploy_blockers(of(BARE, bare, BARE))
-    assert "Put b first in inventory.py, then run this again" in said
+    assert "galera_new_cluster" not in message
+    (message,) = find_deploy_blockers(by_node(BARE, unconfigured, BARE))
+    assert "Put b first in inventory.py, then run this again" in message
 
 
 def test_site_database_without_the_marker_comment_blocks_the_deploy_with_no_advice_to_drop_it():
-    (said,) = find_deploy_blockers(of(UNMARKED, UNMARKED, UNMARKED), "drupal")
-    assert "a (drupal); b (drupal); c (drupal)" in said
-    assert "drop" not in said
+    (message,) = find_deploy_blockers(by_node(UNMARKED, UNMARKED, UNMARKED), "drupal")
+    assert "a (drupal); b (drupal); c (drupal)" in message
+    assert "drop" not in message
     assert any(
-        "move them out of /var/lib/mysql" in one for one in find_deploy_blockers(of(UNMARKED, UNMARKED, BARE), "other")
+        "move them out of /var/lib/mysql" in blocker
+        for blocker in find_deploy_blockers(by_node(UNMARKED, UNMARKED, BARE), "other")
     )
 
 
 def test_starting_mariadb_without_cluster_history_passes_preflight_but_blocks_the_bootstrap():
-    members = of(replace(MARKED, unit="activating"), MARKED, MARKED)
+    members = by_node(replace(MARKED, unit="activating"), MARKED, MARKED)
     assert find_deploy_blockers(members) == []
     verdict = decide_bootstrap(members)
     assert verdict.action == "refuse"
@@ -104,24 +105,24 @@ def test_starting_mariadb_without_cluster_history_passes_preflight_but_blocks_th
 
 def test_galera_recovery_advice_is_to_stop_mariadb_if_no_node_was_ever_a_member():
     assert "No node was ever in a cluster: stop MariaDB where it runs" in describe_recovery_options(
-        of(replace(BARE, unit="active"), BARE, BARE)
+        by_node(replace(BARE, unit="active"), BARE, BARE)
     )
 
 
 def test_galera_recovery_advice_asks_for_a_manual_comparison_if_a_node_lacks_grastate():
-    words = describe_recovery_options(of(stopped(Grastate(OURS, 12, True)), MARKED, BARE))
-    assert "No grastate.dat records the position of b, so webha-galera-keeper leaves the decision to you" in words
-    assert "was the last to stop" not in words
-    assert "is the most advanced" not in words
-    assert "on a, b 'systemctl stop webha-galera-keeper" in words
-    assert "(on b 'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster')" in words
+    advice = describe_recovery_options(by_node(stopped(Grastate(OURS, 12, True)), MARKED, BARE))
+    assert "No grastate.dat records the position of b, so webha-galera-keeper leaves the decision to you" in advice
+    assert "was the last to stop" not in advice
+    assert "is the most advanced" not in advice
+    assert "on a, b 'systemctl stop webha-galera-keeper" in advice
+    assert "(on b 'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster')" in advice
 
 
 def test_galera_join_reports_the_databases_that_the_full_copy_replaces():
-    assert decide_join("c", of(synced(), synced(), MARKED)).reason == (
+    assert decide_join("c", by_node(synced(), synced(), MARKED)).reason == (
         "c can join a, b, with a full copy that replaces its own databases of unknown age (drupal)"
     )
-    assert "full copy" not in decide_join("c", of(synced(), synced(), WAS_MEMBER)).reason
+    assert "full copy" not in decide_join("c", by_node(synced(), synced(), WAS_MEMBER)).reason
 
 
 GRASTATES = st.sampled_from(
@@ -139,7 +140,7 @@ STOPPED = st.builds(
     GaleraNodeState,
     installed=st.booleans(),
     unit=st.sampled_from(["inactive", "failed", "activating", "active"]),
-    status=st.sampled_from([{}, {}, {}, status(cluster="non-Primary", comment="Initialized")]),
+    status=st.sampled_from([{}, {}, {}, build_status(cluster="non-Primary", comment="Initialized")]),
     grastate=GRASTATES,
     here=st.booleans(),
     databases=st.sampled_from([(), ("drupal",), ("drupal", "shop")]),
@@ -153,9 +154,9 @@ MEMBERS = st.tuples(*[st.one_of(STOPPED, st.just(BARE), st.just(MARKED), st.none
 
 
 @given(MEMBERS)
-def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_databases(found):
-    """Whatever the three hold while none is primary."""
-    members = of(*found)
+def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_databases(states):
+    """This holds for any data on the three nodes while none is primary."""
+    members = by_node(*states)
     verdict = decide_bootstrap(members)
     if verdict.action != "bootstrap":
         assert verdict.action == "refuse"
@@ -166,13 +167,15 @@ def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_datab
         if decide_join(name, after).action == "join":
             assert not set(members[name].databases) & set(members[name].made)
             assert members[name].joining or not members[name].databases
-    one = {name: member for name, member in members.items() if member is not None and member.databases_of_unknown_age}
-    assert set(one) <= {"a"}
+    with_databases = {
+        name: member for name, member in members.items() if member is not None and member.databases_of_unknown_age
+    }
+    assert set(with_databases) <= {"a"}
 
 
 @given(MEMBERS)
-def test_preflight_check_also_catches_every_bootstrap_refusal_for_databases_of_unknown_age(found):
-    members = of(*found)
+def test_preflight_check_also_catches_every_bootstrap_refusal_for_databases_of_unknown_age(states):
+    members = by_node(*states)
     verdict = decide_bootstrap(members)
-    if "of unknown age" in verdict.reason and not any(one and one.unit == "activating" for one in found):
+    if "of unknown age" in verdict.reason and not any(state and state.unit == "activating" for state in states):
         assert any("of unknown age" in line for line in find_deploy_blockers(members))

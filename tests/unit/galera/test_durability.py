@@ -1,4 +1,4 @@
-"""What runs otherwise than acknowledged writes need it is said; nothing is refused for it."""
+"""MariaDB settings that can lose acknowledged writes are reported, but do not stop a run."""
 
 from dataclasses import replace
 
@@ -14,16 +14,16 @@ from ..stubs import NAMES, perform
 from .test_galera import BARE, synced
 
 
-def runs(**said):
-    return replace(synced(), status=synced().status | said)
+def build_node_with(**variables):
+    return replace(synced(), status=synced().status | variables)
 
 
-def of(*members):
+def by_node(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
 @pytest.mark.parametrize(
-    "said",
+    "variables",
     [
         {},
         {"innodb_flush_log_at_trx_commit": "1", "wsrep_on": "ON", "wsrep_osu_method": "TOI", "log_bin": "OFF"},
@@ -32,12 +32,12 @@ def of(*members):
         {"log_bin": "ON", "sync_binlog": "1"},
     ],
 )
-def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(said):
-    assert find_durability_problems(of(runs(**said), BARE, None)) == []
+def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(variables):
+    assert find_durability_problems(by_node(build_node_with(**variables), BARE, None)) == []
 
 
 @pytest.mark.parametrize(
-    ("said", "words"),
+    ("variables", "fragments"),
     [
         ({"innodb_flush_log_at_trx_commit": "2"}, ("innodb_flush_log_at_trx_commit is 2", "lose acknowledged writes")),
         ({"innodb_flush_log_at_trx_commit": "0"}, ("is 0", "'SET GLOBAL innodb_flush_log_at_trx_commit=1'")),
@@ -47,23 +47,23 @@ def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(said):
         ({"wsrep_osu_method": "RSU"}, ("not altered on the other nodes", "'SET GLOBAL wsrep_OSU_method=TOI'")),
     ],
 )
-def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixes_it(said, words):
-    (line,) = find_durability_problems(of(synced(), runs(**said), synced()))
+def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixes_it(variables, fragments):
+    (line,) = find_durability_problems(by_node(synced(), build_node_with(**variables), synced()))
     assert line.startswith("nodoha2: ")
-    assert [word for word in words if word not in line] == []
+    assert [fragment for fragment in fragments if fragment not in line] == []
 
 
 def test_unsafe_mariadb_setting_is_a_final_note_and_does_not_stop_the_deploy(monkeypatch):
-    said = []
-    monkeypatch.setattr(summary, "add_final_note", said.append)
-    done = perform(galera.assert_synced, NAMES, peers=of(synced(), runs(wsrep_on="OFF"), synced()))
-    assert done.idle
-    assert said == find_durability_problems({"nodoha2": runs(wsrep_on="OFF")})
+    notes = []
+    monkeypatch.setattr(summary, "add_final_note", notes.append)
+    outcome = perform(galera.assert_synced, NAMES, peers=by_node(synced(), build_node_with(wsrep_on="OFF"), synced()))
+    assert outcome.idle
+    assert notes == find_durability_problems({"nodoha2": build_node_with(wsrep_on="OFF")})
 
 
 def test_galera_fact_queries_every_variable_that_the_durability_check_needs():
-    asked = {name.lower() for name in _QUERIED_VARIABLES.split()}
+    queried = {name.lower() for name in _QUERIED_VARIABLES.split()}
     needed = {"innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "wsrep_on", "wsrep_osu_method"}
-    assert needed <= asked
+    assert needed <= queried
     assert all(f"'{name}'" in Galera().command() for name in _QUERIED_VARIABLES.split())
     assert parse_status("wsrep_OSU_method\tRSU\n") == {"wsrep_osu_method": "RSU"}

@@ -10,7 +10,7 @@ OTHER = "0a0a0a0a-e6ae-11f1-b424-5a194bf1f37b"
 NAMES = ("a", "b", "c")
 
 
-def status(*, cluster="Primary", comment="Synced", size=3, uuid=OURS, ready="ON", connected="ON"):
+def build_status(*, cluster="Primary", comment="Synced", size=3, uuid=OURS, ready="ON", connected="ON"):
     return {
         "wsrep_cluster_status": cluster,
         "wsrep_local_state_comment": comment,
@@ -22,35 +22,37 @@ def status(*, cluster="Primary", comment="Synced", size=3, uuid=OURS, ready="ON"
 
 
 def synced(**changes):
-    return GaleraNodeState(True, "active", status(**changes), Grastate(OURS, -1, False), configured="x", running="x")
+    return GaleraNodeState(
+        True, "active", build_status(**changes), Grastate(OURS, -1, False), configured="x", running="x"
+    )
 
 
-def stopped(grastate=None, databases=(), unit="inactive"):
-    return GaleraNodeState(True, unit, grastate=grastate, databases=databases, configured="x")
+def stopped(build_grastate_text=None, databases=(), unit="inactive"):
+    return GaleraNodeState(True, unit, grastate=build_grastate_text, databases=databases, configured="x")
 
 
 BARE = stopped()
 WAS_MEMBER = stopped(Grastate(OURS, 12, False), ("drupal",))
 
 
-def of(*members):
+def by_node(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
-def grastate(uuid=OURS, seqno="-1", safe="0"):
+def build_grastate_text(uuid=OURS, seqno="-1", safe="0"):
     return f"# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   {seqno}\nsafe_to_bootstrap: {safe}\n"
 
 
 @pytest.mark.parametrize(
     ("text", "state"),
     [
-        (grastate(), Grastate(OURS, -1, False)),
-        (grastate(seqno="1424", safe="1"), Grastate(OURS, 1424, True)),
-        (grastate(NO_HISTORY_UUID), Grastate(NO_HISTORY_UUID, -1, False)),
-        (grastate(OURS.upper()), Grastate(OURS, -1, False)),
+        (build_grastate_text(), Grastate(OURS, -1, False)),
+        (build_grastate_text(seqno="1424", safe="1"), Grastate(OURS, 1424, True)),
+        (build_grastate_text(NO_HISTORY_UUID), Grastate(NO_HISTORY_UUID, -1, False)),
+        (build_grastate_text(OURS.upper()), Grastate(OURS, -1, False)),
         (f"uuid: {OURS}\nseqno: 5\n", Grastate(OURS, 5, False)),
-        (grastate() + "cert_index:\n", Grastate(OURS, -1, False)),
-        (grastate(safe=""), Grastate(OURS, -1, False)),
+        (build_grastate_text() + "cert_index:\n", Grastate(OURS, -1, False)),
+        (build_grastate_text(safe=""), Grastate(OURS, -1, False)),
     ],
 )
 def test_grastate_parser_reads_uuid_seqno_and_safe_to_bootstrap(text, state):
@@ -65,9 +67,9 @@ def test_grastate_parser_reads_uuid_seqno_and_safe_to_bootstrap(text, state):
         "\0\0\0\0",
         "seqno: 5\n",
         f"uuid: {OURS}\n",
-        grastate(seqno=""),
-        grastate(seqno="x"),
-        grastate()[:40],
+        build_grastate_text(seqno=""),
+        build_grastate_text(seqno="x"),
+        build_grastate_text()[:40],
     ],
 )
 def test_grastate_parser_raises_an_error_for_a_damaged_file(text):
@@ -77,7 +79,7 @@ def test_grastate_parser_raises_an_error_for_a_damaged_file(text):
 
 @pytest.mark.parametrize(("uuid", "history"), [(NO_HISTORY_UUID, False), (OURS, True)])
 def test_grastate_with_the_zero_uuid_counts_as_having_no_cluster_history(uuid, history):
-    assert parse_grastate(grastate(uuid)).has_history is history
+    assert parse_grastate(build_grastate_text(uuid)).has_history is history
 
 
 def test_wsrep_status_parser_lowercases_names_and_keeps_empty_values():
@@ -94,7 +96,7 @@ def test_running_mariadb_counts_as_synced_only_if_primary_ready_and_connected(ch
 
 
 @pytest.mark.parametrize(
-    ("unit", "runs"),
+    ("unit", "is_running"),
     [
         ("active", True),
         ("activating", True),
@@ -104,33 +106,33 @@ def test_running_mariadb_counts_as_synced_only_if_primary_ready_and_connected(ch
         ("failed", False),
     ],
 )
-def test_mariadb_counts_as_running_while_its_unit_starts_or_stops(unit, runs):
-    assert GaleraNodeState(True, unit).is_running is runs
+def test_mariadb_counts_as_running_while_its_unit_starts_or_stops(unit, is_running):
+    assert GaleraNodeState(True, unit).is_running is is_running
 
 
 def test_galera_is_bootstrapped_on_three_freshly_installed_nodes():
-    assert decide_bootstrap(of(BARE, BARE, BARE)).action == "bootstrap"
+    assert decide_bootstrap(by_node(BARE, BARE, BARE)).action == "bootstrap"
 
 
 @pytest.mark.parametrize(
     "member", [stopped(Grastate(NO_HISTORY_UUID, -1, False)), stopped(databases=("old",)), stopped(unit="failed")]
 )
 def test_galera_is_bootstrapped_if_no_node_has_a_cluster_history(member):
-    assert decide_bootstrap(of(member, BARE, BARE)).action == "bootstrap"
+    assert decide_bootstrap(by_node(member, BARE, BARE)).action == "bootstrap"
 
 
 @pytest.mark.parametrize(
     "others", [(BARE, BARE), (synced(), synced()), (WAS_MEMBER, BARE)], ids=["bare", "primary", "stopped"]
 )
 def test_galera_bootstrap_is_refused_if_a_node_does_not_answer(others):
-    verdict = decide_bootstrap(of(others[0], None, others[1]))
+    verdict = decide_bootstrap(by_node(others[0], None, others[1]))
     assert verdict.action == "refuse"
     assert "cannot read the database state of b" in verdict.reason
 
 
 @pytest.mark.parametrize("others", [(BARE, BARE), (WAS_MEMBER, BARE), (stopped(unit="activating"), BARE)])
 def test_galera_is_not_bootstrapped_if_a_primary_component_exists(others):
-    verdict = decide_bootstrap(of(others[0], synced(), others[1]))
+    verdict = decide_bootstrap(by_node(others[0], synced(), others[1]))
     assert verdict.action == "nothing"
     assert "is on b" in verdict.reason
 
@@ -139,34 +141,34 @@ def test_galera_is_not_bootstrapped_if_a_primary_component_exists(others):
     "member", [synced(cluster="non-Primary"), stopped(unit="activating"), GaleraNodeState(True, "active")]
 )
 def test_galera_bootstrap_is_refused_while_mariadb_runs_without_a_primary_component(member):
-    verdict = decide_bootstrap(of(BARE, BARE, member))
+    verdict = decide_bootstrap(by_node(BARE, BARE, member))
     assert verdict.action == "refuse"
     assert "runs on c without a primary component" in verdict.reason
 
 
 @pytest.mark.parametrize("seqno", [-1, 0, 1424])
-@pytest.mark.parametrize("where", NAMES)
-def test_galera_bootstrap_is_refused_if_any_node_has_a_cluster_history(where, seqno):
-    members = of(BARE, BARE, BARE) | {where: stopped(Grastate(OURS, seqno, False))}
+@pytest.mark.parametrize("node_name", NAMES)
+def test_galera_bootstrap_is_refused_if_any_node_has_a_cluster_history(node_name, seqno):
+    members = by_node(BARE, BARE, BARE) | {node_name: stopped(Grastate(OURS, seqno, False))}
     verdict = decide_bootstrap(members)
     assert verdict.action == "refuse"
-    assert f"{where}: cluster {OURS}, seqno {seqno}, safe_to_bootstrap 0" in verdict.reason
+    assert f"{node_name}: cluster {OURS}, seqno {seqno}, safe_to_bootstrap 0" in verdict.reason
     assert "galera_recovery" in verdict.reason
 
 
 def test_galera_bootstrap_refusal_names_the_last_node_to_stop_after_a_clean_shutdown():
-    verdict = decide_bootstrap(of(WAS_MEMBER, stopped(Grastate(OURS, 14, True)), WAS_MEMBER))
+    verdict = decide_bootstrap(by_node(WAS_MEMBER, stopped(Grastate(OURS, 14, True)), WAS_MEMBER))
     assert verdict.action == "refuse"
     assert "b was the last to stop: run 'galera_new_cluster' there" in verdict.reason
 
 
 def test_galera_recovery_is_advised_if_two_nodes_are_marked_safe_to_bootstrap():
     safe = stopped(Grastate(OURS, 14, True))
-    assert "galera_recovery" in decide_bootstrap(of(safe, safe, WAS_MEMBER)).reason
+    assert "galera_recovery" in decide_bootstrap(by_node(safe, safe, WAS_MEMBER)).reason
 
 
 def test_freshly_installed_node_may_join_the_galera_primary_component():
-    verdict = decide_join("c", of(synced(), synced(), BARE))
+    verdict = decide_join("c", by_node(synced(), synced(), BARE))
     assert verdict.action == "join"
     assert "a, b" in verdict.reason
 
@@ -182,35 +184,35 @@ def test_freshly_installed_node_may_join_the_galera_primary_component():
     ],
 )
 def test_stopped_or_still_starting_galera_member_may_join_the_cluster(member):
-    assert decide_join("b", of(synced(), member, BARE)).action == "join"
+    assert decide_join("b", by_node(synced(), member, BARE)).action == "join"
 
 
 def test_galera_join_is_skipped_for_a_synced_node():
-    assert decide_join("b", of(None, synced(size=1), None)).action == "nothing"
+    assert decide_join("b", by_node(None, synced(size=1), None)).action == "nothing"
 
 
 def test_galera_join_is_refused_for_a_node_whose_state_is_unknown():
-    assert decide_join("b", of(synced(), None, synced())).action == "refuse"
+    assert decide_join("b", by_node(synced(), None, synced())).action == "refuse"
 
 
 @pytest.mark.parametrize(
     "others", [(BARE, BARE), (None, None), (synced(cluster="non-Primary"), BARE), (WAS_MEMBER, None)]
 )
 def test_galera_join_is_refused_without_a_primary_component(others):
-    verdict = decide_join("b", of(others[0], BARE, others[1]))
+    verdict = decide_join("b", by_node(others[0], BARE, others[1]))
     assert verdict.action == "refuse"
     assert "nothing to join" in verdict.reason
 
 
 def test_galera_join_is_refused_if_the_primary_nodes_belong_to_different_clusters():
-    verdict = decide_join("c", of(synced(), synced(uuid=OTHER), BARE))
+    verdict = decide_join("c", by_node(synced(), synced(uuid=OTHER), BARE))
     assert verdict.action == "refuse"
     assert OURS in verdict.reason
     assert OTHER in verdict.reason
 
 
 def test_galera_join_is_refused_for_a_node_with_data_of_another_cluster():
-    verdict = decide_join("c", of(synced(), synced(), stopped(Grastate(OTHER, 7, False), ("shop",))))
+    verdict = decide_join("c", by_node(synced(), synced(), stopped(Grastate(OTHER, 7, False), ("shop",))))
     assert verdict.action == "refuse"
     assert OTHER in verdict.reason
     assert "erase" in verdict.reason
@@ -218,42 +220,42 @@ def test_galera_join_is_refused_for_a_node_with_data_of_another_cluster():
 
 @pytest.mark.parametrize("state", [None, Grastate(NO_HISTORY_UUID, -1, False)])
 def test_galera_join_is_refused_if_it_would_erase_a_new_nodes_own_databases(state):
-    verdict = decide_join("c", of(synced(), synced(), stopped(state, ("blog", "shop"))))
+    verdict = decide_join("c", by_node(synced(), synced(), stopped(state, ("blog", "shop"))))
     assert verdict.action == "refuse"
     assert "blog, shop" in verdict.reason
 
 
-def stale(running="old"):
-    return GaleraNodeState(True, "active", status(), Grastate(OURS, -1, False), configured="new", running=running)
+def build_outdated_node(running="old"):
+    return GaleraNodeState(True, "active", build_status(), Grastate(OURS, -1, False), configured="new", running=running)
 
 
 @pytest.mark.parametrize("running", ["old", None])
 def test_mariadb_with_an_outdated_configuration_restarts_if_all_other_nodes_are_synced(running):
-    assert decide_restart("b", of(synced(), stale(running), synced())).action == "restart"
+    assert decide_restart("b", by_node(synced(), build_outdated_node(running), synced())).action == "restart"
 
 
 @pytest.mark.parametrize("other", [None, BARE, synced(comment="Donor/Desynced"), synced(cluster="non-Primary")])
 def test_mariadb_restart_is_refused_while_another_node_is_not_synced(other):
-    verdict = decide_restart("b", of(synced(), stale(), other))
+    verdict = decide_restart("b", by_node(synced(), build_outdated_node(), other))
     assert verdict.action == "refuse"
     assert "c is not Synced" in verdict.reason
 
 
 @pytest.mark.parametrize("member", [synced(), stopped()])
 def test_mariadb_needs_no_restart_if_it_is_stopped_or_runs_the_current_configuration(member):
-    assert decide_restart("b", of(None, member, BARE)).action == "nothing"
+    assert decide_restart("b", by_node(None, member, BARE)).action == "nothing"
 
 
 def test_mariadb_restart_is_refused_on_a_node_whose_state_is_unknown():
-    assert decide_restart("b", of(synced(), None, synced())).action == "refuse"
+    assert decide_restart("b", by_node(synced(), None, synced())).action == "refuse"
 
 
 def test_galera_health_check_finds_no_problem_with_three_synced_nodes():
-    assert find_cluster_problems(of(synced(), synced(), synced())) == []
+    assert find_cluster_problems(by_node(synced(), synced(), synced())) == []
 
 
 @pytest.mark.parametrize(
-    ("member", "words"),
+    ("member", "message"),
     [
         (None, "b: state unknown"),
         (BARE, "b: not Synced in a primary component (inactive, no answer)"),
@@ -261,8 +263,8 @@ def test_galera_health_check_finds_no_problem_with_three_synced_nodes():
         (synced(size=1), "b: sees 1 of 3 nodes"),
     ],
 )
-def test_galera_health_check_names_the_unhealthy_node_and_its_state(member, words):
-    assert find_cluster_problems(of(synced(), member, synced())) == [words]
+def test_galera_health_check_names_the_unhealthy_node_and_its_state(member, message):
+    assert find_cluster_problems(by_node(synced(), member, synced())) == [message]
 
 
 @pytest.mark.parametrize(

@@ -7,70 +7,74 @@ from webha.galera.facts import AccountGrants, Galera
 from webha_node.galera.grastate import Grastate
 
 from ..stubs import NAMES, execute, fake_program, perform
-from .test_galera import BARE, WAS_MEMBER, stale, status, stopped, synced
+from .test_galera import BARE, WAS_MEMBER, build_outdated_node, build_status, stopped, synced
 
 
-def of(*members):
+def by_node(*members):
     return dict(zip(NAMES, members, strict=True))
 
 
 def test_bootstrap_operation_runs_galera_new_cluster_on_fresh_nodes_and_waits_until_synced():
-    begin, wait = perform(galera.bootstrap_cluster, NAMES, peers=of(BARE, BARE, BARE)).texts
-    assert "galera_new_cluster" in begin
+    start, wait = perform(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, BARE, BARE)).texts
+    assert "galera_new_cluster" in start
     assert "Synced in a primary component of 1 or more" in wait
 
 
 def test_bootstrap_operation_does_nothing_if_a_galera_primary_component_exists():
-    assert perform(galera.bootstrap_cluster, NAMES, peers=of(BARE, synced(), BARE)).idle
+    assert perform(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, synced(), BARE)).idle
 
 
 @pytest.mark.parametrize(
     "members", [(None, BARE, BARE), (WAS_MEMBER, BARE, BARE), (synced(cluster="non-Primary"), BARE, BARE)]
 )
 def test_bootstrap_operation_refuses_if_a_galera_node_is_unknown_or_has_a_cluster_history(members):
-    done = perform(galera.bootstrap_cluster, NAMES, peers=of(*members))
-    assert done.refused
-    assert not done.text.startswith("sh")
+    outcome = perform(galera.bootstrap_cluster, NAMES, peers=by_node(*members))
+    assert outcome.refused
+    assert not outcome.text.startswith("sh")
 
 
 def test_galera_join_operation_starts_mariadb_on_a_fresh_node_and_waits_until_synced():
-    begin, wait = perform(galera.join_cluster, "nodoha3", NAMES, peers=of(synced(), synced(), BARE)).texts
-    assert "systemctl start mariadb.service" in begin
-    assert "galera_new_cluster" not in begin
+    start, wait = perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), BARE)).texts
+    assert "systemctl start mariadb.service" in start
+    assert "galera_new_cluster" not in start
     assert "primary component of 2 or more" in wait
 
 
 def test_galera_join_operation_does_nothing_on_a_synced_node():
-    assert perform(galera.join_cluster, "nodoha3", NAMES, peers=of(None, None, synced())).idle
+    assert perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(None, None, synced())).idle
 
 
 @pytest.mark.parametrize("member", [None, stopped(Grastate("0" * 8, 1, False)), stopped(databases=("own",))])
 def test_galera_join_operation_refuses_a_node_with_unknown_state_or_foreign_data(member):
-    done = perform(galera.join_cluster, "nodoha3", NAMES, peers=of(synced(), synced(), member))
-    assert "nodoha3" in done.refused
+    outcome = perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), member))
+    assert "nodoha3" in outcome.refused
 
 
 def test_changed_galera_configuration_restarts_mariadb_and_waits_for_the_full_cluster():
-    begin, wait = perform(galera.activate_configuration, "nodoha2", NAMES, peers=of(synced(), stale(), synced())).texts
-    assert begin == "systemctl restart mariadb.service"
+    start, wait = perform(
+        galera.activate_configuration, "nodoha2", NAMES, peers=by_node(synced(), build_outdated_node(), synced())
+    ).texts
+    assert start == "systemctl restart mariadb.service"
     assert "primary component of 3 or more" in wait
 
 
 def test_mariadb_is_not_restarted_if_its_configuration_is_current_or_another_node_is_down():
-    assert perform(galera.activate_configuration, "nodoha", NAMES, peers=of(synced(), None, BARE)).idle
-    done = perform(galera.activate_configuration, "nodoha", NAMES, peers=of(stale(), BARE, synced()))
-    assert "nodoha2 is not Synced" in done.refused
+    assert perform(galera.activate_configuration, "nodoha", NAMES, peers=by_node(synced(), None, BARE)).idle
+    outcome = perform(
+        galera.activate_configuration, "nodoha", NAMES, peers=by_node(build_outdated_node(), BARE, synced())
+    )
+    assert "nodoha2 is not Synced" in outcome.refused
 
 
 def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_nodes():
-    assert perform(galera.assert_synced, NAMES, peers=of(synced(), synced(), synced())).idle
-    refused = perform(galera.assert_synced, NAMES, peers=of(synced(), None, BARE)).refused
+    assert perform(galera.assert_synced, NAMES, peers=by_node(synced(), synced(), synced())).idle
+    refused = perform(galera.assert_synced, NAMES, peers=by_node(synced(), None, BARE)).refused
     assert "nodoha2: state unknown" in refused
     assert "nodoha3: not Synced" in refused
 
 
 @pytest.mark.parametrize(
-    ("known", "grants"),
+    ("current_grants", "grants"),
     [
         ({"RELOAD", "PROCESS"}, "RELOAD, PROCESS"),
         ({"RELOAD", "PROCESS", "LOCK TABLES"}, " process,reload"),
@@ -80,14 +84,16 @@ def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_node
         ({"USAGE", "SELECT ON `shop`.*"}, "USAGE"),
     ],
 )
-def test_mariadb_account_with_sufficient_grants_is_not_changed(known, grants):
-    assert perform(galera.account, "mysql", grants, facts={Galera: synced(), AccountGrants: frozenset(known)}).idle
+def test_mariadb_account_with_sufficient_grants_is_not_changed(current_grants, grants):
+    assert perform(
+        galera.account, "mysql", grants, facts={Galera: synced(), AccountGrants: frozenset(current_grants)}
+    ).idle
 
 
-@pytest.mark.parametrize("known", [set(), {"USAGE"}, {"RELOAD"}, {"RELOAD", "PROCESS ON `shop`.*"}])
-def test_mariadb_account_with_insufficient_grants_is_given_the_missing_ones(known):
+@pytest.mark.parametrize("current_grants", [set(), {"USAGE"}, {"RELOAD"}, {"RELOAD", "PROCESS ON `shop`.*"}])
+def test_mariadb_account_with_insufficient_grants_is_given_the_missing_ones(current_grants):
     (command,) = perform(
-        galera.account, "mysql", "RELOAD, PROCESS", facts={Galera: synced(), AccountGrants: known}
+        galera.account, "mysql", "RELOAD, PROCESS", facts={Galera: synced(), AccountGrants: current_grants}
     ).texts
     assert "CREATE USER IF NOT EXISTS" in command
     assert "unix_socket" in command
@@ -114,7 +120,7 @@ def test_create_user_statement_reaches_mariadb_with_the_account_name_filled_in(t
     )
 
 
-def waited(tmp_path, answer, size=3):
+def run_sync_wait(tmp_path, answer, size=3):
     (tmp_path / "answer").write_text("".join(f"{name}\t{value}\n" for name, value in answer.items()))
     for name, body in {"mariadb": f"cat {tmp_path}/answer", "systemctl": ":", "journalctl": "echo its log"}.items():
         fake_program(tmp_path, name, body)
@@ -123,24 +129,26 @@ def waited(tmp_path, answer, size=3):
 
 
 def test_wait_for_galera_sync_succeeds_once_the_node_is_synced(tmp_path):
-    assert waited(tmp_path, status()).returncode == 0
-    assert waited(tmp_path, status(size=2), size=2).returncode == 0
+    assert run_sync_wait(tmp_path, build_status()).returncode == 0
+    assert run_sync_wait(tmp_path, build_status(size=2), size=2).returncode == 0
 
 
 @pytest.mark.parametrize(
     "answer",
     [
         {},
-        status(size=2),
-        status(cluster="non-Primary"),
-        status(comment="Joined"),
-        status(comment="Donor/Desynced"),
-        status(ready="OFF"),
-        status(connected="OFF"),
+        build_status(size=2),
+        build_status(cluster="non-Primary"),
+        build_status(comment="Joined"),
+        build_status(comment="Donor/Desynced"),
+        build_status(ready="OFF"),
+        build_status(connected="OFF"),
     ],
 )
 def test_wait_for_galera_sync_times_out_and_shows_the_log_if_the_node_is_not_fully_synced(tmp_path, answer):
-    done = waited(tmp_path, answer)
-    assert done.returncode == 1
-    assert "timed out after 0 s waiting for this node to be Synced in a primary component of 3 or more" in done.stderr
-    assert "its log" in done.stderr
+    outcome = run_sync_wait(tmp_path, answer)
+    assert outcome.returncode == 1
+    assert (
+        "timed out after 0 s waiting for this node to be Synced in a primary component of 3 or more" in outcome.stderr
+    )
+    assert "its log" in outcome.stderr

@@ -1,4 +1,4 @@
-"""What a person is told where no node is in a primary component: what is known of each, and what decides."""
+"""The recovery advice for the administrator when no node is in a Galera primary component."""
 
 import re
 
@@ -20,67 +20,67 @@ CONVERGED = "trixie"
 _FRAME = r"(@@webha-begin {0}\n)(?:(?!@@).*\n)*(@@webha-end {0} 0\n)"
 
 
-def stopped(seqno=-1, uuid=OURS, safe=False, unit="failed", recovered=None, **more):
-    return GaleraNodeState(True, unit, grastate=Grastate(uuid, seqno, safe), recovered=recovered, **more)
+def stopped(seqno=-1, uuid=OURS, safe=False, unit="failed", recovered=None, **fields):
+    return GaleraNodeState(True, unit, grastate=Grastate(uuid, seqno, safe), recovered=recovered, **fields)
 
 
-def told(*members):
+def get_advice(*members):
     return describe_recovery_options(dict(zip(NAMES, members, strict=True)))
 
 
 def test_galera_recovery_advice_lists_each_nodes_uuid_seqno_and_unit_state():
-    words = told(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
-    assert f"{A}: cluster {OURS}, seqno 411, safe_to_bootstrap 0, failed;" in words
-    assert f"{B}: cluster {OURS}, seqno -1, safe_to_bootstrap 0, recovered seqno 412, activating;" in words
-    assert f"{C}: not reached." in words
+    advice = get_advice(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
+    assert f"{A}: cluster {OURS}, seqno 411, safe_to_bootstrap 0, failed;" in advice
+    assert f"{B}: cluster {OURS}, seqno -1, safe_to_bootstrap 0, recovered seqno 412, activating;" in advice
+    assert f"{C}: not reached." in advice
 
 
 def test_galera_recovery_advice_for_a_lost_node_names_the_most_advanced_survivor_and_commands():
-    words = told(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
-    assert f"{C} may have newer transactions" in words
-    assert f"of the others {B} is the most advanced (seqno 412)" in words
+    advice = get_advice(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
+    assert f"{C} may have newer transactions" in advice
+    assert f"of the others {B} is the most advanced (seqno 412)" in advice
     assert (
         f"If {C} never returns: on {A}, {B} 'systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb;"
-        in words
+        in advice
     )
-    assert f"on {B} \"sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/'" in words
-    assert "&& galera_new_cluster" in words
-    assert f"if {C} is ever started again, run 'rm /var/lib/mysql/grastate.dat' there" in words
+    assert f"on {B} \"sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/'" in advice
+    assert "&& galera_new_cluster" in advice
+    assert f"if {C} is ever started again, run 'rm /var/lib/mysql/grastate.dat' there" in advice
 
 
 def test_galera_recovery_advice_names_no_most_advanced_node_if_a_seqno_is_unknown():
-    words = told(stopped(411), stopped(), None)
-    assert "is the most advanced" not in words
-    assert "on the most advanced one" in words
-    assert "galera_recovery" in words
+    advice = get_advice(stopped(411), stopped(), None)
+    assert "is the most advanced" not in advice
+    assert "on the most advanced one" in advice
+    assert "galera_recovery" in advice
 
 
 def test_galera_recovery_advice_mentions_automatic_recovery_if_all_nodes_are_reachable():
-    words = told(stopped(411), stopped(412), stopped(410))
-    assert "webha-galera-keeper recovers the cluster by itself" in words
-    assert "rm /var/lib/mysql" not in words
-    assert f"{B} is the most advanced (seqno 412)" in words
+    advice = get_advice(stopped(411), stopped(412), stopped(410))
+    assert "webha-galera-keeper recovers the cluster by itself" in advice
+    assert "rm /var/lib/mysql" not in advice
+    assert f"{B} is the most advanced (seqno 412)" in advice
 
 
 def test_galera_recovery_advice_prefers_the_safe_to_bootstrap_node_if_seqnos_are_equal():
-    assert f'on {B} "sed' in told(stopped(412), stopped(412, safe=True), None)
+    assert f'on {B} "sed' in get_advice(stopped(412), stopped(412, safe=True), None)
 
 
 def test_galera_recovery_advice_ignores_safe_to_bootstrap_on_a_node_that_is_behind():
-    assert "was the last to stop" not in told(stopped(412), stopped(411, safe=True), stopped(410))
-    assert f"{C} was the last to stop" in told(stopped(411), stopped(410), stopped(412, safe=True))
+    assert "was the last to stop" not in get_advice(stopped(412), stopped(411, safe=True), stopped(410))
+    assert f"{C} was the last to stop" in get_advice(stopped(411), stopped(410), stopped(412, safe=True))
 
 
 def test_galera_recovery_advice_asks_whose_data_to_keep_if_cluster_uuids_differ():
-    words = told(stopped(7), stopped(9, OTHER), stopped(7))
-    assert "decide whose data to keep" in words
-    assert "galera_new_cluster" not in words
+    advice = get_advice(stopped(7), stopped(9, OTHER), stopped(7))
+    assert "decide whose data to keep" in advice
+    assert "galera_new_cluster" not in advice
 
 
 def test_galera_recovery_advice_shows_missing_history_and_the_recovery_services_last_message():
-    words = told(stopped(7), stopped(uuid=NO_HISTORY_UUID), stopped(7, keeper="the nodes do not agree"))
-    assert f"{B}: no cluster history, failed;" in words
-    assert "failed, webha-galera-keeper: the nodes do not agree" in words
+    advice = get_advice(stopped(7), stopped(uuid=NO_HISTORY_UUID), stopped(7, keeper="the nodes do not agree"))
+    assert f"{B}: no cluster history, failed;" in advice
+    assert "failed, webha-galera-keeper: the nodes do not agree" in advice
 
 
 def test_recovered_galera_seqno_counts_only_if_its_uuid_matches_and_grastate_has_none():
@@ -107,21 +107,21 @@ def test_wsrep_start_position_parser_reads_uuid_and_seqno(line, position):
     assert parse_position(line) == position
 
 
-def answered(question, said):
-    """Return the member that a converged node is when it says that to one question."""
+def parse_with_answer(query, output):
+    """Parse a converged node's captured output, with the answer to ``query`` replaced by ``output``."""
     return Galera().process(
-        re.sub(_FRAME.format(question), rf"\g<1>{said}\n\g<2>", text(CONVERGED, "galera")).splitlines()
+        re.sub(_FRAME.format(query), rf"\g<1>{output}\n\g<2>", text(CONVERGED, "galera")).splitlines()
     )
 
 
 def test_galera_fact_reads_the_start_position_and_the_recovery_services_last_message():
-    assert answered("position", f"--wsrep_start_position={OURS}:12").recovered == (OURS, 12)
-    assert answered("keeper", "all is well").keeper == "all is well"
+    assert parse_with_answer("position", f"--wsrep_start_position={OURS}:12").recovered == (OURS, 12)
+    assert parse_with_answer("keeper", "all is well").keeper == "all is well"
 
 
 def test_galera_fact_tolerates_output_without_start_position_and_recovery_service_message():
-    old = text(CONVERGED, "galera")
-    for question in ("position", "keeper"):
-        old = re.sub(_FRAME.format(question), "", old)
-    member = Galera().process(old.splitlines())
+    capture = text(CONVERGED, "galera")
+    for query in ("position", "keeper"):
+        capture = re.sub(_FRAME.format(query), "", capture)
+    member = Galera().process(capture.splitlines())
     assert (member.recovered, member.keeper) == (None, None)

@@ -1,8 +1,7 @@
-"""pyinfra's real command line against three nodes that are folders: each command runs here, with a folder in the place
-of the lock's.
+"""pyinfra's real command line against three fake nodes. Each node is a directory, and its commands run locally.
 
-A node's file ``gone`` makes it silent: every command there waits for ever; ``slow``: it takes 3 s to make a lock;
-``powerless``: root is nobody. ``webha.lock`` of a node is ``NODE/webha/lock``.
+Marker files change a node's behaviour. With ``gone``, every command hangs. With ``slow``, writing the lock takes 3 s.
+With ``powerless``, commands do not run as root. A node's lock is ``NODE/webha/lock``.
 """
 
 import atexit
@@ -67,7 +66,7 @@ INVENTORY = f"nodes = {[(name, {'ssh_hostname': f'10.0.0.{133 + number}'}) for n
 DATA = """
 vip, vip_netmask, domain, cluster_name = "10.0.0.250", 24, "lan", "hacloud"
 """
-# One operation that changes all nodes, one that changes nothing, and what a test adds.
+# One operation that changes all nodes, one that changes nothing, and the operations that a test adds.
 TASK = """
 from pathlib import Path
 
@@ -123,42 +122,44 @@ class Ended:
 
 @cache
 def _server(module: str) -> socket.socket:
-    ours, its = socket.socketpair()
-    with its:
+    client_end, server_end = socket.socketpair()
+    with server_end:
         server = subprocess.Popen(
-            [sys.executable, "-P", "-m", module, str(its.fileno())],
-            pass_fds=[its.fileno()],
+            [sys.executable, "-P", "-m", module, str(server_end.fileno())],
+            pass_fds=[server_end.fileno()],
             env={**os.environ, "PYINFRA_PROGRESS": "off", "PYTHONPATH": f"{ROOT / 'src'}:{ROOT}"},
         )
 
     @atexit.register
     def end() -> None:
-        ours.close()
+        client_end.close()
         server.wait()
 
-    return ours
+    return client_end
 
 
 class Run:
-    """A run of pyinfra's command line in a process of its own, as subprocess has them."""
+    """A run of pyinfra's command line in its own process, with an interface like subprocess.Popen."""
 
     def __init__(self, folder: Path, nodes: Path, *words: str, server: str = f"{__package__}.pyinfra_server") -> None:
         self.returncode: int | None = None
-        self._said = [TemporaryFile("w+"), TemporaryFile("w+")]  # noqa: SIM115 (they live as long as this does)
-        typed, self._typed = os.pipe()
-        self._told, told = os.pipe()
-        wanted = {"folder": str(folder), "nodes": str(nodes), "words": words}
+        self._outputs = [TemporaryFile("w+"), TemporaryFile("w+")]  # noqa: SIM115 (open as long as the run)
+        typed, self._stdin_pipe = os.pipe()
+        self._status_pipe, status_pipe = os.pipe()
+        request = {"folder": str(folder), "nodes": str(nodes), "words": words}
         socket.send_fds(
-            _server(server), [json.dumps(wanted).encode()], [typed, *(one.fileno() for one in self._said), told]
+            _server(server),
+            [json.dumps(request).encode()],
+            [typed, *(stream.fileno() for stream in self._outputs), status_pipe],
         )
         os.close(typed)
-        os.close(told)
-        self.pid = self._number()
+        os.close(status_pipe)
+        self.pid = self._read_number()
 
-    def _number(self) -> int:
+    def _read_number(self) -> int:
         text = b""
         while not text.endswith(b"\n"):
-            more = os.read(self._told, 1)
+            more = os.read(self._status_pipe, 1)
             assert more, "the server has ended"
             text += more
         return int(text)
@@ -167,22 +168,22 @@ class Run:
         return self._wait(0)
 
     def _wait(self, seconds: float) -> int | None:
-        if self.returncode is None and select([self._told], [], [], seconds)[0]:
-            self.returncode = self._number()
-            os.close(self._told)
+        if self.returncode is None and select([self._status_pipe], [], [], seconds)[0]:
+            self.returncode = self._read_number()
+            os.close(self._status_pipe)
         return self.returncode
 
-    def send_signal(self, how: int) -> None:
+    def send_signal(self, signal_number: int) -> None:
         if self.poll() is None:
-            os.kill(self.pid, how)
+            os.kill(self.pid, signal_number)
 
     def communicate(self, typed: str = "", timeout: float = 60) -> tuple[str, str]:
-        with suppress(BrokenPipeError), open(self._typed, "w") as file:  # noqa: PTH123 (a number)
+        with suppress(BrokenPipeError), open(self._stdin_pipe, "w") as file:  # noqa: PTH123 (a file descriptor)
             file.write(typed)
         assert self._wait(timeout) is not None, f"it has not ended within {timeout} s"
-        for one in self._said:
-            one.seek(0)
-        return self._said[0].read(), self._said[1].read()
+        for stream in self._outputs:
+            stream.seek(0)
+        return self._outputs[0].read(), self._outputs[1].read()
 
 
 class Control:
@@ -204,7 +205,7 @@ class Control:
         return ended(self.start(body, *words, yes=yes), typed)
 
     def held(self, more: str = "") -> Run:
-        """Start a run that holds the lock, in an operation that lasts until :meth:`go`; ``more`` comes after."""
+        """Start a run that holds the lock in an operation that lasts until :meth:`go`, followed by ``more``."""
         run = self.start(LASTS + more)
         eventually(lambda: all((self.nodes / name / "begun").exists() for name in NAMES), run)
         return run
@@ -226,8 +227,8 @@ def ended(run: Run, typed: str = "") -> Ended:
     return Ended(run.returncode, out, err)
 
 
-def killed(run: Run, how: int = signal.SIGKILL) -> Ended:
-    run.send_signal(how)
+def killed(run: Run, signal_number: int = signal.SIGKILL) -> Ended:
+    run.send_signal(signal_number)
     return ended(run)
 
 

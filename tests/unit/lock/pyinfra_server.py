@@ -1,8 +1,7 @@
-"""pyinfra's command line, each time in a process of its own that has imported everything already: that is most of a
-short run's time.
+"""A fork server for pyinfra's command line, which saves each run the time for imports.
 
-Over the socket whose number is the first argument comes what a run needs: its folder, its words, its standard streams,
-and a pipe that is told the run's pid and, in the end, its exit status. ``control.Run`` is the other end.
+The first argument is the file descriptor of a socket. A request on it carries the run's folder, arguments and standard
+streams, and a pipe that receives the run's pid and later its exit status. ``control.Run`` is the client.
 """
 
 import json
@@ -23,15 +22,15 @@ fork, waitpid = get_original("os", "fork"), get_original("os", "waitpid")
 
 
 def serve(number: int, is_concurrent: bool = True) -> dict[str, str]:
-    """Return in each run's own process what was asked for; end where nobody asks any more.
+    """Fork for each request and return the request in the child. Exit when the client closes the socket.
 
     Concurrent runs cost a second fork each, for the process that waits for the run.
     """
-    with get_original("socket", "socket")(fileno=number) as asked:
-        asked.setblocking(True)  # gevent's at the other end are not
+    with get_original("socket", "socket")(fileno=number) as connection:
+        connection.setblocking(True)  # gevent's sockets are non-blocking
         while True:
-            text, streams, _, _ = socket.recv_fds(asked, 65536, 4)
-            with suppress(ChildProcessError):  # those that wait for the runs
+            text, streams, _, _ = socket.recv_fds(connection, 65536, 4)
+            with suppress(ChildProcessError):  # reap the processes that waited for runs
                 while waitpid(-1, 0 if not text else os.WNOHANG)[0]:
                     pass
             if not text:
@@ -43,23 +42,23 @@ def serve(number: int, is_concurrent: bool = True) -> dict[str, str]:
                 os.write(streams[-1], f"{os.waitstatus_to_exitcode(waitpid(run, 0)[1])}\n".encode())
                 if is_concurrent:
                     os._exit(0)
-            for one in streams:
-                os.close(one)
+            for stream in streams:
+                os.close(stream)
     os.close(streams.pop())
-    for standard, one in enumerate(streams):
-        os.dup2(one, standard)
-        os.close(one)
+    for standard, stream in enumerate(streams):
+        os.dup2(stream, standard)
+        os.close(stream)
     return json.loads(text)
 
 
 if __name__ == "__main__":
-    wanted = serve(int(sys.argv[1]))
-    # Whoever runs these tests may ignore signals (nohup), and a child inherits that.
-    for ends in (signal.SIGHUP, signal.SIGTERM):
-        signal.signal(ends, signal.SIG_DFL)
+    request = serve(int(sys.argv[1]))
+    # The process that runs these tests may ignore signals (nohup), and a child inherits that.
+    for signal_number in (signal.SIGHUP, signal.SIGTERM):
+        signal.signal(signal_number, signal.SIG_DFL)
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    os.chdir(wanted["folder"])
-    os.environ["NODES"] = wanted["nodes"]
-    sys.argv = ["pyinfra", *wanted["words"]]
+    os.chdir(request["folder"])
+    os.environ["NODES"] = request["nodes"]
+    sys.argv = ["pyinfra", *request["words"]]
     with quick():
         sys.exit(main())

@@ -1,4 +1,4 @@
-"""Runs, locks and lines of the journal, as values for tests."""
+"""Builders for lock owners, locks and journal entries."""
 
 import time
 from base64 import b64encode
@@ -12,24 +12,24 @@ NOW = SINCE + 190
 
 
 def run(number=0, **changes):
-    words = {"who": "ana@control", "folder": "/srv/ha", "task": "deploy.py", "version": "0.2.0", "pid": 4711}
-    return LockHolder(**{"id": f"{number:032x}", **words, "since": SINCE} | changes)
+    fields = {"who": "ana@control", "folder": "/srv/ha", "task": "deploy.py", "version": "0.2.0", "pid": 4711}
+    return LockHolder(**{"id": f"{number:032x}", **fields, "since": SINCE} | changes)
 
 
-def lock(one):
-    return state.decode_lock(encoded(one.file_content))
+def lock(holder):
+    return state.decode_lock(encoded(holder.file_content))
 
 
-def held(one, *journal):
-    return NodeLockState(lock(one), journal)
+def held(holder, *journal):
+    return NodeLockState(lock(holder), journal)
 
 
 def free(*journal):
     return NodeLockState(None, journal)
 
 
-def entry(one, **changes):
-    return JournalEntry(**{"run": one, "until": NOW, "result": "done"} | changes)
+def entry(holder, **changes):
+    return JournalEntry(**{"run": holder, "until": NOW, "result": "done"} | changes)
 
 
 def encoded(raw):

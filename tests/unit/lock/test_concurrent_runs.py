@@ -1,8 +1,7 @@
-"""Takers over three nodes in any order of their steps, some of them killed, a node away for a while: who has the lock,
-what stays.
+"""Concurrent runs on three simulated nodes, in any order of their steps, with killed runs and a node outage.
 
-The takers are the real :class:`webha.run.deploy_lock.DeployLock`; a node answers as :mod:`webha.lock.commands` makes a
-real one answer.
+The runs use the real :class:`webha.run.deploy_lock.DeployLock`. The nodes answer like the scripts of
+:mod:`webha.lock.commands`.
 """
 
 from contextlib import nullcontext
@@ -28,124 +27,124 @@ STATE = SimpleNamespace(ops={})
 
 @dataclass
 class Node:
-    """What lies on a node, and whether it answers."""
+    """A node's lock and journal, and whether it is reachable."""
 
     name: str
     lock: LockHolder | None = None
     journal: list[JournalEntry] = field(default_factory=list)
-    away: bool = False
-    deaf: bool = True  # while it is away: it hears nothing; else it does as it is told, and its answer is lost
+    is_unreachable: bool = False
+    drops_commands: bool = True  # while unreachable; if False, it executes them and only the reply is lost
 
-    def notes(self):
+    def get_lock_state(self):
         return free(*self.journal) if self.lock is None else NodeLockState(lock(self.lock), tuple(self.journal))
 
     def answer(self, command):
-        said = None if self.away and self.deaf else self.obey(*command)
-        return None if self.away else said
+        reply = None if self.is_unreachable and self.drops_commands else self.execute(*command)
+        return None if self.is_unreachable else reply
 
-    def obey(self, verb, one, more):
+    def execute(self, verb, holder, argument):
         if verb == "take":
-            if self.lock is None or (more is not None and lock(self.lock) == more):
-                self.lock = one
+            if self.lock is None or (argument is not None and lock(self.lock) == argument):
+                self.lock = holder
                 return REPLY_ACQUIRED
             return encoded(self.lock.file_content)
-        self.journal += [more] if more is not None else []
-        self.lock = None if self.lock == one else self.lock
+        self.journal += [argument] if argument is not None else []
+        self.lock = None if self.lock == holder else self.lock
         return [REPLY_RELEASED]
 
 
-class Taker:
-    """A run: it looks, takes, works for two operations, gives back. Each word with a node is a step."""
+class SimulatedRun:
+    """A run that checks and acquires the lock, runs two operations and releases it. Each node request is a step."""
 
-    def __init__(self, world, number, takeover=False, changes=False):
-        self.world, self.run = world, run(number, nodes=NAMES)
-        self.looked = self.at_work = self.refused = self.dead = False
+    def __init__(self, simulation, number, takeover=False, changes=False):
+        self.simulation, self.run = simulation, run(number, nodes=NAMES)
+        self.has_checked = self.is_working = self.refused = self.dead = False
         self.changes = {"An operation": ("nodoha",)} if changes else {}
-        self.holder = deploy_lock.DeployLock(list(world.nodes.values()), takeover)
-        self.thread = greenlet(self._live)
+        self.holder = deploy_lock.DeployLock(list(simulation.nodes.values()), takeover)
+        self.thread = greenlet(self._run_steps)
 
-    def _live(self):
+    def _run_steps(self):
         try:
             self.holder.require_lock_available()
-            self.looked = True
-            self.world.step()
+            self.has_checked = True
+            self.simulation.step()
             for _ in range(2):
                 self.holder.operation_start(STATE, "x")
                 assert not self.dead
-                self.at_work = True
-                self.world.alone()
-                self.world.step()
-                self.at_work = False
+                self.is_working = True
+                self.simulation.assert_exclusive()
+                self.simulation.step()
+                self.is_working = False
         except PyinfraError:
             self.refused = True
-        self.at_work = False
+        self.is_working = False
         self.holder.release(STATE)
 
     @property
-    def over(self):
+    def has_ended(self):
         return self.dead or self.thread.dead
 
-    def go(self):
-        """Go on by one step."""
-        self.world.now = self
+    def advance(self):
+        """Execute one step."""
+        self.simulation.current = self
         self.thread.switch()
 
     def die(self):
-        """Die where it stands: nothing of it runs any more."""
-        self.dead, self.at_work = True, False
+        """Kill the run at its current step, without any cleanup."""
+        self.dead, self.is_working = True, False
 
 
-class World:
-    """Three nodes and who comes to them."""
+class Simulation:
+    """Three nodes and the runs that use them."""
 
     def __init__(self):
         self.nodes = {name: Node(name) for name in NAMES}
-        self.takers = []
+        self.runs = []
         self.main = getcurrent()
-        self.now = None
+        self.current = None
 
-    def taker(self, **what):
-        self.takers.append(Taker(self, len(self.takers) + 1, **what))
-        return self.takers[-1]
+    def add_run(self, **action):
+        self.runs.append(SimulatedRun(self, len(self.runs) + 1, **action))
+        return self.runs[-1]
 
     def step(self):
         self.main.switch()
 
-    def alone(self):
-        working = [one for one in self.takers if one.at_work]
-        assert len(working) <= 1, [one.run.id for one in working]
+    def assert_exclusive(self):
+        working = [simulated_run for simulated_run in self.runs if simulated_run.is_working]
+        assert len(working) <= 1, [simulated_run.run.id for simulated_run in working]
 
-    def said(self, node, command, *_):
+    def run_or_none(self, node, command, *_):
         self.step()
         return node.answer(command)
 
-    def demanded(self, node, command, *_):
-        answer = self.said(node, command)
+    def run_or_raise(self, node, command, *_):
+        answer = self.run_or_none(node, command)
         if answer is None:
             raise PyinfraError("no answer")
         return answer
 
-    def ask(self, node, *_, **__):
+    def query_fact(self, node, *_, **__):
         self.step()
-        return None if node.away else node.notes()
+        return None if node.is_unreachable else node.get_lock_state()
 
-    def to_the_end(self):
-        for one in self.takers:
-            while not one.over:
-                one.go()
+    def finish_all(self):
+        for simulated_run in self.runs:
+            while not simulated_run.has_ended:
+                simulated_run.advance()
 
     def patched(self):
         stand_ins = {
-            "run_or_none": self.said,
-            "run_or_raise": self.demanded,
-            "query_fact": self.ask,
+            "run_or_none": self.run_or_none,
+            "run_or_raise": self.run_or_raise,
+            "query_fact": self.query_fact,
             "gevent": SimpleNamespace(
-                spawn=lambda work, *words, **named: SimpleNamespace(value=work(*words, **named)),
+                spawn=lambda work, *arguments, **keywords: SimpleNamespace(value=work(*arguments, **keywords)),
                 joinall=lambda *_, **__: None,
             ),
             "changes": SimpleNamespace(
-                create_run_record=lambda *_: self.now.run,
-                find_changed_operations=lambda *_: self.now.changes,
+                create_run_record=lambda *_: self.current.run,
+                find_changed_operations=lambda *_: self.current.changes,
                 find_unfinished_operations=lambda *_: {},
                 determine_run_result=lambda *_: "done",
             ),
@@ -153,8 +152,8 @@ class World:
                 REPLY_ACQUIRED=REPLY_ACQUIRED,
                 REPLY_RELEASED=REPLY_RELEASED,
                 REPLY_NOT_ROOT="",
-                build_acquire_command=lambda one, instead: ("take", one, instead),
-                build_release_command=lambda one, entry, _: ("give back", one, entry),
+                build_acquire_command=lambda holder, old_lock: ("take", holder, old_lock),
+                build_release_command=lambda holder, entry, _: ("give back", holder, entry),
             ),
             "summary": SimpleNamespace(add_final_note=lambda _: None),
             "MIN_RECHECK_SECONDS": 0,
@@ -165,129 +164,133 @@ class World:
         }
         return patch.multiple(deploy_lock, **stand_ins)
 
-    def end(self):
-        for one in self.takers:  # greenlets that stand still for ever
-            one.thread.throw(GreenletExit) if not one.thread.dead else None
+    def close(self):
+        for simulated_run in self.runs:  # end the greenlets of killed runs
+            simulated_run.thread.throw(GreenletExit) if not simulated_run.thread.dead else None
 
 
 SCHEDULE = st.lists(
     st.tuples(st.integers(0, 2), st.sampled_from(["go"] * 14 + ["die", "leave", "return"])), max_size=60
 )
-QUIET = st.lists(st.integers(0, 1), max_size=60)
+TWO_RUN_SCHEDULE = st.lists(st.integers(0, 1), max_size=60)
 
 
 @settings(deadline=None)
-@given(QUIET, st.booleans())
+@given(TWO_RUN_SCHEDULE, st.booleans())
 @example([0, 1] * 30, False)
 def test_only_one_of_two_concurrent_runs_works_at_a_time_and_no_lock_is_left(schedule, changes):
-    world = World()
-    with world.patched():
-        pair = [world.taker(changes=changes), world.taker(changes=changes)]
+    simulation = Simulation()
+    with simulation.patched():
+        pair = [simulation.add_run(changes=changes), simulation.add_run(changes=changes)]
         for number in schedule:
-            if not pair[number].over:
-                pair[number].go()
-        world.to_the_end()
-        assert not all(one.refused for one in pair)
-        assert [node.lock for node in world.nodes.values()] == [None] * 3
-        following = world.taker()
-        world.to_the_end()
+            if not pair[number].has_ended:
+                pair[number].advance()
+        simulation.finish_all()
+        assert not all(simulated_run.refused for simulated_run in pair)
+        assert [node.lock for node in simulation.nodes.values()] == [None] * 3
+        following = simulation.add_run()
+        simulation.finish_all()
         assert not following.refused
 
 
 @settings(deadline=None)
 @given(SCHEDULE, st.sampled_from(NAMES), st.booleans())
-def test_cluster_lock_stays_exclusive_through_crashes_and_outages_and_can_always_be_taken_over(schedule, lossy, deaf):
-    """Some are killed, and one node is away for a while. Without a death nothing stays that needs a person."""
-    world = World()
-    node = world.nodes[lossy]
-    node.deaf = deaf
-    with world.patched():
-        trio = [world.taker(), world.taker(changes=True), world.taker()]
-        for number, what in schedule:
-            if what == "go" and not trio[number].over:
-                trio[number].go()
-            elif what == "die":
+def test_cluster_lock_stays_exclusive_through_crashes_and_outages_and_can_always_be_taken_over(
+    schedule, unreliable_node, deaf
+):
+    """Runs are killed, and one node is unreachable for a while. A takeover is needed only after a kill."""
+    simulation = Simulation()
+    node = simulation.nodes[unreliable_node]
+    node.drops_commands = deaf
+    with simulation.patched():
+        trio = [simulation.add_run(), simulation.add_run(changes=True), simulation.add_run()]
+        for number, action in schedule:
+            if action == "go" and not trio[number].has_ended:
+                trio[number].advance()
+            elif action == "die":
                 trio[number].die()
-            elif what in ("leave", "return"):
-                node.away = what == "leave"
-        world.to_the_end()
-        node.away = False
-        if not any(one.dead for one in trio):
-            following = world.taker()
-            world.to_the_end()
+            elif action in ("leave", "return"):
+                node.is_unreachable = action == "leave"
+        simulation.finish_all()
+        node.is_unreachable = False
+        if not any(simulated_run.dead for simulated_run in trio):
+            following = simulation.add_run()
+            simulation.finish_all()
             assert not following.refused
-        person = world.taker(takeover=True)
-        world.to_the_end()
-        assert not person.refused
-        assert [each.lock for each in world.nodes.values()] == [None] * 3
-        last = world.taker()
-        world.to_the_end()
+        takeover_run = simulation.add_run(takeover=True)
+        simulation.finish_all()
+        assert not takeover_run.refused
+        assert [other_node.lock for other_node in simulation.nodes.values()] == [None] * 3
+        last = simulation.add_run()
+        simulation.finish_all()
         assert not last.refused
-    world.end()
+    simulation.close()
 
 
 @settings(deadline=None)
-@given(st.integers(0, 14), QUIET)
+@given(st.integers(0, 14), TWO_RUN_SCHEDULE)
 def test_killed_run_blocks_later_runs_only_if_it_had_locked_every_node(steps, schedule):
-    """Where it had the lock on all nodes a person's word is needed; on its way there, or back, it had begun nothing
-    or ended.
-    """
-    world = World()
-    with world.patched():
-        killed = world.taker()
+    """If the run had not locked all nodes, it had either not started its work or already finished it."""
+    simulation = Simulation()
+    with simulation.patched():
+        killed = simulation.add_run()
         for _ in range(steps):
-            if not killed.over:
-                killed.go()
-        held = all(each.lock for each in world.nodes.values())
+            if not killed.has_ended:
+                killed.advance()
+        held = all(other_node.lock for other_node in simulation.nodes.values())
         killed.die()
-        pair = [world.taker(), world.taker()]
+        pair = [simulation.add_run(), simulation.add_run()]
         for number in schedule:
-            if not pair[number].over:
-                pair[number].go()
-        world.to_the_end()
-        assert all(one.refused for one in pair) if held else not all(one.refused for one in pair)
-    world.end()
+            if not pair[number].has_ended:
+                pair[number].advance()
+        simulation.finish_all()
+        assert (
+            all(simulated_run.refused for simulated_run in pair)
+            if held
+            else not all(simulated_run.refused for simulated_run in pair)
+        )
+    simulation.close()
 
 
 @settings(deadline=None)
-@given(QUIET)
+@given(TWO_RUN_SCHEDULE)
 def test_only_one_of_two_runs_taking_over_the_same_dead_lock_works_at_a_time(schedule):
-    """One that looks later sees the other one's lock, and takes that over: a person has said so."""
-    world = World()
-    with world.patched():
-        dead = world.taker()
-        while not dead.at_work:
-            dead.go()
+    """A run that checks later sees the other run's lock and takes that over, as the user has asked."""
+    simulation = Simulation()
+    with simulation.patched():
+        dead = simulation.add_run()
+        while not dead.is_working:
+            dead.advance()
         dead.die()
-        pair = [world.taker(takeover=True), world.taker(takeover=True)]
-        for one in pair:
-            while not one.looked:
-                one.go()
+        pair = [simulation.add_run(takeover=True), simulation.add_run(takeover=True)]
+        for item in pair:
+            while not item.has_checked:
+                item.advance()
         for number in schedule:
-            if not pair[number].over:
-                pair[number].go()
-        world.to_the_end()
-        assert [node.lock for node in world.nodes.values()] == [None] * 3
-        assert not all(one.refused for one in pair)
-        taken = [one for node in world.nodes.values() for one in node.journal if one.took]
-        assert len(taken) >= len(NAMES), "every node tells of the takeover"
-    world.end()
+            if not pair[number].has_ended:
+                pair[number].advance()
+        simulation.finish_all()
+        assert [node.lock for node in simulation.nodes.values()] == [None] * 3
+        assert not all(item.refused for item in pair)
+        taken = [item for node in simulation.nodes.values() for item in node.journal if item.took]
+        assert len(taken) >= len(NAMES), "every node journals the takeover"
+    simulation.close()
 
 
 def test_simulated_run_whose_lock_was_taken_over_stops_before_its_next_operation():
-    world = World()
-    with world.patched():
-        slow = world.taker()
-        while not slow.at_work:
-            slow.go()
-        slow.at_work = False  # it stands still, and a person thinks that it is dead
-        person = world.taker(takeover=True)
-        while not person.at_work:
-            person.go()
-        while not slow.over:
-            slow.go()
+    simulation = Simulation()
+    with simulation.patched():
+        slow = simulation.add_run()
+        while not slow.is_working:
+            slow.advance()
+        slow.is_working = False  # the run is stalled, and the user thinks that it is dead
+        takeover_run = simulation.add_run(takeover=True)
+        while not takeover_run.is_working:
+            takeover_run.advance()
+        while not slow.has_ended:
+            slow.advance()
         assert slow.refused
         assert slow.holder.result == "displaced"
-        assert all(node.lock == person.run for node in world.nodes.values())
-        world.to_the_end()
-        assert not person.refused
+        assert all(node.lock == takeover_run.run for node in simulation.nodes.values())
+        simulation.finish_all()
+        assert not takeover_run.refused

@@ -1,4 +1,4 @@
-"""Who may have the lock, and what is said."""
+"""The rules for acquiring the cluster lock, and their messages."""
 
 from dataclasses import replace
 
@@ -12,12 +12,12 @@ from .runs import NOW, entry, free, held, lock, run
 
 A, B, C = NAMES
 FREE = dict.fromkeys(NAMES, free())
-STRANGE = Lock("0" * 64, None)
-SENTENCE = (
+INVALID_LOCK = Lock("0" * 64, None)
+HOLDER_MESSAGE = (
     "a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since 2025-11-27 "
     "12:31:04 (0:03:10 ago), on "
 )
-WAY_OUT = ": wait for it; if it is dead: --data takeover=True"
+ADVICE = ": wait for it; if it is dead: --data takeover=True"
 
 
 @pytest.mark.parametrize("takeover", [True, False])
@@ -27,20 +27,22 @@ def test_free_cluster_lock_can_be_acquired(takeover):
 
 def test_held_cluster_lock_is_reported_with_user_folder_start_time_and_takeover_option():
     nodes = dict.fromkeys(NAMES, held(run()))
-    assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{SENTENCE}{A}, {B}, {C}{WAY_OUT}"]
+    assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{HOLDER_MESSAGE}{A}, {B}, {C}{ADVICE}"]
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
 
 
-@pytest.mark.parametrize("on", [(A,), (C,), (A, C)])
+@pytest.mark.parametrize("locked_nodes", [(A,), (C,), (A, C)])
 @pytest.mark.parametrize("names", [(), NAMES], ids=["of version 0.2.0", "that says where it lies"])
-def test_cluster_lock_missing_on_one_of_its_nodes_does_not_block_a_new_run(on, names):
-    """Its run has ended, or is still on its way there and has begun nothing."""
-    assert decisions.find_lock_conflicts(FREE | {name: held(run(nodes=names)) for name in on}, False, NOW) == []
+def test_cluster_lock_missing_on_one_of_its_nodes_does_not_block_a_new_run(locked_nodes, names):
+    """The lock's run has ended, or is still acquiring the lock and has changed nothing."""
+    assert (
+        decisions.find_lock_conflicts(FREE | {name: held(run(nodes=names)) for name in locked_nodes}, False, NOW) == []
+    )
 
 
 def test_cluster_lock_of_a_run_that_excluded_a_node_blocks_although_that_node_is_unlocked():
     nodes = {A: held(run(nodes=(A, B))), B: held(run(nodes=(A, B))), C: free()}
-    assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{SENTENCE}{A}, {B}{WAY_OUT}"]
+    assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{HOLDER_MESSAGE}{A}, {B}{ADVICE}"]
 
 
 def test_locks_of_several_runs_that_cover_all_nodes_require_a_takeover():
@@ -51,20 +53,20 @@ def test_locks_of_several_runs_that_cover_all_nodes_require_a_takeover():
 
 def test_lock_held_by_a_program_on_a_single_node_blocks_a_new_run():
     assert decisions.find_lock_conflicts(FREE | {B: held(run(nodes=(B,), flock=True))}, False, NOW) == [
-        f"{SENTENCE.removeprefix('a run of ')}{B}{WAY_OUT}"
+        f"{HOLDER_MESSAGE.removeprefix('a run of ')}{B}{ADVICE}"
     ]
 
 
 @pytest.mark.parametrize("takeover", [True, False])
 def test_node_with_an_unreadable_lock_blocks_a_new_run_even_with_takeover(takeover):
-    (said,) = decisions.find_lock_conflicts(FREE | {B: None}, takeover, NOW)
-    assert said.startswith(f"{B}: cannot read /var/lib/webha/lock, so another run may hold the cluster's lock")
+    (message,) = decisions.find_lock_conflicts(FREE | {B: None}, takeover, NOW)
+    assert message.startswith(f"{B}: cannot read /var/lib/webha/lock, so another run may hold the cluster's lock")
 
 
 def test_invalid_lock_file_blocks_a_new_run_unless_takeover_is_set():
-    nodes = FREE | {B: replace(free(), lock=STRANGE)}
-    (said,) = decisions.find_lock_conflicts(nodes, False, NOW)
-    assert said == f"{B}: /var/lib/webha/lock is not a valid lock file; the cluster counts as locked{WAY_OUT}"
+    nodes = FREE | {B: replace(free(), lock=INVALID_LOCK)}
+    (message,) = decisions.find_lock_conflicts(nodes, False, NOW)
+    assert message == f"{B}: /var/lib/webha/lock is not a valid lock file; the cluster counts as locked{ADVICE}"
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
 
 
@@ -73,28 +75,28 @@ def test_run_continues_while_it_still_holds_the_cluster_lock():
 
 
 @pytest.mark.parametrize(
-    ("notes", "words"),
+    ("lock_state", "expected"),
     [
-        (held(run(2)), f"this run has lost the lock and stops here: {SENTENCE}{A}"),
+        (held(run(2)), f"this run has lost the lock and stops here: {HOLDER_MESSAGE}{A}"),
         (free(), f"{A}: somebody removed this run's lock, /var/lib/webha/lock"),
         (None, f"{A}: cannot tell whether this run still holds the cluster's lock"),
-        (replace(free(), lock=STRANGE), "/var/lib/webha/lock is not a valid lock file"),
+        (replace(free(), lock=INVALID_LOCK), "/var/lib/webha/lock is not a valid lock file"),
     ],
 )
-def test_run_stops_if_its_lock_was_replaced_removed_or_is_unreadable(notes, words):
-    assert words in decisions.describe_lost_lock(run(), A, notes, NOW)
+def test_run_stops_if_its_lock_was_replaced_removed_or_is_unreadable(lock_state, expected):
+    assert expected in decisions.describe_lost_lock(run(), A, lock_state, NOW)
 
 
 def test_run_journal_entry_is_formatted_with_result_operations_and_replaced_locks():
-    many = {f"Operation {number}": (A, B) for number in range(5)}
-    said = decisions.format_journal_entry(
-        entry(run(), result="failed", changed=many, unfinished={"Galera: packages": (C,)})
+    operations = {f"Operation {number}": (A, B) for number in range(5)}
+    message = decisions.format_journal_entry(
+        entry(run(), result="failed", changed=operations, unfinished={"Galera: packages": (C,)})
     )
-    assert said == (
+    assert message == (
         f"2025-11-27 12:31:04  ana@control from /srv/ha: deploy.py, failed; changed “Operation 0” ({A}, {B}), "
         f"“Operation 1” ({A}, {B}), “Operation 2” ({A}, {B}) and 2 more; not finished “Galera: packages” ({C})"
     )
-    assert decisions.format_journal_entry(entry(run(), took=(lock(run()), STRANGE))).endswith(
+    assert decisions.format_journal_entry(entry(run(), took=(lock(run()), INVALID_LOCK))).endswith(
         "done; replaced the lock of a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0); "
         "replaced the lock of nobody known"
     )

@@ -1,6 +1,4 @@
-"""How a lock and a journal are read: whatever lies there, it is a lock of somebody's, or nothing that is known, and
-never an error.
-"""
+"""Parsing the lock file and the journal. Invalid content counts as a foreign lock or is skipped."""
 
 import json
 import re
@@ -22,7 +20,7 @@ from webha_node.system.lock import LockHolder, sanitize_for_display
 
 from .runs import NOW, encoded, entry, free, held, lock, run
 
-RICH = entry(
+FULL_ENTRY = entry(
     run(1),
     result="failed",
     changed={"Galera: packages": ("nodoha", "nodoha2")},
@@ -30,7 +28,7 @@ RICH = entry(
     took=(lock(run(2)), Lock("0" * 64, None)),
     left=("nodoha3",),
 )
-WORDS = {"who": st.text(), "folder": st.text(), "task": st.text(), "version": st.text()}
+TEXT_FIELDS = {"who": st.text(), "folder": st.text(), "task": st.text(), "version": st.text()}
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats() | st.text(),
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=8), inner, max_size=4),
@@ -38,29 +36,29 @@ JSON = st.recursive(
 )
 
 
-@given(st.fixed_dictionaries(WORDS), st.integers(0, 2**22), st.integers(0, 2**35))
-def test_lock_file_round_trips_with_any_user_folder_and_task_text(words, pid, since):
-    one = run(7, **{key: sanitize_for_display(word) for key, word in words.items()}, pid=pid, since=since)
-    assert state.decode_lock(encoded(one.file_content)).run == one
-    assert len(one.file_content.splitlines()) == 1
+@given(st.fixed_dictionaries(TEXT_FIELDS), st.integers(0, 2**22), st.integers(0, 2**35))
+def test_lock_file_round_trips_with_any_user_folder_and_task_text(fields, pid, since):
+    holder = run(7, **{key: sanitize_for_display(value) for key, value in fields.items()}, pid=pid, since=since)
+    assert state.decode_lock(encoded(holder.file_content)).run == holder
+    assert len(holder.file_content.splitlines()) == 1
 
 
 def test_run_journal_entry_round_trips_as_a_single_line():
-    assert state.decode_journal(encoded(RICH.raw)) == (RICH,)
-    assert len(RICH.raw.splitlines()) == 1
+    assert state.decode_journal(encoded(FULL_ENTRY.raw)) == (FULL_ENTRY,)
+    assert len(FULL_ENTRY.raw.splitlines()) == 1
 
 
 @given(st.binary(max_size=300))
 def test_lock_file_with_random_bytes_is_parsed_as_a_lock_with_unknown_owner(raw):
-    found = state.decode_lock(encoded(raw))
-    assert found.run is None
-    assert len(found.digest) == 64
+    parsed = state.decode_lock(encoded(raw))
+    assert parsed.run is None
+    assert len(parsed.digest) == 64
 
 
 @given(st.sampled_from(sorted(asdict(run()))), JSON)
 def test_lock_file_with_an_arbitrary_field_value_never_prints_control_characters(key, value):
-    found = state.decode_lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
-    assert found is None or found.describe_lock(NOW).isprintable()
+    parsed = state.decode_lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
+    assert parsed is None or parsed.describe_lock(NOW).isprintable()
 
 
 @pytest.mark.parametrize("changes", [{"pid": "?"}, {"since": 1e300}, {"since": 2**63}, {"nodes": 5}])
@@ -73,25 +71,28 @@ def test_lock_file_with_extra_fields_from_a_newer_version_is_parsed():
 
 
 def test_lock_file_and_run_journal_keep_the_fields_that_version_0_2_0_needs():
-    """It reads these keys, and refuses the text that is longer than 200 characters, or not of one line."""
-    found = json.loads(RICH.raw)
-    assert {"run", "until", "result", "changed", "unfinished", "took", "left"} <= set(found)
-    assert {"id", "who", "folder", "task", "version", "pid", "since"} <= set(found["run"])
+    """Version 0.2.0 reads these keys, and rejects text that is longer than 200 characters or has several lines."""
+    parsed = json.loads(FULL_ENTRY.raw)
+    assert {"run", "until", "result", "changed", "unfinished", "took", "left"} <= set(parsed)
+    assert {"id", "who", "folder", "task", "version", "pid", "since"} <= set(parsed["run"])
     assert re.fullmatch("[0-9a-f]{32}", create_run_record(["deploy.py"], ()).id)
 
 
-@given(st.integers(0, len(RICH.raw)))
+@given(st.integers(0, len(FULL_ENTRY.raw)))
 def test_truncated_run_journal_line_does_not_affect_the_next_entry(end):
-    text = RICH.raw[:end] + b"\n" + entry(run(3)).raw
+    text = FULL_ENTRY.raw[:end] + b"\n" + entry(run(3)).raw
     assert state.decode_journal(encoded(text))[-1] == entry(run(3))
 
 
-@given(st.sampled_from(sorted(RICH.to_json())), JSON)
+@given(st.sampled_from(sorted(FULL_ENTRY.to_json())), JSON)
 def test_run_journal_entry_with_an_arbitrary_field_value_is_sanitised_or_skipped(key, value):
-    for one in state.decode_journal(encoded(json.dumps(json.loads(RICH.raw) | {key: value}).encode())):
-        assert isinstance(one, JournalEntry)
-        assert all(text.isprintable() for text in (*one.changed, *one.unfinished, *one.left, one.result))
-        assert isinstance(one.run, LockHolder)
+    for journal_entry in state.decode_journal(encoded(json.dumps(json.loads(FULL_ENTRY.raw) | {key: value}).encode())):
+        assert isinstance(journal_entry, JournalEntry)
+        assert all(
+            text.isprintable()
+            for text in (*journal_entry.changed, *journal_entry.unfinished, *journal_entry.left, journal_entry.result)
+        )
+        assert isinstance(journal_entry.run, LockHolder)
 
 
 @given(st.binary(max_size=300))
@@ -100,11 +101,11 @@ def test_run_journal_parser_skips_random_bytes(raw):
 
 
 def test_run_journal_entry_limits_the_number_and_length_of_operation_names():
-    many = {f"Operation {number} {'x' * 300}": ("nodoha",) for number in range(100)}
-    (read,) = state.decode_journal(encoded(entry(run(), changed=many).raw))
+    operations = {f"Operation {number} {'x' * 300}": ("nodoha",) for number in range(100)}
+    (read,) = state.decode_journal(encoded(entry(run(), changed=operations).raw))
     assert len(read.changed) == state.MAX_OPERATIONS_PER_ENTRY + 1
     assert list(read.changed)[-1] == "and 60 more"
-    assert len(entry(run(), changed=many).raw) < 16_000
+    assert len(entry(run(), changed=operations).raw) < 16_000
 
 
 @pytest.mark.parametrize("text", ["no base64", "cat: /var/lib/webha/lock: Permission denied", "eA=", "é"])
@@ -113,36 +114,36 @@ def test_lock_parser_raises_an_error_for_output_that_is_not_base64(text):
         state.decode_lock(text)
 
 
-def asked(tmp_path, **arguments):
-    """Ask a real shell for the files under ``tmp_path``."""
+def read_lock_fact(tmp_path, **arguments):
+    """Run the lock fact in a real shell on the files under ``tmp_path``."""
     command = LockAndJournal().command(**arguments).replace(LOCK_DIR, str(tmp_path / "webha"))
-    done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True)
-    return LockAndJournal().process(done.stdout.splitlines())
+    process = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True)
+    return LockAndJournal().process(process.stdout.splitlines())
 
 
 def test_node_without_a_lock_directory_counts_as_unlocked(tmp_path):
-    assert asked(tmp_path, last=3, ids=("0" * 32,)) == free()
+    assert read_lock_fact(tmp_path, last=3, ids=("0" * 32,)) == free()
 
 
 def test_lock_fact_reads_the_lock_and_the_requested_journal_entries(tmp_path):
     (tmp_path / "webha").mkdir()
     (tmp_path / "webha/lock").write_bytes(run(9).file_content)
     lines = [entry(run(number)) for number in range(8)]
-    (tmp_path / "webha/journal").write_bytes(b"".join(one.raw for one in lines))
-    assert asked(tmp_path) == held(run(9))
-    assert asked(tmp_path, last=2) == held(run(9), *lines[-2:])
-    assert asked(tmp_path, ids=(run(1).id, run(3).id)) == held(run(9), lines[1], lines[3])
-    assert asked(tmp_path, last=1, ids=(run(7).id, run(2).id)) == held(run(9), lines[7], lines[7], lines[2])
+    (tmp_path / "webha/journal").write_bytes(b"".join(journal_entry.raw for journal_entry in lines))
+    assert read_lock_fact(tmp_path) == held(run(9))
+    assert read_lock_fact(tmp_path, last=2) == held(run(9), *lines[-2:])
+    assert read_lock_fact(tmp_path, ids=(run(1).id, run(3).id)) == held(run(9), lines[1], lines[3])
+    assert read_lock_fact(tmp_path, last=1, ids=(run(7).id, run(2).id)) == held(run(9), lines[7], lines[7], lines[2])
 
 
 def test_lock_fact_fails_if_the_lock_is_a_directory_or_a_broken_symlink(tmp_path):
     (tmp_path / "webha/lock").mkdir(parents=True)
     with pytest.raises(FactProcessError):
-        asked(tmp_path)
+        read_lock_fact(tmp_path)
     (tmp_path / "webha/lock").rmdir()
     (tmp_path / "webha/lock").symlink_to(tmp_path / "nowhere")
     with pytest.raises(FactProcessError):
-        asked(tmp_path)
+        read_lock_fact(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -166,5 +167,5 @@ def test_lock_fact_still_reports_the_lock_if_the_journal_is_unreadable():
         for name, text, code in frames
         for line in (f"{probe.BEGIN_MARKER} {name}", text, f"{probe.END_MARKER} {name} {code}")
     ]
-    notes = LockAndJournal().process(output)
-    assert (notes.lock, notes.journal) == (lock(run()), None)
+    lock_state = LockAndJournal().process(output)
+    assert (lock_state.lock, lock_state.journal) == (lock(run()), None)

@@ -1,4 +1,4 @@
-"""The script that installs packages, with an apt whose packages' scripts do what a test says."""
+"""The script that installs packages, run with a fake apt-get whose maintainer scripts each test supplies."""
 
 import os
 import subprocess
@@ -21,54 +21,54 @@ case $* in *" install "*) sh -ec "$SCRIPTS";; esac
 """
 
 
-def installed(top: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) -> subprocess.CompletedProcess[str]:
-    """Run it below ``top``."""
-    programs = top / "bin"
+def run_install(root: Path, scripts: str = ":", names: tuple[str, ...] = ("x",)) -> subprocess.CompletedProcess[str]:
+    """Run the installation script with all its paths moved into ``root``."""
+    programs = root / "bin"
     if not programs.exists():
         fake_program(programs, "apt-get", APT_GET)
         fake_program(programs, "dpkg", ":")
-    (top / "lists").mkdir(exist_ok=True)
-    text = apt.INSTALL_SCRIPT.replace("/var/lib/apt/lists", f"{top}/lists")
+    (root / "lists").mkdir(exist_ok=True)
+    text = apt.INSTALL_SCRIPT.replace("/var/lib/apt/lists", f"{root}/lists")
     for path in (apt.INSTALL_LOCK_FILE, INSTALLED_PACKAGES_FILE, POLICY_RC_FILE):
-        text = text.replace(path, f"{top}/{Path(path).name}")
-    env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(top), "SCRIPTS": scripts}
+        text = text.replace(path, f"{root}/{Path(path).name}")
+    env = {"PATH": f"{programs}:{os.environ['PATH']}", "TOP": str(root), "SCRIPTS": scripts}
     return execute(shell.build_script(text, *names), env=env)
 
 
-def heard(top: Path, program: str) -> list[str]:
-    return (top / program).read_text().splitlines() if (top / program).exists() else []
+def read_calls(root: Path, program: str) -> list[str]:
+    return (root / program).read_text().splitlines() if (root / program).exists() else []
 
 
 def test_failed_package_installation_removes_the_policy_rc_d_start_block(tmp_path):
-    assert installed(tmp_path, 'test -x "$TOP/policy-rc.d"; exit 100').returncode == 100
+    assert run_install(tmp_path, 'test -x "$TOP/policy-rc.d"; exit 100').returncode == 100
     assert not (tmp_path / "policy-rc.d").exists()
 
 
 def test_apt_left_running_by_a_killed_deploy_does_not_remove_the_next_runs_policy_rc_d(tmp_path):
-    with ThreadPoolExecutor() as beside:
-        left = beside.submit(installed, tmp_path, 'touch "$TOP/begun"; sleep 0.5')
-        while not (left.done() or (tmp_path / "begun").exists()):
+    with ThreadPoolExecutor() as pool:
+        orphaned = pool.submit(run_install, tmp_path, 'touch "$TOP/begun"; sleep 0.5')
+        while not (orphaned.done() or (tmp_path / "begun").exists()):
             time.sleep(0.01)
-        following = installed(tmp_path, 'sleep 1; test -x "$TOP/policy-rc.d"')
-    assert (left.result().returncode, following.returncode) == (0, 0)
+        following = run_install(tmp_path, 'sleep 1; test -x "$TOP/policy-rc.d"')
+    assert (orphaned.result().returncode, following.returncode) == (0, 0)
 
 
-@pytest.mark.parametrize("there", [False, True])
-def test_apt_update_downloads_translations_only_if_the_machine_already_has_some(tmp_path, there):
+@pytest.mark.parametrize("has_translations", [False, True])
+def test_apt_update_downloads_translations_only_if_the_machine_already_has_some(tmp_path, has_translations):
     (tmp_path / "lists").mkdir()
-    if there:
+    if has_translations:
         (tmp_path / "lists/debian_dists_trixie_main_i18n_Translation-es").touch()
-    installed(tmp_path)
-    update, _ = heard(tmp_path, "apt")
+    run_install(tmp_path)
+    update, _ = read_calls(tmp_path, "apt")
     assert update.endswith(" update")
-    assert ("Acquire::Languages=none" not in update) == there
+    assert ("Acquire::Languages=none" not in update) == has_translations
 
 
 def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tmp_path):
-    installed(tmp_path)
-    assert find_managed_packages((), f"Commandline: apt-get {heard(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n") == {
-        "x"
-    }
+    run_install(tmp_path)
+    assert find_managed_packages(
+        (), f"Commandline: apt-get {read_calls(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n"
+    ) == {"x"}
 
 
 @pytest.mark.parametrize(
@@ -81,5 +81,5 @@ def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tm
     ],
 )
 def test_php_extensions_are_installed_in_an_apt_run_before_php_itself(missing, transactions):
-    done = perform(operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)})
-    assert [one.rpartition(" webha ")[2] for one in done.texts] == transactions
+    outcome = perform(operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)})
+    assert [command.rpartition(" webha ")[2] for command in outcome.texts] == transactions

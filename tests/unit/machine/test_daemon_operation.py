@@ -1,4 +1,4 @@
-"""A daemon of ours runs what is on disk, and is started again only where it does not."""
+"""A node program's service is restarted only if it does not run the version on disk."""
 
 import io
 import os
@@ -19,59 +19,61 @@ from webha.programs.archive import build_zipapp
 from ..stubs import execute, fake_program, perform
 
 UNIT, PROGRAM = "webha-ready.service", "ready"
-RUNS = DaemonState("active", "enabled", "a" * 64, "a" * 64)
+RUNNING = DaemonState("active", "enabled", "a" * 64, "a" * 64)
 
 
-def daemon(state):
+def apply_daemon(state):
     return perform(node.daemon, UNIT, PROGRAM, facts={Daemon: state})
 
 
-def changed(**changes):
-    return DaemonState(**{key: getattr(RUNS, key) for key in ("active", "enabled", "configured", "running")} | changes)
+def build_state(**changes):
+    return DaemonState(
+        **{key: getattr(RUNNING, key) for key in ("active", "enabled", "configured", "running")} | changes
+    )
 
 
 def test_webha_service_that_runs_the_current_program_is_not_restarted():
-    assert daemon(RUNS).idle
+    assert apply_daemon(RUNNING).idle
 
 
 @pytest.mark.parametrize(
     "state",
     [
-        changed(running="b" * 64),
-        changed(running=None),
-        changed(active="inactive"),
-        changed(active="failed"),
-        changed(active="activating"),
-        changed(enabled="disabled"),
-        changed(active="inactive", enabled="", running=None),
+        build_state(running="b" * 64),
+        build_state(running=None),
+        build_state(active="inactive"),
+        build_state(active="failed"),
+        build_state(active="activating"),
+        build_state(enabled="disabled"),
+        build_state(active="inactive", enabled="", running=None),
     ],
     ids=["changed", "started before it took notes", "stopped", "failed", "not up yet", "disabled", "new"],
 )
 def test_outdated_stopped_or_disabled_webha_service_is_enabled_and_restarted(state):
-    (command,) = daemon(state).texts
+    (command,) = apply_daemon(state).texts
     assert command.endswith(f" webha {UNIT}")
     assert ("-q enable" in command) == (state.enabled != "enabled")
     steps = [command.index(word) for word in ("daemon-reload", "reset-failed", "restart")]
     assert steps == sorted(steps)
 
 
-@pytest.mark.parametrize("state", [None, changed(configured=None)])
+@pytest.mark.parametrize("state", [None, build_state(configured=None)])
 def test_webha_service_is_not_started_if_its_state_or_files_are_unreadable(state):
-    refused = daemon(state).refused
+    refused = apply_daemon(state).refused
     assert UNIT in refused
     assert PROGRAM in refused
 
 
-def started(tmp_path, body, enabled="disabled"):
+def run_restart(tmp_path, body, enabled="disabled"):
     fake_program(tmp_path, "systemctl", f'echo "$*" >> {tmp_path}/done\n{body}')
     fake_program(tmp_path, "journalctl", "echo its last words")
-    (command,) = daemon(changed(running=None, enabled=enabled)).commands
+    (command,) = apply_daemon(build_state(running=None, enabled=enabled)).commands
     return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
 
 def test_service_restart_goes_ahead_even_if_systemctl_reset_failed_fails(tmp_path):
-    done = started(tmp_path, '[ "$1" != reset-failed ] || exit 1')
-    assert (done.returncode, done.stderr) == (0, "")
+    process = run_restart(tmp_path, '[ "$1" != reset-failed ] || exit 1')
+    assert (process.returncode, process.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines() == [
         f"--no-reload -q enable {UNIT}",
         "daemon-reload",
@@ -83,8 +85,8 @@ def test_service_restart_goes_ahead_even_if_systemctl_reset_failed_fails(tmp_pat
 
 @pytest.mark.parametrize(("answer", "reloads"), [("echo no", False), ("echo yes", True), ("exit 1", True)])
 def test_restart_of_an_enabled_service_reloads_systemd_unless_no_reload_is_needed(tmp_path, answer, reloads):
-    done = started(tmp_path, f'[ "$1" != show ] || {answer}', enabled="enabled")
-    assert (done.returncode, done.stderr) == (0, "")
+    process = run_restart(tmp_path, f'[ "$1" != show ] || {answer}', enabled="enabled")
+    assert (process.returncode, process.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines()[1:] == [
         *["daemon-reload"] * reloads,
         f"reset-failed {UNIT}",
@@ -94,11 +96,13 @@ def test_restart_of_an_enabled_service_reloads_systemd_unless_no_reload_is_neede
 
 
 def test_webha_service_that_fails_to_start_shows_its_last_journal_lines(tmp_path):
-    done = started(tmp_path, '[ "$1" != restart ] || exit 1')
-    assert (done.returncode, done.stderr) == (1, "its last words\n")
+    process = run_restart(tmp_path, '[ "$1" != restart ] || exit 1')
+    assert (process.returncode, process.stderr) == (1, "its last words\n")
 
 
-def said(unit="ActiveState=active\nUnitFileState=enabled", configured="abc  -", running="abc  -", status=0):
+def build_fact_output(
+    unit="ActiveState=active\nUnitFileState=enabled", configured="abc  -", running="abc  -", status=0
+):
     answers = {"unit": (unit, status), "configured": (configured, 0), "running": (running, 0)}
     return "\n".join(
         f"@@webha-begin {name}\n{text}\n\n@@webha-end {name} {code}" for name, (text, code) in answers.items()
@@ -108,17 +112,24 @@ def said(unit="ActiveState=active\nUnitFileState=enabled", configured="abc  -", 
 @pytest.mark.parametrize(
     ("answers", "state"),
     [
-        (said(), DaemonState("active", "enabled", "abc", "abc")),
-        (said(running=""), DaemonState("active", "enabled", "abc", None)),
-        (said(configured="", running=""), DaemonState("active", "enabled", None, None)),
-        (said("UnitFileState=\nActiveState=inactive", "", ""), DaemonState("inactive", "", None, None)),
+        (build_fact_output(), DaemonState("active", "enabled", "abc", "abc")),
+        (build_fact_output(running=""), DaemonState("active", "enabled", "abc", None)),
+        (build_fact_output(configured="", running=""), DaemonState("active", "enabled", None, None)),
+        (build_fact_output("UnitFileState=\nActiveState=inactive", "", ""), DaemonState("inactive", "", None, None)),
     ],
 )
 def test_daemon_fact_parses_the_unit_state_and_the_running_and_on_disk_digests(answers, state):
     assert Daemon().process(answers) == state
 
 
-@pytest.mark.parametrize("answers", [said(status=1), said(unit="ActiveState=active"), said(unit="no systemd here")])
+@pytest.mark.parametrize(
+    "answers",
+    [
+        build_fact_output(status=1),
+        build_fact_output(unit="ActiveState=active"),
+        build_fact_output(unit="no systemd here"),
+    ],
+)
 def test_daemon_fact_fails_if_systemctl_output_is_missing_or_incomplete(answers):
     with pytest.raises(FactProcessError):
         Daemon().process(answers)
@@ -126,8 +137,8 @@ def test_daemon_fact_fails_if_systemctl_output_is_missing_or_incomplete(answers)
 
 @pytest.fixture
 def on_disk(tmp_path):
-    """A node's archive, unit file and values, how the fact looks at them and how the program begins."""
-    units, notes, values, path = (tmp_path / name for name in ("units", "run", "node.json", "node.pyz"))
+    """Return a node's archive, unit file and values, and functions that read the fact and start the program."""
+    units, runtime_dir, values, path = (tmp_path / name for name in ("units", "run", "node.json", "node.pyz"))
     units.mkdir()
     values.write_text('{"handover": {"name": "web1", "vip": "192.0.2.7", "grace": 0}}')
     unit = render(
@@ -141,65 +152,71 @@ def on_disk(tmp_path):
         watchdog=0,
     )
     (units / UNIT).write_text(unit)
-    with zipfile.ZipFile(io.BytesIO(build_zipapp())) as packed, zipfile.ZipFile(path, "w") as moved:
-        for name in packed.namelist():
-            text = packed.read(name).decode()
-            for old, new in (("/etc/systemd/system", units), ("/run/webha", notes), ("/etc/webha/node.json", values)):
+    with zipfile.ZipFile(io.BytesIO(build_zipapp())) as archive, zipfile.ZipFile(path, "w") as relocated:
+        for name in archive.namelist():
+            text = archive.read(name).decode()
+            for old, new in (
+                ("/etc/systemd/system", units),
+                ("/run/webha", runtime_dir),
+                ("/etc/webha/node.json", values),
+            ):
                 text = text.replace(f'"{old}"', f'"{new}"')
-            moved.writestr(name, text)
+            relocated.writestr(name, text)
     programs = tmp_path / "bin"
     fake_program(programs, "systemctl", "printf 'ActiveState=active\\nUnitFileState=enabled\\n'")
     fake_program(programs, "ip", ":")
     environment = {"PATH": f"{programs}:{os.environ['PATH']}"}
 
-    def here(text):
+    def relocate(text):
         return (
-            text.replace("/run/webha", str(notes))
+            text.replace("/run/webha", str(runtime_dir))
             .replace(manifest.NODE_ARCHIVE, str(path))
             .replace("/usr/bin/python3", sys.executable)
         )
 
-    def look():
-        asked = here(Daemon().command(UNIT, "handover"))
-        shown = subprocess.run(["sh", "-c", asked], capture_output=True, text=True, env=environment, check=True)
-        return Daemon().process(shown.stdout.splitlines())
+    def read_fact():
+        command = relocate(Daemon().command(UNIT, "handover"))
+        process = subprocess.run(["sh", "-c", command], capture_output=True, text=True, env=environment, check=True)
+        return Daemon().process(process.stdout.splitlines())
 
-    def begin():
+    def start_program():
         (line,) = [line for line in unit.splitlines() if line.startswith("ExecStart=")]
-        subprocess.run(here(line.removeprefix("ExecStart=")).split(), env=environment, check=True)
+        subprocess.run(relocate(line.removeprefix("ExecStart=")).split(), env=environment, check=True)
 
-    return path, units / UNIT, values, look, begin
+    return path, units / UNIT, values, read_fact, start_program
 
 
 def test_digest_recorded_at_service_start_matches_the_digest_of_its_files_on_disk(on_disk):
-    *_, look, begin = on_disk
-    assert look().running is None
-    begin()
-    state = look()
+    *_, read_fact, start_program = on_disk
+    assert read_fact().running is None
+    start_program()
+    state = read_fact()
     assert len(state.running) == 64
     assert state.running == state.configured
 
 
-@pytest.mark.parametrize("which", [0, 1, 2], ids=["program", "unit", "values"])
-def test_daemon_fact_detects_a_program_unit_or_setting_changed_since_the_service_started(on_disk, which):
-    *files, look, begin = on_disk
-    begin()
-    if which == 0:
-        with zipfile.ZipFile(files[0]) as packed:
-            texts = {name: packed.read(name).decode() for name in packed.namelist()}
-        with zipfile.ZipFile(files[0], "w") as packed:
+@pytest.mark.parametrize("file_index", [0, 1, 2], ids=["program", "unit", "values"])
+def test_daemon_fact_detects_a_program_unit_or_setting_changed_since_the_service_started(on_disk, file_index):
+    *files, read_fact, start_program = on_disk
+    start_program()
+    if file_index == 0:
+        with zipfile.ZipFile(files[0]) as archive:
+            texts = {name: archive.read(name).decode() for name in archive.namelist()}
+        with zipfile.ZipFile(files[0], "w") as archive:
             for name, text in texts.items():
-                packed.writestr(name, f"{text}# changed\n" if name == "webha_node/failover/handover.py" else text)
+                archive.writestr(name, f"{text}# changed\n" if name == "webha_node/failover/handover.py" else text)
     else:
-        files[which].write_text(files[which].read_text().replace("192.0.2.7", "192.0.2.8").replace("=x", "=y"))
-    state = look()
+        files[file_index].write_text(
+            files[file_index].read_text().replace("192.0.2.7", "192.0.2.8").replace("=x", "=y")
+        )
+    state = read_fact()
     assert None not in (state.running, state.configured)
     assert state.running != state.configured
 
 
-@pytest.mark.parametrize("which", [0, 1, 2], ids=["program", "unit", "values"])
-def test_daemon_fact_has_no_on_disk_digest_if_the_program_unit_or_settings_file_is_missing(on_disk, which):
-    *files, look, begin = on_disk
-    begin()
-    files[which].unlink()
-    assert look().configured is None
+@pytest.mark.parametrize("file_index", [0, 1, 2], ids=["program", "unit", "values"])
+def test_daemon_fact_has_no_on_disk_digest_if_the_program_unit_or_settings_file_is_missing(on_disk, file_index):
+    *files, read_fact, start_program = on_disk
+    start_program()
+    files[file_index].unlink()
+    assert read_fact().configured is None

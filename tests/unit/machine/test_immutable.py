@@ -1,4 +1,4 @@
-"""A file that somebody made immutable is said to be, and stays; nothing is left beside it."""
+"""Writing an immutable file fails with a clear message, and leaves neither a change nor a temporary file."""
 
 import os
 
@@ -10,10 +10,10 @@ from ..stubs import execute, fake_program
 
 
 @pytest.mark.parametrize(
-    ("attributes", "said"),
+    ("attributes", "is_immutable"),
     [("----i---------e-------", True), ("--------------e-------", False), ("", False)],
 )
-def test_writing_an_immutable_file_fails_with_the_chattr_command_that_fixes_it(tmp_path, attributes, said):
+def test_writing_an_immutable_file_fails_with_the_chattr_command_that_fixes_it(tmp_path, attributes, is_immutable):
     target = tmp_path / "etc/immutable-hosts"
     target.parent.mkdir()
     target.write_text("theirs\n")
@@ -21,8 +21,8 @@ def test_writing_an_immutable_file_fails_with_the_chattr_command_that_fixes_it(t
     fake_program(tmp_path / "bin", "lsattr", f'[ -n "{attributes}" ] || exit 1; echo "{attributes} {target}"')
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
     file = File(str(target), "ours\n", owner=f"{os.getuid()}:{os.getgid()}")
-    done = execute(build_write_command(file), env={"PATH": path})
-    assert done.returncode == 1
-    assert (f"refused: {target} is immutable: chattr -i {target}" in done.stderr) is said
-    assert [one.name for one in target.parent.iterdir()] == [target.name]
+    process = execute(build_write_command(file), env={"PATH": path})
+    assert process.returncode == 1
+    assert (f"refused: {target} is immutable: chattr -i {target}" in process.stderr) is is_immutable
+    assert [entry.name for entry in target.parent.iterdir()] == [target.name]
     assert target.read_text() == "theirs\n"

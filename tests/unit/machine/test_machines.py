@@ -13,11 +13,11 @@ from webha.settings.schema import Settings
 
 from ..stubs import execute
 
-NEEDS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports())
+REQUIREMENTS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports())
 ADDRESSES = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
 
 
-def machine(number, **changes):
+def build_machine(number, **changes):
     return replace(
         Machine(
             system="debian",
@@ -35,13 +35,15 @@ def machine(number, **changes):
     )
 
 
-def found(**changes):
-    """Judge three machines, the second of which is changed."""
-    return find_machine_problems({"a": machine(1), "b": machine(2, **changes), "c": machine(3)}, ADDRESSES, *NEEDS)
+def find_problems(**changes):
+    """Return the problems of three machines, the second of which has ``changes``."""
+    return find_machine_problems(
+        {"a": build_machine(1), "b": build_machine(2, **changes), "c": build_machine(3)}, ADDRESSES, *REQUIREMENTS
+    )
 
 
 def test_preflight_check_finds_no_problem_on_three_suitable_machines():
-    assert found() == []
+    assert find_problems() == []
 
 
 @pytest.mark.parametrize(
@@ -76,11 +78,11 @@ def test_preflight_check_finds_no_problem_on_three_suitable_machines():
     ],
 )
 def test_preflight_check_accepts_machines_that_just_meet_the_requirements(changes):
-    assert found(**changes) == []
+    assert find_problems(**changes) == []
 
 
 @pytest.mark.parametrize(
-    ("changes", "finding", "way_out"),
+    ("changes", "finding", "advice"),
     [
         ({"system": "ubuntu", "release": 24}, "runs ubuntu 24", "install Debian 12 or 13"),
         ({"release": 11}, "runs debian 11", "install Debian 12 or 13"),
@@ -108,41 +110,41 @@ def test_preflight_check_accepts_machines_that_just_meet_the_requirements(change
         ),
     ],
 )
-def test_preflight_message_names_the_node_the_unmet_requirement_and_the_fix(changes, finding, way_out):
-    (sentence,) = found(**changes)
+def test_preflight_message_names_the_node_the_unmet_requirement_and_the_fix(changes, finding, advice):
+    (sentence,) = find_problems(**changes)
     assert sentence.startswith(f"b: {finding}")
-    assert sentence.endswith(way_out) or way_out in sentence.split(": ", 2)[2]
+    assert sentence.endswith(advice) or advice in sentence.split(": ", 2)[2]
 
 
 def test_preflight_check_reports_an_unreadable_machine_and_still_checks_the_others():
-    machines = {"a": None, "b": machine(2, root=False), "c": machine(3)}
-    first, second = find_machine_problems(machines, ADDRESSES, *NEEDS)
+    machines = {"a": None, "b": build_machine(2, root=False), "c": build_machine(3)}
+    first, second = find_machine_problems(machines, ADDRESSES, *REQUIREMENTS)
     assert first.startswith("a: cannot read its state: ")
     assert second.startswith("b: commands do not run as root")
 
 
 @pytest.mark.parametrize("offset", [-1.5, 1.5])
 def test_clock_skew_is_reported_for_each_pair_of_nodes(offset):
-    sentences = found(clock_offset=offset)
-    assert [one.split(":")[0] for one in sentences] == ["a and b", "b and c"]
-    assert all("1.5 s apart, at most 1 s are allowed: install chrony" in one for one in sentences)
+    sentences = find_problems(clock_offset=offset)
+    assert [message.split(":")[0] for message in sentences] == ["a and b", "b and c"]
+    assert all("1.5 s apart, at most 1 s are allowed: install chrony" in message for message in sentences)
 
 
 def test_node_clocks_that_agree_with_each_other_may_differ_from_the_control_machine():
-    machines = {name: machine(i, clock_offset=900.0) for i, name in enumerate("abc", 1)}
-    assert find_machine_problems(machines, ADDRESSES, *NEEDS) == []
+    machines = {name: build_machine(i, clock_offset=900.0) for i, name in enumerate("abc", 1)}
+    assert find_machine_problems(machines, ADDRESSES, *REQUIREMENTS) == []
 
 
 def test_virtual_ip_in_use_by_a_foreign_machine_is_reported_once():
-    machines = {name: machine(i, vip_holder="52:54:00:00:00:99") for i, name in enumerate("abc", 1)}
-    (sentence,) = find_machine_problems(machines, ADDRESSES, *NEEDS)
+    machines = {name: build_machine(i, vip_holder="52:54:00:00:00:99") for i, name in enumerate("abc", 1)}
+    (sentence,) = find_machine_problems(machines, ADDRESSES, *REQUIREMENTS)
     assert sentence.startswith(
         "vip 10.0.0.250 is already used by 52:54:00:00:00:99, which is not in the inventory: choose a free address"
     )
 
 
 def test_preflight_check_lists_every_unmet_requirement_of_a_machine():
-    assert len(found(root=False, ram_mb=1, disk_mb=1, listeners=(Listener(80, "nginx"),))) == 4
+    assert len(find_problems(root=False, ram_mb=1, disk_mb=1, listeners=(Listener(80, "nginx"),))) == 4
 
 
 @pytest.mark.parametrize(
@@ -156,7 +158,7 @@ def test_preflight_check_lists_every_unmet_requirement_of_a_machine():
 )
 def test_automatic_reboots_at_the_same_time_are_reported(times, colliding):
     problems = find_reboot_collisions(
-        {name: machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
+        {name: build_machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
     )
     assert [line.partition(" together")[0] for line in problems] == (
         [f"unattended-upgrades would reboot {colliding}"] if colliding else []
@@ -173,6 +175,6 @@ def test_unattended_upgrades_reboot_time_is_read_from_the_apt_configuration(tmp_
 
 
 def test_machine_with_one_gigabyte_of_memory_gets_a_warning():
-    (warning,) = find_memory_shortage({"a": machine(1), "b": machine(2, ram_mb=967), "c": None})
+    (warning,) = find_memory_shortage({"a": build_machine(1), "b": build_machine(2, ram_mb=967), "c": None})
     assert warning.startswith("little memory on b (967 MB): ")
-    assert find_memory_shortage({"a": machine(1, ram_mb=1974)}) == []
+    assert find_memory_shortage({"a": build_machine(1, ram_mb=1974)}) == []

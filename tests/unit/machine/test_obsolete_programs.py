@@ -1,4 +1,4 @@
-"""What another version of this tool left on a node, and whose it still is."""
+"""Removal of the programs and units that another version of webha left on a node."""
 
 import subprocess
 
@@ -13,19 +13,19 @@ def test_obsolete_units_and_programs_of_another_webha_version_are_stopped_and_re
     users = {known[0]: ("webha-ready.service",), known[1]: ()}
     assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: users}).idle
     assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: None}).refused
-    left = users | {
+    with_obsolete = users | {
         "/usr/local/lib/webha/older": ("webha-older.service",),
         "/etc/systemd/system/webha-older.service": (),
     }
-    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: left}).texts
+    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: with_obsolete}).texts
     assert stop.endswith("webha webha-older.service")
     assert remove.endswith("webha /usr/local/lib/webha/older /etc/systemd/system/webha-older.service")
 
 
 def test_obsolete_program_is_kept_while_a_remaining_unit_still_runs_it():
-    """tasks/vip.py alone, on a cluster of before: the units of the other steps still run the programs of before."""
+    """After only tasks/vip.py has run on an older cluster, the other steps' units still run the old programs."""
     known = ("/etc/systemd/system/webha-aside.service",)
-    written = {
+    installed = {
         "/usr/local/lib/webha/aside": ("webha-aside.service",),
         "/usr/local/lib/webha/reap": ("webha-reaper.socket", "webha-reaper@.service"),
         "/usr/local/lib/webha/node-lost": (),
@@ -33,7 +33,7 @@ def test_obsolete_program_is_kept_while_a_remaining_unit_still_runs_it():
         "/etc/systemd/system/webha-reaper@.service": (),
         known[0]: (),
     }
-    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: written}).texts
+    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: installed}).texts
     assert stop.endswith("webha webha-reaper.socket webha-reaper@.service")
     assert "/usr/local/lib/webha/aside" not in remove
     assert remove.endswith(
@@ -46,17 +46,17 @@ def test_managed_programs_fact_lists_the_units_that_use_each_program(tmp_path):
     library, units, etc = (tmp_path / name for name in ("lib", "units", "etc"))
     for folder in (library, units, etc):
         folder.mkdir()
-    ours = "# Written by pyinfra-webha\n"
-    (library / "node.pyz").write_text(ours)
-    (library / "older").write_text(ours)
+    header = "# Written by pyinfra-webha\n"
+    (library / "node.pyz").write_text(header)
+    (library / "older").write_text(header)
     (library / "theirs").write_text("#!/bin/sh\n")
-    (etc / "node.json").write_text(f'{{"": "{ours.strip()}"}}')
-    (units / "webha-a.service").write_text(f"{ours}ExecStart=python3 {library}/node.pyz a\n")
-    asked = ManagedPrograms().command()
+    (etc / "node.json").write_text(f'{{"": "{header.strip()}"}}')
+    (units / "webha-a.service").write_text(f"{header}ExecStart=python3 {library}/node.pyz a\n")
+    command = ManagedPrograms().command()
     for path, real in (("/usr/local/lib/webha", library), ("/etc/systemd/system", units), ("/etc/webha", etc)):
-        asked = asked.replace(path, str(real))
-    done = subprocess.run(["sh", "-c", asked], capture_output=True, text=True, check=True)
-    assert ManagedPrograms().process(done.stdout.splitlines()) == {
+        command = command.replace(path, str(real))
+    process = subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True)
+    assert ManagedPrograms().process(process.stdout.splitlines()) == {
         f"{library}/node.pyz": ("webha-a.service",),
         f"{library}/older": (),
         f"{units}/webha-a.service": (),

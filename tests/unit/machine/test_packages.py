@@ -1,74 +1,76 @@
-"""What a deploy installs at once is what its steps would install one by one."""
+"""A deploy installs all packages in one operation, and they are the same that its steps would install."""
 
-from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
 
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations
+from webha.settings.schema import Settings
 
 from ..prepared import prepare
 from ..settings.drawn_data import DEFAULTS
 
-AT_ONCE = "Packages: all steps' packages"
+COMBINED_OPERATION = "Packages: all steps' packages"
 STEPS = ["Galera: packages", "Apache: packages", "Cluster: packages", "Gluster: packages"]
 
 
-def asked_for(file, **settings):
+def record_packages(file, **settings):
     """Return the packages that each operation of the deploy file asks for, by the operation's name, in order."""
-    asked = {}
+    requested = {}
     install = operations.packages
 
-    def noted(*, name, names):
-        asked[name] = set(names)
+    def record(*, name, names):
+        requested[name] = set(names)
         return install(name=name, names=names)
 
-    with patch.object(operations, "packages", noted):
+    with patch.object(operations, "packages", record):
         prepare(file, **settings)
-    return asked
+    return requested
 
 
 @pytest.mark.parametrize(
     ("settings", "steps"),
     [
-        ({}, ["Firewall: packages", AT_ONCE, *STEPS]),
-        ({"firewall": False}, [AT_ONCE, *STEPS]),
-        ({"wsrep_sst_method": "rsync"}, ["Firewall: packages", AT_ONCE, *STEPS]),
-        ({"backup_target": "/srv/points"}, ["Firewall: packages", AT_ONCE, *STEPS, "Backup: restic"]),
+        ({}, ["Firewall: packages", COMBINED_OPERATION, *STEPS]),
+        ({"firewall": False}, [COMBINED_OPERATION, *STEPS]),
+        ({"wsrep_sst_method": "rsync"}, ["Firewall: packages", COMBINED_OPERATION, *STEPS]),
+        ({"backup_target": "/srv/points"}, ["Firewall: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
     ],
 )
 def test_combined_package_installation_covers_the_packages_of_every_deploy_step(settings, steps):
-    asked = asked_for("deploy.py", **settings)
-    assert list(asked) == steps
-    assert asked[AT_ONCE] == set().union(*(names for name, names in asked.items() if name != AT_ONCE))
+    requested = record_packages("deploy.py", **settings)
+    assert list(requested) == steps
+    assert requested[COMBINED_OPERATION] == set().union(
+        *(names for name, names in requested.items() if name != COMBINED_OPERATION)
+    )
 
 
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
 def test_deploy_step_run_on_its_own_installs_its_packages(step):
-    (names,) = asked_for(f"tasks/{step}.py").values()
+    (names,) = record_packages(f"tasks/{step}.py").values()
     assert names == set(DEFAULTS[f"{step}_packages"]) | {"firewall": {"python3"}, "apache": {"php-fpm"}}.get(
         step, set()
     )
 
 
 def test_stunnel_is_installed_only_for_rsync_state_transfers_with_tls():
-    def of_galera(**settings):
-        return get_packages_by_layer(SimpleNamespace(**DEFAULTS | settings))["galera"]
+    def get_galera_packages(**settings):
+        return get_packages_by_layer(Settings(DEFAULTS | settings))["galera"]
 
-    assert "stunnel4" in of_galera(wsrep_sst_method="rsync")
-    assert "stunnel4" not in of_galera(wsrep_sst_method="rsync", galera_tls=False)
-    assert "stunnel4" not in of_galera()
+    assert "stunnel4" in get_galera_packages(wsrep_sst_method="rsync")
+    assert "stunnel4" not in get_galera_packages(wsrep_sst_method="rsync", galera_tls=False)
+    assert "stunnel4" not in get_galera_packages()
 
 
 def test_package_list_used_by_reset_includes_layers_that_are_switched_off():
-    off = SimpleNamespace(**DEFAULTS | {"firewall": False, "backup_target": None})
-    assert get_packages_by_layer(off)["firewall"] == ("nftables", "python3")
-    assert get_packages_by_layer(off)["backup"] == ("restic", "rsync")
+    settings = Settings(DEFAULTS | {"firewall": False, "backup_target": None})
+    assert get_packages_by_layer(settings)["firewall"] == ("nftables", "python3")
+    assert get_packages_by_layer(settings)["backup"] == ("restic", "rsync")
 
 
 def test_mariadb_apt_repository_is_added_before_packages_are_installed():
-    own = {"mariadb_repository": "https://deb.mariadb.org/11.8/debian", "mariadb_repository_key": "mariadb.asc"}
-    planned = prepare("deploy.py", **own).operations
-    assert planned.index("Packages: MariaDB's apt repository") < planned.index(AT_ONCE)
-    assert "Galera: MariaDB's apt repository" in prepare("tasks/galera.py", **own).operations
+    settings = {"mariadb_repository": "https://deb.mariadb.org/11.8/debian", "mariadb_repository_key": "mariadb.asc"}
+    planned = prepare("deploy.py", **settings).operations
+    assert planned.index("Packages: MariaDB's apt repository") < planned.index(COMBINED_OPERATION)
+    assert "Galera: MariaDB's apt repository" in prepare("tasks/galera.py", **settings).operations

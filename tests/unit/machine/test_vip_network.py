@@ -12,7 +12,7 @@ from webha.settings.schema import Settings
 PUBLIC = {"vip": "192.0.2.10", "vip_interface": "eth1"}
 
 
-def check(network, data):
+def check_network(network, data):
     return check_vip_network({"a": network, "b": None}, Settings(data))
 
 
@@ -38,22 +38,22 @@ def test_virtual_ip_route_fact_reads_an_existing_interface_and_detects_a_missing
     ],
 )
 def test_network_that_cannot_carry_the_virtual_ip_is_refused(network, data, message):
-    (problem,), warnings = check(network, data)
+    (problem,), warnings = check_network(network, data)
     assert message in problem
     assert warnings == []
 
 
 def test_separate_virtual_ip_interface_is_accepted_with_a_gateway_or_its_own_address():
-    assert check(VipNetwork("10.0.0.1", ("UP",)), {**PUBLIC, "vip_gateway": "192.0.2.1"}) == ([], [])
-    assert check(VipNetwork(None, ("UP",), ("192.0.2.11",)), PUBLIC) == ([], [])
+    assert check_network(VipNetwork("10.0.0.1", ("UP",)), {**PUBLIC, "vip_gateway": "192.0.2.1"}) == ([], [])
+    assert check_network(VipNetwork(None, ("UP",), ("192.0.2.11",)), PUBLIC) == ([], [])
 
 
 def test_routed_network_only_causes_a_warning_if_a_node_already_has_the_virtual_ip():
-    problems, (warning,) = check(VipNetwork(router="10.0.0.1", addresses=("10.0.0.133", "10.0.0.250")), {})
+    problems, (warning,) = check_network(VipNetwork(router="10.0.0.1", addresses=("10.0.0.133", "10.0.0.250")), {})
     assert (problems, "use a load balancer" in warning) == ([], True)
 
 
 def test_cloud_provider_without_arp_failover_causes_a_warning_only_if_a_virtual_ip_is_set():
-    problems, (warning,) = check(VipNetwork(vendor="Hetzner"), {})
+    problems, (warning,) = check_network(VipNetwork(vendor="Hetzner"), {})
     assert (problems, "the nodes run at Hetzner" in warning) == ([], True)
-    assert check(VipNetwork(router="10.0.0.1", vendor="Hetzner"), {"vip": None}) == ([], [])
+    assert check_network(VipNetwork(router="10.0.0.1", vendor="Hetzner"), {"vip": None}) == ([], [])

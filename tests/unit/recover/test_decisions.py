@@ -1,4 +1,4 @@
-"""When the last node may go on alone, and what the operator is told."""
+"""The conditions under which the last node may run alone, and the report for the operator."""
 
 from dataclasses import replace
 
@@ -45,8 +45,8 @@ def test_last_node_may_recover_alone_if_it_has_database_and_files_and_reaches_no
 def test_single_node_recovery_is_refused_if_peers_are_visible_or_data_are_incomplete(
     survivor: SurvivorState | None, problem: str
 ) -> None:
-    (found,) = find_recovery_problems({"web3": survivor}, LOST)
-    assert problem in found
+    (message,) = find_recovery_problems({"web3": survivor}, LOST)
+    assert problem in message
 
 
 def test_interrupted_single_node_recovery_may_resume_without_the_grastate_file() -> None:

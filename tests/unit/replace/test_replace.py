@@ -1,4 +1,4 @@
-"""May a new machine take the place of a lost one? Only where the others are whole, and the old one is off."""
+"""A new machine may replace a lost one only if the other nodes are healthy and the old machine is off."""
 
 from dataclasses import replace
 
@@ -17,21 +17,21 @@ from ..gluster.test_replacement import A, B, C, member, store
 from ..stubs import NAMES
 
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
-LEFT = tuple(CrmNode(name, name != B) for name in NAMES)
+WITHOUT_LOST_NODE = tuple(CrmNode(name, name != B) for name in NAMES)
 
 
-def whole(name, **changes):
-    others = tuple(replace(one, connected=one.hostnames != (B,)) for one in member(name).pool)
-    there = Membership(
+def build_healthy_view(name, **changes):
+    others = tuple(replace(pool_member, connected=pool_member.hostnames != (B,)) for pool_member in member(name).pool)
+    view = Membership(
         galera=replace(MEMBER, status=MEMBER.status | {"wsrep_incoming_addresses": "10.0.0.133,10.0.0.135"}),
-        cluster=peer(nodes=LEFT),
+        cluster=peer(nodes=WITHOUT_LOST_NODE),
         gluster=member(name, pool=others),
         debts={B: 12},
         serves=True,
         answering=("10.0.0.134 02:00:0a:00:00:86",),
         holds_vip=name == A,
     )
-    return replace(there, **changes)
+    return replace(view, **changes)
 
 
 BARE = Membership(
@@ -41,21 +41,21 @@ BARE = Membership(
 )
 
 
-def places(**changes):
-    return {A: whole(A), B: BARE, C: whole(C)} | changes
+def build_views(**changes):
+    return {A: build_healthy_view(A), B: BARE, C: build_healthy_view(C)} | changes
 
 
-def said(**changes):
-    return "\n".join(find_node_change_problems([B], ADDRESSES, places(**changes), "fs_ha"))
+def describe_problems(**changes):
+    return "\n".join(find_node_change_problems([B], ADDRESSES, build_views(**changes), "fs_ha"))
 
 
-def told(nodes=ADDRESSES, new=(B,), **changes):
-    return describe_node_changes(new, nodes, places(**changes), "fs_ha")
+def describe_plan(nodes=ADDRESSES, new=(B,), **changes):
+    return describe_node_changes(new, nodes, build_views(**changes), "fs_ha")
 
 
 def test_fresh_machine_may_replace_a_lost_node_if_the_other_nodes_are_healthy():
-    assert said() == ""
-    first, database, files, keys = told()
+    assert describe_problems() == ""
+    first, database, files, keys = describe_plan()
     assert first == "nodoha2 (10.0.0.134) takes its place in the cluster; nodoha and nodoha3 keep serving."
     assert database.endswith("it gets what it lacks from nodoha3")
     assert "the others fill its brick" in files
@@ -63,21 +63,21 @@ def test_fresh_machine_may_replace_a_lost_node_if_the_other_nodes_are_healthy():
 
 
 def test_interrupted_node_replacement_can_be_resumed():
-    half = replace(BARE, galera=MEMBER, gluster=member(B, replacing=True, brick="empty"))
-    assert said(nodoha2=half) == ""
-    _, database, files, _ = told(nodoha2=half)
+    half_joined = replace(BARE, galera=MEMBER, gluster=member(B, replacing=True, brick="empty"))
+    assert describe_problems(nodoha2=half_joined) == ""
+    _, database, files, _ = describe_plan(nodoha2=half_joined)
     assert "it is a member" in database
     assert "the others fill its brick" in files
 
 
 def test_node_replacement_is_allowed_while_another_node_is_a_state_transfer_donor():
-    member = whole(C).galera
+    member = build_healthy_view(C).galera
     donor = replace(member, status=member.status | {"wsrep_local_state_comment": "Donor/Desynced"})
-    assert said(nodoha3=whole(C, galera=donor)) == ""
+    assert describe_problems(nodoha3=build_healthy_view(C, galera=donor)) == ""
 
 
 def test_replacement_plan_copies_nothing_to_a_node_with_a_synced_database_and_filled_brick():
-    _, database, files, _ = told(nodoha2=whole(B))
+    _, database, files, _ = describe_plan(nodoha2=build_healthy_view(B))
     assert "it is a member" in database
     assert "its brick belongs to the volume" in files
 
@@ -87,7 +87,7 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "fragment"),
     [
         ({"cluster": peer(nodes=ONLINE)}, "nodoha sees it in Corosync"),
         (
@@ -102,32 +102,32 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
         ({"answering": ("10.0.0.134 02:00:0a:00:00:86", "10.0.0.134 52:54:00:00:00:01")}, "both answer for 10.0.0.134"),
     ],
 )
-def test_node_replacement_is_refused_while_the_old_machine_is_still_running(changes, words):
-    found = said(nodoha=whole(A, **changes))
-    assert "the old machine nodoha2 is still on" in found
-    assert words in found
+def test_node_replacement_is_refused_while_the_old_machine_is_still_running(changes, fragment):
+    problems = describe_problems(nodoha=build_healthy_view(A, **changes))
+    assert "the old machine nodoha2 is still on" in problems
+    assert fragment in problems
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "fragment"),
     [
         ({"galera": replace(MEMBER, status=MEMBER.status | {"wsrep_local_state_comment": "Joined"})}, "not Synced"),
-        ({"cluster": peer(nodes=LEFT, quorate=False)}, "no quorum"),
+        ({"cluster": peer(nodes=WITHOUT_LOST_NODE, quorate=False)}, "no quorum"),
         ({"gluster": member(C, volumes=())}, "the volume fs_ha is not known"),
         ({"serves": False}, "its brick does not run"),
         ({"debts": {A: 3}}, "nodoha lacks 3 files that nodoha3 has"),
         ({"debts": None}, "cannot tell"),
     ],
 )
-def test_node_replacement_is_refused_if_a_remaining_node_is_unhealthy(changes, words):
-    found = said(nodoha3=whole(C, **changes))
-    assert words in found
-    assert "the other nodes must be healthy first" in found
+def test_node_replacement_is_refused_if_a_remaining_node_is_unhealthy(changes, fragment):
+    problems = describe_problems(nodoha3=build_healthy_view(C, **changes))
+    assert fragment in problems
+    assert "the other nodes must be healthy first" in problems
 
 
-@pytest.mark.parametrize("silent", [None, replace(BARE, galera=None)])
-def test_node_replacement_is_refused_if_a_nodes_state_is_unreadable(silent):
-    assert said(nodoha2=silent) == "nodoha2: cannot read its state: run tasks/status.py"
+@pytest.mark.parametrize("unreadable", [None, replace(BARE, galera=None)])
+def test_node_replacement_is_refused_if_a_nodes_state_is_unreadable(unreadable):
+    assert describe_problems(nodoha2=unreadable) == "nodoha2: cannot read its state: run tasks/status.py"
 
 
 def test_node_to_replace_must_be_in_the_inventory():
@@ -137,10 +137,10 @@ def test_node_to_replace_must_be_in_the_inventory():
 
 
 def test_node_replacement_plan_is_printed_only_if_no_problem_is_found(capsys):
-    judge = preflight.make_node_change_check([B], ADDRESSES, "fs_ha")
-    assert judge(places()) == []
+    check = preflight.make_node_change_check([B], ADDRESSES, "fs_ha")
+    assert check(build_views()) == []
     assert "takes its place in the cluster" in capsys.readouterr().err
-    assert judge(places(nodoha2=None))
+    assert check(build_views(nodoha2=None))
     assert capsys.readouterr().err == ""
 
 
@@ -149,10 +149,10 @@ RENAMED = {A: "10.0.0.133", D: "10.0.0.136", C: "10.0.0.135"}
 
 
 class TestOtherNodes:
-    """The inventory has other nodes than the cluster."""
+    """The inventory lists different nodes than the running cluster has."""
 
     def renamed(self, **changes):
-        return {A: whole(A), D: BARE, C: whole(C)} | changes
+        return {A: build_healthy_view(A), D: BARE, C: build_healthy_view(C)} | changes
 
     def test_new_node_with_a_different_name_takes_over_the_departed_nodes_brick(self):
         assert find_node_change_problems([D], RENAMED, self.renamed(), "fs_ha") == []
@@ -163,54 +163,58 @@ class TestOtherNodes:
 
     def test_replacement_with_a_new_address_is_refused_while_the_old_machine_is_online(self):
         nodes = ADDRESSES | {B: "10.0.0.200"}
-        assert find_node_change_problems([B], nodes, places(), "fs_ha") == []
-        online = whole(A, cluster=peer(nodes=ONLINE))
+        assert find_node_change_problems([B], nodes, build_views(), "fs_ha") == []
+        online = build_healthy_view(A, cluster=peer(nodes=ONLINE))
         assert (
             "the old machine nodoha2 is still on"
-            in find_node_change_problems([B], nodes, places(nodoha=online), "fs_ha")[0]
+            in find_node_change_problems([B], nodes, build_views(nodoha=online), "fs_ha")[0]
         )
 
     def test_fourth_and_fifth_node_mount_the_gluster_volume_without_getting_a_brick(self):
         nodes = ADDRESSES | {D: "10.0.0.136", E: "10.0.0.137"}
-        there = {name: whole(name, cluster=peer(), debts={}) for name in NAMES} | {D: BARE, E: BARE}
-        assert find_node_change_problems([D, E], nodes, there, "fs_ha") == []
-        lines = describe_node_changes([D, E], nodes, there, "fs_ha")
+        views = {name: build_healthy_view(name, cluster=peer(), debts={}) for name in NAMES} | {D: BARE, E: BARE}
+        assert find_node_change_problems([D, E], nodes, views, "fs_ha") == []
+        lines = describe_node_changes([D, E], nodes, views, "fs_ha")
         assert len(lines) == 6
         assert lines[5].endswith("it mounts the volume, whose copies stay on nodoha, nodoha2, nodoha3")
 
     def test_node_cannot_be_removed_from_the_cluster_while_it_is_online(self):
         nodes = {A: "10.0.0.133", C: "10.0.0.135", D: "10.0.0.136"}
-        there = {A: whole(A, cluster=peer(nodes=ONLINE)), C: whole(C), D: whole(C)}
-        (said,) = find_node_change_problems([], nodes, there, "fs_ha")
-        assert said.startswith("the old machine nodoha2 is still on (nodoha sees it in Corosync)")
+        views = {
+            A: build_healthy_view(A, cluster=peer(nodes=ONLINE)),
+            C: build_healthy_view(C),
+            D: build_healthy_view(C),
+        }
+        (problem,) = find_node_change_problems([], nodes, views, "fs_ha")
+        assert problem.startswith("the old machine nodoha2 is still on (nodoha sees it in Corosync)")
 
     @pytest.mark.parametrize(("name", "address"), [("web2", "10.0.0.134"), (B, "10.0.0.200")])
     def test_changing_the_name_or_address_of_a_running_node_is_refused(self, name, address):
         nodes = {A: "10.0.0.133", name: address, C: "10.0.0.135"}
-        there = {one: whole(A, cluster=peer(nodes=ONLINE), debts={}) for one in nodes}
-        (said,) = find_node_change_problems([], nodes, there, "fs_ha")
-        assert said.startswith(f"{name} ({address}) runs as nodoha2 (10.0.0.134): a node keeps its name")
+        views = {node_name: build_healthy_view(A, cluster=peer(nodes=ONLINE), debts={}) for node_name in nodes}
+        (problem,) = find_node_change_problems([], nodes, views, "fs_ha")
+        assert problem.startswith(f"{name} ({address}) runs as nodoha2 (10.0.0.134): a node keeps its name")
 
     def test_node_change_check_plans_nothing_if_the_cluster_already_matches_the_inventory(self):
-        there = {name: whole(name, debts={A: 5}) for name in NAMES}
+        views = {name: build_healthy_view(name, debts={A: 5}) for name in NAMES}
         assert (
-            find_node_change_problems([], ADDRESSES, there, "fs_ha")
-            == describe_node_changes([], ADDRESSES, there, "fs_ha")
+            find_node_change_problems([], ADDRESSES, views, "fs_ha")
+            == describe_node_changes([], ADDRESSES, views, "fs_ha")
             == []
         )
 
     def test_adding_nodes_is_refused_if_the_online_members_would_not_be_a_majority(self):
         nodes = RENAMED | {E: "10.0.0.137"}
-        (said,) = find_node_change_problems([D, E], nodes, self.renamed(nodoha5=BARE), "fs_ha")
-        assert said.startswith("2 members are no majority of the inventory's 4 nodes")
+        (problem,) = find_node_change_problems([D, E], nodes, self.renamed(nodoha5=BARE), "fs_ha")
+        assert problem.startswith("2 members are no majority of the inventory's 4 nodes")
 
     def test_node_replacement_interrupted_between_corosync_and_gluster_can_be_resumed(self):
-        """Corosync has the new list by then, and the bricks still owe the lost node what was written since."""
+        """Corosync already has the new node list, but the bricks still have pending heals for the lost node."""
         ring = configuration(
             {1: Node(A, "10.0.0.133", "a"), 3: Node(C, "10.0.0.135", "c"), 4: Node(D, "10.0.0.136", "d")}
         )
-        there = self.renamed()
+        views = self.renamed()
         for name in (A, C):
-            cluster = replace(there[name].cluster, running_configuration=ring)
-            there[name] = replace(there[name], cluster=cluster)
-        assert find_node_change_problems([D], RENAMED, there, "fs_ha") == []
+            cluster = replace(views[name].cluster, running_configuration=ring)
+            views[name] = replace(views[name], cluster=cluster)
+        assert find_node_change_problems([D], RENAMED, views, "fs_ha") == []

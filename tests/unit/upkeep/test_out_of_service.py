@@ -1,4 +1,4 @@
-"""When a node may leave service, and what is said of one that has."""
+"""Taking a node out of service and back, and the order and messages of a rolling update."""
 
 from dataclasses import replace
 
@@ -19,24 +19,24 @@ PEER = fact("trixie", "cluster")
 SINCE = "2026-12-20 07:10 a new disk"
 
 
-def peers(*standby, notes=None, is_stopping=False):
+def build_peers(*standby, notes=None, is_stopping=False):
     serving = [name for name in NAMES if is_stopping or name not in standby]
     resources = tuple(CrmResource("WebServer", (name,), failed=False, blocked=False) for name in serving)
-    nodes = tuple(replace(one, standby=one.name in standby) for one in PEER.status.nodes)
-    seen = replace(PEER, status=replace(PEER.status, nodes=nodes, resources=resources), notes=notes or {})
-    return dict.fromkeys(NAMES, seen)
+    nodes = tuple(replace(node, standby=node.name in standby) for node in PEER.status.nodes)
+    peer = replace(PEER, status=replace(PEER.status, nodes=nodes, resources=resources), notes=notes or {})
+    return dict.fromkeys(NAMES, peer)
 
 
 def test_only_one_node_at_a_time_may_be_taken_out_of_service():
-    assert decisions.decide_leave_service(A, peers()).action == "leave"
-    assert decisions.decide_leave_service(A, peers(A)).action == "nothing"
-    refused = decisions.decide_leave_service(A, peers(B))
+    assert decisions.decide_leave_service(A, build_peers()).action == "leave"
+    assert decisions.decide_leave_service(A, build_peers(A)).action == "nothing"
+    refused = decisions.decide_leave_service(A, build_peers(B))
     assert refused.action == "refuse"
     assert refused.reason.startswith(f"{B} is out of service: bring it back first")
 
 
 def test_a_node_in_standby_is_not_out_of_service_until_apache_has_stopped():
-    assert decisions.decide_leave_service(A, peers(A, is_stopping=True)).action == "leave"
+    assert decisions.decide_leave_service(A, build_peers(A, is_stopping=True)).action == "leave"
 
 
 def test_without_an_answer_from_pacemaker_maintenance_is_refused_but_returning_a_node_is_tried():
@@ -45,18 +45,18 @@ def test_without_an_answer_from_pacemaker_maintenance_is_refused_but_returning_a
 
 
 def test_node_is_returned_to_service_if_it_is_in_standby_or_has_a_maintenance_note():
-    assert decisions.decide_return_to_service(A, peers()).action == "nothing"
-    assert decisions.decide_return_to_service(A, peers(A)).action == "back"
-    assert decisions.decide_return_to_service(A, peers(notes={A: SINCE})).action == "back"
-    assert decisions.decide_return_to_service(A, peers(notes={B: SINCE})).action == "nothing"
+    assert decisions.decide_return_to_service(A, build_peers()).action == "nothing"
+    assert decisions.decide_return_to_service(A, build_peers(A)).action == "back"
+    assert decisions.decide_return_to_service(A, build_peers(notes={A: SINCE})).action == "back"
+    assert decisions.decide_return_to_service(A, build_peers(notes={B: SINCE})).action == "nothing"
 
 
 def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_end_it():
-    noted = peers(A, notes={A: SINCE})[A]
-    assert describe_overrides(noted, ()) == [
+    peer = build_peers(A, notes={A: SINCE})[A]
+    assert describe_overrides(peer, ()) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
     ]
-    assert describe_overrides(peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
+    assert describe_overrides(build_peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
 
 
 def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
@@ -66,8 +66,8 @@ def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
         f'value="{SINCE}"/></instance_attributes>'
     )
     assert parse_cib_summary(cib).notes == {}
-    there = cib.replace(f'<node id="1" uname="{A}"/>', f'<node id="1" uname="{A}">{attributes}</node>')
-    assert parse_cib_summary(there).notes == {A: SINCE}
+    cib_with_note = cib.replace(f'<node id="1" uname="{A}"/>', f'<node id="1" uname="{A}">{attributes}</node>')
+    assert parse_cib_summary(cib_with_note).notes == {A: SINCE}
 
 
 @pytest.mark.parametrize("task", ["tasks/maintenance.py", "tasks/back.py"])
@@ -90,17 +90,17 @@ def test_rolling_update_visits_out_of_service_nodes_before_nodes_offline_in_pace
 
 
 def test_stopped_rolling_update_reports_finished_and_remaining_nodes_and_how_to_resume():
-    said = decisions.describe_stopped_rollout(C, [B, C, A], f"{C}: mariadb.service does not start")
-    assert said == (
+    message = decisions.describe_stopped_rollout(C, [B, C, A], f"{C}: mariadb.service does not start")
+    assert message == (
         f"stopped at {C}: mariadb.service does not start; done: {B}; not begun: {A}. "
         "The others serve the site; correct this, then run the same again"
     )
 
 
 def test_node_counts_as_out_of_service_if_it_is_in_standby_or_has_a_maintenance_note():
-    assert decisions.find_out_of_service_nodes(peers()) == []
-    assert decisions.find_out_of_service_nodes(peers(B)) == [B]
-    assert decisions.find_out_of_service_nodes(peers(notes={C: SINCE})) == [C]
+    assert decisions.find_out_of_service_nodes(build_peers()) == []
+    assert decisions.find_out_of_service_nodes(build_peers(B)) == [B]
+    assert decisions.find_out_of_service_nodes(build_peers(notes={C: SINCE})) == [C]
 
 
 def test_pending_upgrades_restarts_and_reboot_are_summarised_in_one_line():
@@ -110,6 +110,6 @@ def test_pending_upgrades_restarts_and_reboot_are_summarised_in_one_line():
     )
 
 
-@pytest.mark.parametrize(("asked", "told"), [("needed", "needed"), (True, "always"), (False, "never")])
-def test_reboot_option_is_normalised_to_always_never_or_needed(asked, told):
-    assert decisions.normalize_reboot_option(asked) == told
+@pytest.mark.parametrize(("option", "expected"), [("needed", "needed"), (True, "always"), (False, "never")])
+def test_reboot_option_is_normalised_to_always_never_or_needed(option, expected):
+    assert decisions.normalize_reboot_option(option) == expected

@@ -1,4 +1,4 @@
-"""What a node says of the work that there is, and how it reads on the screen."""
+"""Parsing and describing the upgrades and restarts that are pending on a node."""
 
 import json
 
@@ -10,13 +10,13 @@ from webha.upkeep.facts import PendingUpdates, PendingWork
 KERNEL = "a new kernel is installed"
 
 
-def said(answer: str) -> list[str]:
+def frame_answer(answer: str) -> list[str]:
     return [f"{probe.BEGIN_MARKER} plan", *answer.splitlines(), "", f"{probe.END_MARKER} plan 0"]
 
 
 def test_pending_updates_fact_parses_the_last_output_line_of_the_node_program() -> None:
-    found = {"packages": ["mariadb-server"], "units": ["mariadb.service"], "machine": KERNEL}
-    pending = PendingUpdates().process(said(f"apt's lists are fetched\ndone {json.dumps(found)}"))
+    response = {"packages": ["mariadb-server"], "units": ["mariadb.service"], "machine": KERNEL}
+    pending = PendingUpdates().process(frame_answer(f"apt's lists are fetched\ndone {json.dumps(response)}"))
     assert pending == PendingWork(("mariadb-server",), ("mariadb.service",), KERNEL)
     assert pending.describe_work() == (
         f"1 newer packages (mariadb-server); mariadb.service run replaced code; the machine needs a restart: {KERNEL}"
@@ -26,4 +26,4 @@ def test_pending_updates_fact_parses_the_last_output_line_of_the_node_program() 
 @pytest.mark.parametrize("answer", ["", "done", "done {}", "Traceback (most recent call last):"])
 def test_pending_updates_fact_fails_on_malformed_output(answer: str) -> None:
     with pytest.raises(Exception, match=r"cannot read PendingUpdates"):
-        PendingUpdates().process(said(answer))
+        PendingUpdates().process(frame_answer(answer))

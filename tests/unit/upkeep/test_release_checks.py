@@ -1,4 +1,4 @@
-"""Whether a cluster may go from one Debian release to the next: each reason is a sentence with the way out."""
+"""The checks before an upgrade to the next Debian release, and their messages."""
 
 import json
 from dataclasses import replace
@@ -20,22 +20,22 @@ OLD = NodeUpgradeState("bookworm", False, 9000, (), (), 20 << 20, 256 << 20)
 NEW = replace(OLD, release="trixie")
 
 
-def verdict(*nodes, **more):
-    return release_checks.decide_release_upgrade(dict(zip(NAMES, nodes, strict=True)), "trixie", **more)
+def decide(*nodes, **arguments):
+    return release_checks.decide_release_upgrade(dict(zip(NAMES, nodes, strict=True)), "trixie", **arguments)
 
 
 def test_debian_release_upgrade_runs_only_if_a_node_has_the_old_release():
-    assert verdict(OLD, OLD, OLD).action == "move"
-    assert verdict(NEW, OLD, NEW).action == "move"
-    assert verdict(NEW, NEW, NEW).action == "nothing"
+    assert decide(OLD, OLD, OLD).action == "move"
+    assert decide(NEW, OLD, NEW).action == "move"
+    assert decide(NEW, NEW, NEW).action == "nothing"
 
 
 def test_debian_release_upgrade_interrupted_at_its_last_step_is_resumed():
-    assert verdict(NEW, NEW, replace(NEW, begun=True)).action == "move"
+    assert decide(NEW, NEW, replace(NEW, begun=True)).action == "move"
 
 
 @pytest.mark.parametrize(
-    ("one", "words"),
+    ("state", "message"),
     [
         (None, f"{B}: cannot read its Debian release and package state"),
         (replace(OLD, release="bullseye"), f"{B} runs bullseye: only Debian 12 can be upgraded to 13"),
@@ -48,36 +48,36 @@ def test_debian_release_upgrade_interrupted_at_its_last_step_is_resumed():
         (replace(OLD, hour=0, kept=None), f"{B}: MariaDB does not answer"),
     ],
 )
-def test_debian_release_upgrade_is_refused_with_the_reason_if_a_node_is_not_ready(one, words):
-    refused = verdict(OLD, one, OLD)
+def test_debian_release_upgrade_is_refused_with_the_reason_if_a_node_is_not_ready(state, message):
+    refused = decide(OLD, state, OLD)
     assert refused.action == "refuse"
-    assert words in refused.reason
+    assert message in refused.reason
 
 
 def test_debian_release_upgrade_skips_the_checks_on_an_already_upgraded_node():
-    assert verdict(replace(NEW, free=10, held=("x",)), OLD, OLD).action == "move"
+    assert decide(replace(NEW, free=10, held=("x",)), OLD, OLD).action == "move"
 
 
 def test_resumed_debian_release_upgrade_skips_the_free_space_checks():
-    assert verdict(NEW, replace(OLD, begun=True, free=900, boot=90), OLD).action == "move"
+    assert decide(NEW, replace(OLD, begun=True, free=900, boot=90), OLD).action == "move"
 
 
 def test_debian_release_upgrade_is_refused_if_drupal_does_not_support_the_new_php():
     assert (
-        "Drupal 10.3.1 does not support the PHP of Debian 13" in verdict(OLD, OLD, OLD, drupal=["10.3.1", None]).reason
+        "Drupal 10.3.1 does not support the PHP of Debian 13" in decide(OLD, OLD, OLD, drupal=["10.3.1", None]).reason
     )
-    for fits in ("10.6.2", "11.4.7", "1.0.0", None):
-        assert verdict(OLD, OLD, OLD, drupal=[fits]).action == "move"
+    for version in ("10.6.2", "11.4.7", "1.0.0", None):
+        assert decide(OLD, OLD, OLD, drupal=[version]).action == "move"
 
 
 def test_debian_release_upgrade_without_backups_needs_confirmation_only_at_the_start():
-    assert "--data confirm=hacloud" in verdict(OLD, OLD, OLD, safe=False, cluster="hacloud").reason
-    assert verdict(OLD, replace(NEW, begun=True), OLD, safe=False).action == "move"
+    assert "--data confirm=hacloud" in decide(OLD, OLD, OLD, safe=False, cluster="hacloud").reason
+    assert decide(OLD, replace(NEW, begun=True), OLD, safe=False).action == "move"
 
 
-@pytest.mark.parametrize("asked", ["trixie", "13", 13])
-def test_target_debian_release_may_be_given_by_codename_or_number(asked):
-    assert release_checks.parse_target_release(asked) == "trixie"
+@pytest.mark.parametrize("release", ["trixie", "13", 13])
+def test_target_debian_release_may_be_given_by_codename_or_number(release):
+    assert release_checks.parse_target_release(release) == "trixie"
 
 
 def test_upgrade_to_an_unsupported_debian_release_is_refused():
@@ -92,9 +92,9 @@ def test_debian_release_upgrade_is_refused_if_reboots_are_disabled():
 
 def test_node_offline_in_pacemaker_is_detected_from_another_nodes_status():
     peer = fact("trixie", "cluster")
-    nodes = tuple(replace(one, online=one.name != C) for one in peer.status.nodes)
-    seen = replace(peer, status=replace(peer.status, nodes=nodes))
-    assert decisions.find_nodes_offline_in_pacemaker({A: seen, B: None, C: None}) == [C]
+    nodes = tuple(replace(node, online=node.name != C) for node in peer.status.nodes)
+    other_peer = replace(peer, status=replace(peer.status, nodes=nodes))
+    assert decisions.find_nodes_offline_in_pacemaker({A: other_peer, B: None, C: None}) == [C]
     assert decisions.find_nodes_offline_in_pacemaker(dict.fromkeys(NAMES, peer)) == []
 
 
@@ -120,7 +120,7 @@ def test_debian_release_upgrade_checks_nodes_then_writes_php_settings_then_upgra
 def test_upgrade_readiness_fact_parses_output_of_the_previous_webha_version(disks):
     answer = {"release": "bookworm", "begun": False, "free": 9000, "boot": 900, "no_disks": disks}
     answer |= {"held": [], "newer": [], "hour": 0, "kept": 1}
-    standing = ReleaseUpgradeReadiness().process(
+    state = ReleaseUpgradeReadiness().process(
         ["@@webha-begin examine", f"done {json.dumps(answer)}", "@@webha-end examine 0"]
     )
-    assert ("/dev/sdx" in standing.boot_loader) == bool(disks)
+    assert ("/dev/sdx" in state.boot_loader) == bool(disks)
