@@ -13,7 +13,7 @@ from webha.settings.schema import Settings
 
 from ..stubs import execute
 
-REQUIREMENTS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports())
+REQUIREMENTS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports(https="self-signed"))
 ADDRESSES = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
 
 
