@@ -13,10 +13,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial, wraps
 from importlib import import_module
+from importlib.metadata import version
 from types import FrameType, SimpleNamespace
 from typing import Any, NamedTuple, get_type_hints
 
-import pyinfra
 from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -32,7 +32,7 @@ def _get_attribute(owner: Any, name: str) -> Any:
     except (AttributeError, ImportError):
         owner_name = owner if isinstance(owner, str) else getattr(owner, "__name__", type(owner).__name__)
         raise PyinfraError(
-            f"pyinfra {pyinfra.__version__} has no {owner_name}.{name}, which pyinfra-webha relies on: "
+            f"pyinfra {version('pyinfra')} has no {owner_name}.{name}, which pyinfra-webha relies on: "
             "install a supported release with pip install 'pyinfra>=3.10,<3.11'"
         ) from None
 
@@ -60,7 +60,7 @@ class Patch(NamedTuple):
         function = _get_attribute(self.get_owner(), self.name)
         if (signature := _format_signature(function) if callable(function) else " as a value") != self.signature:
             raise PyinfraError(
-                f"nothing was changed on any node: pyinfra {pyinfra.__version__} defines "
+                f"nothing was changed on any node: pyinfra {version('pyinfra')} defines "
                 f"{self.class_name or self.module}.{self.name}{signature}, but pyinfra-webha expects "
                 f"{self.name}{self.signature}. Install the tested release with pip install pyinfra==3.10.0"
             )
