@@ -1,4 +1,4 @@
-"""What the nodes' programs note for each other stays with the test that made them do it."""
+"""Keep the marker files that the nodes' programs share private to each test."""
 
 import pytest
 
@@ -6,5 +6,5 @@ from webha_node.system import vip
 
 
 @pytest.fixture(autouse=True)
-def _a_note_of_its_own(tmp_path_factory, monkeypatch):
+def _isolate_handover_marker(tmp_path_factory, monkeypatch):
     monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", tmp_path_factory.mktemp("run") / "leaving")

@@ -1,4 +1,4 @@
-"""A real MariaDB for tests, where this machine has one: the restore drill's own."""
+"""A real MariaDB for tests, started like the restore drill's scratch server."""
 
 import os
 import shutil
@@ -14,18 +14,23 @@ from webha_node.system import sql
 PRESENT = pytest.mark.skipif(
     shutil.which("mariadbd") is None or os.geteuid() != 0, reason="needs mariadb-server-core and root"
 )
-MEMORY = Path("/dev/shm")  # noqa: S108 (a folder of its own is made there)
+MEMORY = Path("/dev/shm")  # noqa: S108 (a private directory is created there)
 LARGEST = 2 << 20  # bytes of a transaction
 
 
 @pytest.fixture(scope="module")
 def server():
-    """One that takes no larger transaction, as the node's own by its socket. In memory: a new one writes 100 MB."""
+    """A server that limits transactions to LARGEST, in place of the node's own.
+
+    It runs in memory, because a new server writes 100 MB.
+    """
     with (
-        tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as place,
-        pytest.MonkeyPatch.context() as patched,
-        scratch_database.run_scratch_server(Path(place), "drupal", "utf8mb4", "utf8mb4_general_ci", LARGEST) as made,
+        tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as directory,
+        pytest.MonkeyPatch.context() as monkeypatch,
+        scratch_database.run_scratch_server(
+            Path(directory), "drupal", "utf8mb4", "utf8mb4_general_ci", LARGEST
+        ) as scratch_server,
     ):
-        patched.setattr(sql, "SOCKET_PATH", f"{place}/mysql.sock")
-        patched.setattr(database, "SOCKET_PATH", f"{place}/mysql.sock")
-        yield made
+        monkeypatch.setattr(sql, "SOCKET_PATH", f"{directory}/mysql.sock")
+        monkeypatch.setattr(database, "SOCKET_PATH", f"{directory}/mysql.sock")
+        yield scratch_server

@@ -1,4 +1,4 @@
-"""The archive as it lands on a node: reproducible, whole, and each program's digest its own."""
+"""The archive of the nodes' programs: reproducible, complete, and with a separate digest for each program."""
 
 import ast
 import json
@@ -30,8 +30,8 @@ from ..stubs import NAMES
 SOURCES = Path(webha_node.__file__).parent
 OPTIONAL_PROGRAMS = {"backup_target": "/srv/backup", "https": "acme", "server_name": "www.example.org"}
 UNIT = "webha-some.service"
-# ``digest`` for each program, each in a process that has no other's modules; what is compiled once is compiled for all.
-DIGESTS = """
+# Runs ``digest`` for each program in a process without the others' modules. Each module is compiled only once.
+DIGEST_SCRIPT = """
 import functools, os, sys, zipimport
 sys.path.insert(0, sys.argv[1])
 zipimport._compile_source = functools.cache(zipimport._compile_source)
@@ -50,19 +50,20 @@ for name in sys.argv[3:]:
 
 
 @pytest.fixture(scope="module")
-def planned():
+def values_by_node():
     return prepare("tasks/vip.py", **OPTIONAL_PROGRAMS).values
 
 
 @pytest.fixture
-def values(planned):
+def values(values_by_node):
     """node.json of the default inventory's first node."""
-    return deepcopy(planned[NAMES[0]])
+    return deepcopy(values_by_node[NAMES[0]])
 
 
-def placed(folder, values):
-    """An archive in a folder of the test's, and how it is run there: its words, what it makes of /etc/webha and the
-    like.
+def install_archive(folder, values):
+    """Return a function that runs the archive from ``folder``.
+
+    /etc/webha, /run/webha and the systemd units are redirected there.
     """
     for name in ("etc", "units"):
         (folder / name).mkdir(exist_ok=True)
@@ -70,7 +71,7 @@ def placed(folder, values):
     (folder / "units" / UNIT).write_text("[Unit]\n")
     changes: dict[str, str] = {}
 
-    def run(*words, script=None):
+    def run(*args, script=None):
         path = folder / "node.pyz"
         path.write_bytes(build_zipapp())
         with zipfile.ZipFile(path) as packed:
@@ -82,14 +83,14 @@ def placed(folder, values):
             .replace("/run/webha", f"{folder}/run")
         )
         text["__main__.py"] = text["__main__.py"].replace("/run/webha", f"{folder}/run")
-        for name, more in changes.items():
-            text[name] += more
+        for name, addition in changes.items():
+            text[name] += addition
         with zipfile.ZipFile(path, "w") as packed:
             for name, content in text.items():
                 packed.writestr(name, content)
         program = [path] if script is None else ["-c", script, path]
         return subprocess.run(
-            [sys.executable, "-Iu", *program, *words],
+            [sys.executable, "-Iu", *program, *args],
             capture_output=True,
             text=True,
             check=False,
@@ -100,12 +101,12 @@ def placed(folder, values):
     return run
 
 
-def digests(node):
-    done = node(UNIT, *PROGRAMS, script=DIGESTS)
-    assert (done.returncode, done.stderr) == (0, "")
-    found = dict(zip(PROGRAMS, done.stdout.splitlines(), strict=True))
-    assert {len(one) for one in found.values()} == {64}
-    return found
+def compute_digests(node):
+    result = node(UNIT, *PROGRAMS, script=DIGEST_SCRIPT)
+    assert (result.returncode, result.stderr) == (0, "")
+    digests = dict(zip(PROGRAMS, result.stdout.splitlines(), strict=True))
+    assert {len(digest) for digest in digests.values()} == {64}
+    return digests
 
 
 @pytest.fixture(scope="module")
@@ -114,23 +115,23 @@ def folder(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def before(folder, planned):
+def baseline(folder, values_by_node):
     """The digests of what is in ``folder`` when a test begins."""
-    return digests(placed(folder, planned[NAMES[0]]))
+    return compute_digests(install_archive(folder, values_by_node[NAMES[0]]))
 
 
 @pytest.fixture
 def node(folder, values):
-    yield placed(folder, values)
+    yield install_archive(folder, values)
     run = folder / "run"
     run.unlink() if run.is_file() else rmtree(run, ignore_errors=True)
 
 
-def changed(node, before):
-    return {name for name, one in digests(node).items() if one != before[name]}
+def find_changed_programs(node, baseline):
+    return {name for name, digest in compute_digests(node).items() if digest != baseline[name]}
 
 
-def test_the_same_sources_make_the_same_bytes(tmp_path, monkeypatch):
+def test_node_program_archive_is_reproducible_from_the_same_sources(tmp_path, monkeypatch):
     first = build_zipapp()
     for path in SOURCES.rglob("*.py"):
         copy = tmp_path / "webha_node" / path.relative_to(SOURCES)
@@ -145,40 +146,40 @@ def test_the_same_sources_make_the_same_bytes(tmp_path, monkeypatch):
         build_zipapp.cache_clear()
 
 
-def test_it_says_that_it_is_ours_and_what_runs_it():
+def test_node_program_archive_starts_with_a_shebang_and_the_managed_header():
     first, second, *_ = build_zipapp().split(b"\n")
     assert first == b"#!/usr/bin/python3"
     assert MANAGED_HEADER.encode() in second
 
 
-def test_every_program_has_its_values_and_nothing_else_is_there(values):
+def test_node_json_has_exactly_one_section_per_program(values):
     assert MANAGED_HEADER in values.pop("")
     assert set(values) == set(PROGRAMS)
 
 
-def test_nodes_differ_in_their_own_name_alone_and_every_step_places_the_same(planned):
-    for name, one in planned.items():
-        assert [one[program]["name"] for program in ("backup", "galera-keeper", "guard", "ready")] == [name] * 4
-        assert json.dumps(one).replace(f'"name": "{name}"', "") == json.dumps(planned[NAMES[0]]).replace(
+def test_node_json_differs_between_nodes_only_by_name_and_is_the_same_in_every_task(values_by_node):
+    for name, sections in values_by_node.items():
+        assert [sections[program]["name"] for program in ("backup", "galera-keeper", "guard", "ready")] == [name] * 4
+        assert json.dumps(sections).replace(f'"name": "{name}"', "") == json.dumps(values_by_node[NAMES[0]]).replace(
             f'"name": "{NAMES[0]}"', ""
         )
     for task in ("cluster", "gluster"):
-        assert prepare(f"tasks/{task}.py", **OPTIONAL_PROGRAMS).values == planned
+        assert prepare(f"tasks/{task}.py", **OPTIONAL_PROGRAMS).values == values_by_node
 
 
-def test_no_value_is_a_secret(values):
+def test_node_json_contains_no_secret(values):
     assert "secret" not in json.dumps(values)
 
 
-def test_a_change_of_one_programs_code_is_a_change_of_that_program_alone(node, before):
-    assert digests(node) == before
+def test_changing_one_programs_code_changes_only_that_programs_digest(node, baseline):
+    assert compute_digests(node) == baseline
     node.changes["webha_node/failover/ready.py"] = "# more\n"
-    assert changed(node, before) == {"ready"}
+    assert find_changed_programs(node, baseline) == {"ready"}
 
 
-def test_a_change_of_shared_code_is_one_of_all_that_use_it(node, before):
+def test_changing_a_shared_module_changes_the_digest_of_every_program_that_uses_it(node, baseline):
     node.changes["webha_node/system/vip.py"] = "# more\n"
-    assert changed(node, before) == {
+    assert find_changed_programs(node, baseline) == {
         "acme",
         "acme-renewal",
         "backup",
@@ -194,71 +195,73 @@ def test_a_change_of_shared_code_is_one_of_all_that_use_it(node, before):
     }
 
 
-def test_a_change_of_a_module_below_a_program_is_one(node, before):
+def test_changing_a_module_that_one_program_imports_changes_only_its_digest(node, baseline):
     node.changes["webha_node/galera/machine.py"] = "# more\n"
-    assert changed(node, before) == {"galera-keeper"}
+    assert find_changed_programs(node, baseline) == {"galera-keeper"}
 
 
-def test_a_change_of_one_programs_values_is_a_change_of_that_program_alone(node, before):
+def test_changing_one_programs_settings_changes_only_that_programs_digest(node, baseline):
     node.values["guard"]["patience"] += 1
     (node.folder / "etc/node.json").write_text(json.dumps(node.values))
-    assert changed(node, before) == {"guard"}
+    assert find_changed_programs(node, baseline) == {"guard"}
 
 
-def test_a_change_of_the_unit_is_one(node, before):
+def test_changing_the_systemd_unit_changes_the_program_digest(node, baseline):
     (node.folder / "units" / UNIT).write_text("[Unit]\n# more\n")
-    assert changed(node, before) == set(PROGRAMS)
+    assert find_changed_programs(node, baseline) == set(PROGRAMS)
 
 
-def test_a_program_notes_at_its_start_what_the_digest_says(node):
+def test_node_program_records_its_digest_at_startup(node):
     node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
-    done = node("handover", UNIT)
-    assert (done.returncode, done.stdout, done.stderr) == (0, "10.0.0.250\n", "")
+    result = node("handover", UNIT)
+    assert (result.returncode, result.stdout, result.stderr) == (0, "10.0.0.250\n", "")
     assert (node.folder / "run" / f"{UNIT}.sha256").read_text() == node("digest", "handover", UNIT).stdout
-    assert node("digest", "handover", UNIT).stdout.strip() == digests(node)["handover"]
+    assert node("digest", "handover", UNIT).stdout.strip() == compute_digests(node)["handover"]
 
 
 @pytest.mark.parametrize("damage", ["", "{}", '{"handover": {"vip": 5}}'])
-def test_values_that_are_not_right_end_a_program_with_a_sentence(node, damage):
+def test_invalid_node_json_stops_a_program_with_a_message_instead_of_a_traceback(node, damage):
     (node.folder / "etc/node.json").write_text(damage)
-    done = node("handover")
-    assert done.returncode == entry.EXIT_CONFIG_ERROR
-    assert done.stderr.endswith("; deploy again\n")
-    assert "Traceback" not in done.stderr
+    result = node("handover")
+    assert result.returncode == entry.EXIT_CONFIG_ERROR
+    assert result.stderr.endswith("; deploy again\n")
+    assert "Traceback" not in result.stderr
 
 
-@pytest.mark.parametrize("words", [(), ("nothing",), ("digest",), ("digest", "guard"), ("guard", "a", "b")])
-def test_anything_else_is_answered_with_the_usage(words, capsys):
-    assert entry.main(words) == entry.EXIT_USAGE
+@pytest.mark.parametrize("args", [(), ("nothing",), ("digest",), ("digest", "guard"), ("guard", "a", "b")])
+def test_node_program_archive_prints_usage_for_invalid_arguments(args, capsys):
+    assert entry.main(args) == entry.EXIT_USAGE
     assert "galera-keeper" in capsys.readouterr().err
 
 
-def test_the_command_line_of_a_unit_is_one_that_the_archive_knows():
+def test_systemd_unit_command_runs_the_archive_with_the_program_and_unit_names():
     assert build_program_command("guard", "webha-guard.service").split()[-3:] == [
         "/usr/local/lib/webha/node.pyz", "guard", "webha-guard.service",
     ]  # fmt: skip
 
 
 @pytest.mark.parametrize("path", sorted(SOURCES.rglob("*.py")), ids=lambda path: str(path.relative_to(SOURCES)))
-def test_nothing_but_the_standard_library_is_imported_and_all_of_it_at_the_start(path):
-    """The archive may be replaced under a running program: what is imported later would be read from another one."""
+def test_node_programs_import_only_the_standard_library_and_only_at_module_level(path):
+    """The archive may be replaced while a program runs, so a late import would read another version."""
     tree = ast.parse(path.read_text(), feature_version=(3, 11))
-    imports = [one for one in ast.walk(tree) if isinstance(one, (ast.Import, ast.ImportFrom))]
-    assert all(one in tree.body for one in imports)
-    for one in imports:
-        names = [one.module] if isinstance(one, ast.ImportFrom) else [alias.name for alias in one.names]
+    imports = [statement for statement in ast.walk(tree) if isinstance(statement, (ast.Import, ast.ImportFrom))]
+    assert all(statement in tree.body for statement in imports)
+    for statement in imports:
+        names = (
+            [statement.module] if isinstance(statement, ast.ImportFrom) else [alias.name for alias in statement.names]
+        )
         assert {name.split(".")[0] for name in names} <= {*sys.stdlib_module_names, "webha_node"}
 
 
-def test_a_program_that_cannot_leave_its_note_runs_all_the_same(node):
+def test_node_program_runs_even_if_it_cannot_record_its_digest(node):
     node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
     (node.folder / "run").write_text("not a folder")
-    done = node("handover", UNIT)
-    assert (done.returncode, done.stdout) == (0, "10.0.0.250\n")
-    assert "no note of what this was started with" in done.stderr
+    result = node("handover", UNIT)
+    assert (result.returncode, result.stdout) == (0, "10.0.0.250\n")
+    assert "no note of what this was started with" in result.stderr
 
 
-def test_what_the_nodes_would_refuse_is_refused_before_anything_is_placed():
+def test_invalid_node_json_values_are_refused_before_anything_is_deployed():
     with (
         pytest.raises(PyinfraError, match=r"the nodes' values: docroot-keeper\.root is '', expected a text"),
         patch.object(context, "validate_settings"),
@@ -269,34 +272,34 @@ def test_what_the_nodes_would_refuse_is_refused_before_anything_is_placed():
 @pytest.mark.parametrize(
     ("nodes", "token", "seconds"), [(3, 1000, 0.15), (3, 9000, 0.15), (4, 1000, 0.3), (5, 3000, 0.9)]
 )
-def test_a_loss_must_last_longer_where_a_minority_has_a_token_to_lose(nodes, token, seconds):
+def test_node_loss_confirmation_time_grows_with_the_corosync_token_only_above_three_nodes(nodes, token, seconds):
     assert _compute_confirm_seconds(nodes, token) == seconds
 
 
-class TestWhatWasCompiled:
+class TestBytecodeCache:
     @pytest.fixture
-    def kept(self, node):
+    def bytecode(self, node):
         """The bytecode of a program that has run once."""
         (node.folder / "run").mkdir()
         node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print('source')\n"
         assert node("handover").stdout == "source\n"
         return node.folder / "run/compiled/webha_node.failover.handover"
 
-    def test_is_run_the_next_time_and_is_roots_alone(self, node, kept):
+    def test_cached_bytecode_is_reused_and_readable_only_by_root(self, node, bytecode):
         other = compile("print('kept'); raise SystemExit", "", "exec")
-        kept.write_bytes(kept.read_bytes()[:8] + marshal.dumps(other))
+        bytecode.write_bytes(bytecode.read_bytes()[:8] + marshal.dumps(other))
         assert node("handover").stdout == "kept\n"
-        assert kept.parent.stat().st_mode & 0o777 == 0o700
+        assert bytecode.parent.stat().st_mode & 0o777 == 0o700
 
-    def test_gives_way_to_another_source_of_the_same_size(self, node, kept):
-        before = sorted(kept.parent.iterdir())
+    def test_cached_bytecode_is_replaced_when_the_source_changes_at_the_same_size(self, node, bytecode):
+        before = sorted(bytecode.parent.iterdir())
         node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print('SOURCE')\n"
         assert node("handover").stdout == "SOURCE\n"
-        assert sorted(kept.parent.iterdir()) == before
+        assert sorted(bytecode.parent.iterdir()) == before
 
-    @pytest.mark.parametrize("left", [0, 8, 100])
-    def test_is_compiled_again_where_it_is_cut_off(self, node, kept, left):
-        kept.write_bytes(kept.read_bytes()[:left])
-        done = node("handover")
-        assert (done.stdout, done.stderr) == ("source\n", "")
-        assert kept.stat().st_size > left
+    @pytest.mark.parametrize("size", [0, 8, 100])
+    def test_truncated_cached_bytecode_is_recompiled(self, node, bytecode, size):
+        bytecode.write_bytes(bytecode.read_bytes()[:size])
+        result = node("handover")
+        assert (result.stdout, result.stderr) == ("source\n", "")
+        assert bytecode.stat().st_size > size

@@ -1,4 +1,4 @@
-"""A node's values: what is taken, and what is refused in a sentence."""
+"""Loading a program's values from node.json: what is accepted, and how the rest is refused."""
 
 import json
 from dataclasses import dataclass
@@ -13,50 +13,50 @@ ADDRESSES = {"nodoha": "10.0.0.133", "nodoha2": "10.0.0.134"}
 
 
 @dataclass(frozen=True)
-class Some:
+class SampleValues:
     name: str
     port: int
     seconds: float
     nodes: dict[str, str]
 
 
-GOOD = {"name": "nodoha", "port": 80, "seconds": 1.5, "nodes": ADDRESSES}
+VALID = {"name": "nodoha", "port": 80, "seconds": 1.5, "nodes": ADDRESSES}
 
 
-def test_values_are_read_as_their_dataclass(tmp_path):
+def test_node_json_section_is_loaded_into_its_dataclass(tmp_path):
     path = tmp_path / "node.json"
-    path.write_text(json.dumps({"": "a note", "some": GOOD, "other": {}}))
-    assert load_values(Some, "some", path) == Some(**GOOD)
-    assert list(load_values(Some, "some", path).nodes) == list(ADDRESSES)  # in the inventory's order
+    path.write_text(json.dumps({"": "a note", "some": VALID, "other": {}}))
+    assert load_values(SampleValues, "some", path) == SampleValues(**VALID)
+    assert list(load_values(SampleValues, "some", path).nodes) == list(ADDRESSES)  # in the inventory's order
     assert read_section("other", path) == {}
 
 
-def test_what_a_newer_version_added_is_passed_over_in_the_file(tmp_path):
+def test_unknown_key_from_a_newer_release_is_ignored_in_node_json(tmp_path):
     path = tmp_path / "node.json"
-    path.write_text(json.dumps({"some": GOOD | {"newer": 1}}))
-    assert load_values(Some, "some", path) == Some(**GOOD)
+    path.write_text(json.dumps({"some": VALID | {"newer": 1}}))
+    assert load_values(SampleValues, "some", path) == SampleValues(**VALID)
 
 
-def test_a_text_is_the_same_in_every_locale(tmp_path, monkeypatch):
+def test_node_json_is_read_as_utf8_in_any_locale(tmp_path, monkeypatch):
     monkeypatch.setenv("LC_ALL", "es_ES.ISO-8859-1")
     path = tmp_path / "node.json"
-    path.write_bytes(json.dumps({"some": GOOD | {"name": "año"}}, ensure_ascii=False).encode())
-    assert load_values(Some, "some", path).name == "año"
+    path.write_bytes(json.dumps({"some": VALID | {"name": "año"}}, ensure_ascii=False).encode())
+    assert load_values(SampleValues, "some", path).name == "año"
 
 
-def test_a_file_that_is_wrong_says_what_to_do(tmp_path):
+def test_node_json_with_missing_keys_tells_the_user_to_deploy_again(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"some": {}}))
     with pytest.raises(ValuesError, match=r"lacks name, port, seconds, nodes; deploy again$"):
-        load_values(Some, "some", path)
+        load_values(SampleValues, "some", path)
 
 
-def test_a_whole_number_is_a_number():
-    assert validate_values(Some, GOOD | {"seconds": 2}).seconds == 2
+def test_integer_is_accepted_for_a_float_field_in_node_json():
+    assert validate_values(SampleValues, VALID | {"seconds": 2}).seconds == 2
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "message"),
     [
         ({"port": "80"}, "values.port is '80', expected a whole number"),
         ({"port": True}, "values.port is True"),
@@ -71,40 +71,40 @@ def test_a_whole_number_is_a_number():
         ({"more": 1}, "values does not know more"),
     ],
 )
-def test_what_is_not_as_expected_is_named(changes, words):
+def test_invalid_node_json_value_is_named_in_the_error(changes, message):
     with pytest.raises(ValuesError) as refused:
-        validate_values(Some, GOOD | changes)
-    assert words in str(refused.value)
+        validate_values(SampleValues, VALID | changes)
+    assert message in str(refused.value)
 
 
-def test_what_is_missing_is_named():
+def test_missing_and_unknown_node_json_keys_are_named_in_the_error():
     with pytest.raises(ValuesError, match="lacks port, nodes and does not know x"):
-        validate_values(Some, {"name": "a", "seconds": 1, "x": 2})
+        validate_values(SampleValues, {"name": "a", "seconds": 1, "x": 2})
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", '{"other": {}}', '{"some": []}', "\x00"])
-def test_a_file_that_is_damaged_or_of_another_kind_is_refused_by_its_name(tmp_path, text):
+def test_corrupt_node_json_is_refused_with_its_file_name(tmp_path, text):
     path = tmp_path / "node.json"
     path.write_text(text)
     with pytest.raises(ValuesError, match=r"node\.json"):
-        load_values(Some, "some", path)
+        load_values(SampleValues, "some", path)
 
 
-def test_a_file_that_is_not_there_is_refused(tmp_path):
+def test_missing_node_json_is_refused(tmp_path):
     with pytest.raises(ValuesError, match="cannot be read"):
-        load_values(Some, "some", tmp_path / "gone")
+        load_values(SampleValues, "some", tmp_path / "gone")
 
 
 ANYTHING = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=5) | st.just(ADDRESSES)
 
 
 @settings(suppress_health_check=[HealthCheck.too_slow])
-@given(st.dictionaries(st.sampled_from([*GOOD, "x", ""]), ANYTHING | st.lists(ANYTHING, max_size=2)))
-def test_anything_at_all_is_taken_whole_or_refused_in_a_sentence(found):
+@given(st.dictionaries(st.sampled_from([*VALID, "x", ""]), ANYTHING | st.lists(ANYTHING, max_size=2)))
+def test_arbitrary_node_json_section_is_accepted_unchanged_or_refused_with_a_message(section):
     try:
-        taken = vars(validate_values(Some, found))
-        sentence = ""
+        accepted = vars(validate_values(SampleValues, section))
+        message = ""
     except ValuesError as error:
-        taken, sentence = found, str(error)
-    assert taken == found
-    assert sentence.startswith("values") or not sentence
+        accepted, message = section, str(error)
+    assert accepted == section
+    assert message.startswith("values") or not message

@@ -25,7 +25,7 @@ def manager(tmp_path, monkeypatch):
     return program.CertificateManager(program.Values("192.0.2.250", str(tmp_path), "www.example.org", "", CA))
 
 
-def test_a_truncated_bundle_or_a_foreign_key_is_rejected():
+def test_certificate_bundle_that_is_truncated_or_has_a_mismatched_key_is_rejected():
     (key, chain), (other_key, _) = issue_key_and_chain(), issue_key_and_chain()
     assert parse_bundle(format_bundle(key, chain, CA, 7)).names == {"www.example.org"}
     for text in (format_bundle(key, chain + chain[:100], CA, 7), format_bundle(other_key, chain, CA, 7), key + chain):
@@ -35,7 +35,9 @@ def test_a_truncated_bundle_or_a_foreign_key_is_rejected():
 
 @pytest.mark.parametrize("outdated", ["older", "damaged", "missing"])
 @pytest.mark.parametrize("newer_is_local", [True, False], ids=["restored-volume", "replaced-node"])
-def test_the_newer_copy_replaces_the_other(manager, outdated, newer_is_local):
+def test_newer_certificate_bundle_replaces_the_outdated_copy_on_the_node_or_the_volume(
+    manager, outdated, newer_is_local
+):
     paths = [manager.shared_dir / "site.pem", program.LOCAL_BUNDLE_PATH]
     source, target = reversed(paths) if newer_is_local else paths
     newer = format_bundle(*issue_key_and_chain(), CA, 2000)

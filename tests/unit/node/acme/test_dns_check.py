@@ -23,7 +23,7 @@ RESOLVECTL = f"printf 'www.example.org: 2001:db8::1   -- link: eth0\\n          
     ],
     ids=["DNS", "not in DNS", "systemd-resolved", "not in systemd-resolved"],
 )
-def test_the_clusters_own_line_in_etc_hosts_does_not_count(tmp_path, monkeypatch, getent, resolvectl, problem):
+def test_acme_dns_check_ignores_the_clusters_own_entry_in_etc_hosts(tmp_path, monkeypatch, getent, resolvectl, problem):
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [(0, 0, 0, "", (LOCAL_SITE_ADDRESS, 80))])
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     fake_program(tmp_path, "getent", getent)

@@ -98,13 +98,13 @@ def node(ca, tmp_path, monkeypatch):
     return node
 
 
-def test_a_first_certificate_that_never_comes_is_a_problem_after_an_hour(node):
+def test_missing_first_acme_certificate_becomes_a_problem_after_an_hour(node):
     node.without_dns = {MAIN, ALIAS}
     assert node.run().problem == ""
     assert node.run(after=HOUR).problem.startswith(f"no certificate for {MAIN}, {ALIAS}: waiting for DNS")
 
 
-def test_a_name_that_a_renewal_left_out_stays_a_problem_until_it_is_back(node):
+def test_domain_omitted_from_a_renewed_certificate_is_a_problem_until_it_is_covered_again(node):
     assert node.run().problem == ""
     node.without_dns = {MAIN}
     problem = f"no certificate for {MAIN}: waiting for DNS: {MAIN} has no address"
@@ -115,7 +115,7 @@ def test_a_name_that_a_renewal_left_out_stays_a_problem_until_it_is_back(node):
     assert node.bundle.names == {MAIN, ALIAS}
 
 
-def test_names_that_the_ca_refuses_do_not_block_the_others(node):
+def test_domains_that_the_ca_refuses_do_not_block_a_certificate_for_the_other_domains(node):
     node.names.append(FORBIDDEN)  # refused with the order
     node.hide_alias_from_ca()  # refused at its challenge
     node.run()
@@ -130,7 +130,7 @@ def test_names_that_the_ca_refuses_do_not_block_the_others(node):
     assert (node.bundle != first, node.bundle.names) == (True, {MAIN})
 
 
-def test_a_covered_name_that_the_ca_refuses_is_given_up_before_the_certificate_ends(node):
+def test_domain_that_the_ca_refuses_at_renewal_is_dropped_before_the_certificate_expires(node):
     node.run()
     first = node.bundle
     node.hide_alias_from_ca()
@@ -140,7 +140,7 @@ def test_a_covered_name_that_the_ca_refuses_is_given_up_before_the_certificate_e
     assert node.bundle.names == {MAIN}
 
 
-def test_a_forced_renewal_replaces_the_certificate_or_says_why_not(node, tmp_path, monkeypatch, capsys):
+def test_forced_renewal_replaces_the_certificate_or_reports_the_reason_for_failing(node, tmp_path, monkeypatch, capsys):
     def request(**fields):
         monkeypatch.setattr("sys.stdin", io.StringIO(json.dumps(fields)))
         renewal.main(node.values)

@@ -30,29 +30,31 @@ def build_bundle(*names, days=90):
         (build_bundle("a", "b"), ["a"], 75, ["a"]),
     ],
 )
-def test_names_to_order(current, reachable, day, expected):
+def test_certificate_is_ordered_for_reachable_domains_when_missing_incomplete_or_due_for_renewal(
+    current, reachable, day, expected
+):
     assert choose_names(current, ["a", "b"], reachable, CA, day * DAY) == expected
 
 
 @pytest.mark.parametrize(("usable", "expected"), [(["a", "c"], ["a", "c"]), (["b", "c"], [])], ids=["alias", "main"])
-def test_a_new_name_waits_for_a_failing_main_name_but_not_for_a_failing_alias(usable, expected):
+def test_certificate_for_a_new_domain_waits_for_a_failing_main_domain_but_not_for_a_failing_alias(usable, expected):
     assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], usable, CA, DAY) == expected
 
 
 @pytest.mark.parametrize(("now", "force"), [(60, False), (10 * DAY, True)], ids=["new certificate", "forced"])
-def test_a_new_name_does_not_displace_a_failing_alias(now, force):
+def test_adding_a_domain_does_not_drop_a_failing_alias_from_a_fresh_certificate_or_a_forced_renewal(now, force):
     assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], ["a", "c"], CA, now, force=force) == []
 
 
-def test_a_failing_alias_does_not_block_the_change_to_another_ca():
+def test_failing_domain_alias_does_not_block_switching_to_another_ca():
     assert choose_names(build_bundle("a", "b"), ["a", "b"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
 
 
-def test_a_certificate_of_another_ca_is_replaced_at_once():
+def test_certificate_from_another_ca_is_replaced_immediately():
     assert choose_names(build_bundle("a"), ["a"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
 
 
-def test_failing_orders_stay_below_five_per_hour():
+def test_failing_certificate_orders_stay_below_five_per_hour():
     state, attempts = OrderState(), []
     for now in range(DAY, 3 * DAY, 10):
         if state.can_order("request", now):
@@ -63,23 +65,23 @@ def test_failing_orders_stay_below_five_per_hour():
 
 
 @pytest.mark.parametrize(("days", "quiet_day", "alert_day"), [(90, 62, 64), (45, 31, 32)])
-def test_a_late_renewal_is_a_problem_long_before_the_certificate_ends(days, quiet_day, alert_day):
+def test_overdue_renewal_is_reported_long_before_the_certificate_expires(days, quiet_day, alert_day):
     current, state = build_bundle("a", days=days), OrderState(waiting="the CA is not reachable")
     assert report.build_report(current, state, quiet_day * DAY).problem == ""
     assert "was not renewed: the CA is not reachable" in report.build_report(current, state, alert_day * DAY).problem
 
 
-def test_waiting_for_dns_is_no_problem_at_first_but_repeated_failures_are():
+def test_acme_report_tolerates_waiting_for_dns_at_first_but_flags_repeated_failed_orders():
     assert report.build_report(None, OrderState(waiting="waiting for DNS"), DAY).problem == ""
     assert report.build_report(None, OrderState(failures=3, error="refused"), DAY).problem == "3 orders failed: refused"
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", json.dumps({"at": 0, "summary": "", "problem": "", "lifetime": 0})])
-def test_a_missing_damaged_or_old_report_is_a_problem(text):
+def test_missing_corrupt_or_stale_acme_report_means_the_service_is_not_running(text):
     assert "webha-acme is not running" in report.parse_report(text, DAY).problem
 
 
-def test_the_cas_explanation_is_preferred_to_the_clients():
+def test_acme_failure_summary_prefers_the_error_detail_of_the_ca_to_that_of_the_client():
     assert summarize_failure('ERROR: Challenge is invalid!\n["error","detail"]\t"404 at a"\n') == "404 at a"
     assert summarize_failure('["error"]\t{"detail":"404 at a","status":403}\n') == "404 at a"
     assert summarize_failure("ERROR: Problem connecting to server\n") == "Problem connecting to server"
@@ -93,6 +95,6 @@ def test_the_cas_explanation_is_preferred_to_the_clients():
         ("The service is down for maintenance. See https://status.example.org", []),
     ],
 )
-def test_only_a_name_in_the_cas_explanation_counts_as_refused(detail, refused):
+def test_domain_counts_as_refused_only_if_the_error_detail_of_the_ca_names_it(detail, refused):
     output = f'Processing example.org with alternative names: www.example.org\n  "detail": "{detail}",\n'
     assert list_refused_names(output, ["example.org", "www.example.org"]) == refused

@@ -1,4 +1,4 @@
-"""The gate of the pages and the moment behind it, with real locks and real names in a folder."""
+"""The gate that pauses PHP requests during a snapshot, tested with real locks and real marker files."""
 
 import fcntl
 import threading
@@ -11,12 +11,12 @@ import pytest
 from webha_node.backup import consistency, gate
 
 
-def nothing():
-    """Nothing has to be undone."""
+def undo_nothing():
+    """Stand in for the callback that discards a snapshot."""
 
 
 @pytest.fixture(autouse=True)
-def notes(tmp_path, monkeypatch):
+def control_dir(tmp_path, monkeypatch):
     monkeypatch.setattr(gate, "GATE_LOCK_FILE", tmp_path / "run/gate")
     monkeypatch.setattr(gate, "INSIDE_LOCK_FILE", tmp_path / "run/inside")
     monkeypatch.setattr(consistency, "RETRY_DELAY_SECONDS", 0.05)
@@ -27,7 +27,7 @@ def notes(tmp_path, monkeypatch):
     return folder
 
 
-def shared(file):
+def try_shared_lock(file):
     try:
         fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -36,172 +36,181 @@ def shared(file):
 
 
 @contextmanager
-def passing():
-    """Be inside, as a page is (templates/site/gate.part)."""
+def run_php_request():
+    """Hold the locks of a running PHP request (templates/site/gate.part)."""
     with gate._open_lock_file(gate.GATE_LOCK_FILE) as outer, gate._open_lock_file(gate.INSIDE_LOCK_FILE) as inside:
         for file in (outer, inside):
-            while not shared(file):
+            while not try_shared_lock(file):
                 time.sleep(0.005)
         fcntl.flock(outer, fcntl.LOCK_UN)
         yield
 
 
-def test_pages_can_reach_the_gate_in_a_folder_that_mariadb_has_made_after_a_boot():
+def test_backup_gate_lock_files_are_world_readable_even_if_mariadb_created_their_directory():
     gate.GATE_LOCK_FILE.parent.mkdir(mode=0o770)
     gate.close_gate(1).open()
     assert [
-        one.stat().st_mode & 0o777 for one in (gate.GATE_LOCK_FILE.parent, gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)
+        path.stat().st_mode & 0o777 for path in (gate.GATE_LOCK_FILE.parent, gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)
     ] == [0o755, 0o644, 0o644]
 
 
-def test_who_is_inside_is_waited_for():
-    ended, entered = threading.Event(), threading.Event()
+def test_closing_the_backup_gate_waits_for_running_php_requests():
+    finish, entered = threading.Event(), threading.Event()
 
-    def page():
-        with passing():
+    def send_request():
+        with run_php_request():
             entered.set()
-            ended.wait()
+            finish.wait()
 
-    thread = threading.Thread(target=page, daemon=True)
+    thread = threading.Thread(target=send_request, daemon=True)
     thread.start()
     entered.wait()
     assert gate.close_gate(0.05) is None
-    threading.Timer(0.1, ended.set).start()
-    shut = gate.close_gate(2)
-    assert shut is not None
+    threading.Timer(0.1, finish.set).start()
+    closed_gate = gate.close_gate(2)
+    assert closed_gate is not None
     thread.join()
-    assert shut.open() >= 0.09
+    assert closed_gate.open() >= 0.09
 
 
-def test_nobody_comes_in_while_it_is_shut_and_all_do_after():
-    shut = gate.close_gate(0.1)
-    came = threading.Event()
+def test_closed_backup_gate_blocks_new_php_requests_until_it_opens():
+    closed_gate = gate.close_gate(0.1)
+    entered = threading.Event()
 
-    def page():
-        with passing():
-            came.set()
+    def send_request():
+        with run_php_request():
+            entered.set()
 
-    thread = threading.Thread(target=page, daemon=True)
+    thread = threading.Thread(target=send_request, daemon=True)
     thread.start()
-    assert not came.wait(0.1)
-    shut.open()
-    assert came.wait(2)
+    assert not entered.wait(0.1)
+    closed_gate.open()
+    assert entered.wait(2)
     thread.join()
 
 
-def test_pages_of_any_umask_may_open_it():
+def test_backup_gate_lock_files_are_created_with_mode_644():
     gate.close_gate(0.1).open()
     assert {oct(path.stat().st_mode & 0o777) for path in (gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)} == {"0o644"}
 
 
-class Holder(threading.Thread):
-    """The node that serves, while another one makes a point."""
+class ActiveNode(threading.Thread):
+    """The active node, which answers pause requests while another node creates a restore point."""
 
     def __init__(self, folder):
         super().__init__(daemon=True)
-        self.folder, self.ended, self.served, self.holds = folder, threading.Event(), set(), True
+        self.folder, self.stopped, self.served, self.holds_vip = folder, threading.Event(), set(), True
         self.start()
 
     def run(self):
-        while not self.ended.is_set():
-            consistency.answer_pause_requests(self.folder, self.served, lambda: self.holds)
+        while not self.stopped.is_set():
+            consistency.answer_pause_requests(self.folder, self.served, lambda: self.holds_vip)
             time.sleep(0.01)
 
     def stop(self):
-        self.ended.set()
+        self.stopped.set()
         self.join()
 
 
 @pytest.fixture
-def holder(notes):
-    one = Holder(notes)
-    yield one
-    one.stop()
+def active_node(control_dir):
+    node = ActiveNode(control_dir)
+    yield node
+    node.stop()
 
 
-def test_the_work_is_done_while_the_holders_gate_is_shut(notes, holder):
-    seen = []
+def test_snapshot_is_taken_while_requests_are_paused_on_the_active_node(control_dir, active_node):
+    gate_states = []
 
-    def work():
+    def take_snapshot():
         with gate.GATE_LOCK_FILE.open() as file, pytest.raises(BlockingIOError):
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        seen.append("shut")
+        gate_states.append("shut")
 
-    assert consistency.take_consistent_snapshot(notes, lambda: False, work, nothing) == ""
-    assert seen == ["shut"]
-    holder.stop()
-    assert not [one for one in notes.iterdir() if one.suffix in (".shut", ".taken", ".ready")]
+    assert consistency.take_consistent_snapshot(control_dir, lambda: False, take_snapshot, undo_nothing) == ""
+    assert gate_states == ["shut"]
+    active_node.stop()
+    assert not [path for path in control_dir.iterdir() if path.suffix in (".shut", ".taken", ".ready")]
 
 
-@pytest.mark.usefixtures("holder")
-def test_work_that_takes_too_long_is_undone_and_done_again_and_the_gate_does_not_wait(notes):
+@pytest.mark.usefixtures("active_node")
+def test_snapshot_that_exceeds_the_pause_limit_is_discarded_and_retried(control_dir):
     times, undone = [], []
 
-    def work():
+    def take_snapshot():
         times.append(time.monotonic())
         if len(times) == 1:
             time.sleep(0.8)
 
-    assert consistency.take_consistent_snapshot(notes, lambda: False, work, lambda: undone.append(len(times))) == ""
+    assert (
+        consistency.take_consistent_snapshot(
+            control_dir, lambda: False, take_snapshot, lambda: undone.append(len(times))
+        )
+        == ""
+    )
     assert len(times) == 2
     assert undone == [1]
 
 
-def test_a_holder_that_the_virtual_ip_left_meanwhile_says_that_it_was_none(notes, holder, monkeypatch):
+def test_snapshot_is_not_reported_consistent_if_the_paused_node_lost_the_vip(control_dir, active_node, monkeypatch):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 1)
-    holder.holds = False
-    assert "took longer" in consistency.take_consistent_snapshot(notes, lambda: False, lambda: None, nothing)
+    active_node.holds_vip = False
+    assert "took longer" in consistency.take_consistent_snapshot(control_dir, lambda: False, lambda: None, undo_nothing)
 
 
-def test_a_volume_that_hangs_does_not_keep_the_gate_shut(notes, monkeypatch):
-    (notes / "one.shut").touch()
+def test_hung_volume_does_not_keep_php_requests_paused_for_a_backup(control_dir, monkeypatch):
+    (control_dir / "one.shut").touch()
     hung, opened = threading.Event(), threading.Event()
-    monkeypatch.setattr(type(notes), "iterdir", lambda _: iter([Path(f"{hung.wait(5)}")]))
-    serving = threading.Thread(target=consistency.answer_pause_requests, args=(notes, set(), lambda: True), daemon=True)
+    monkeypatch.setattr(type(control_dir), "iterdir", lambda _: iter([Path(f"{hung.wait(5)}")]))
+    serving = threading.Thread(
+        target=consistency.answer_pause_requests, args=(control_dir, set(), lambda: True), daemon=True
+    )
     serving.start()
 
-    def page():
-        with passing():
+    def send_request():
+        with run_php_request():
             opened.set()
 
     time.sleep(0.1)
-    threading.Thread(target=page, daemon=True).start()
+    threading.Thread(target=send_request, daemon=True).start()
     assert opened.wait(2)
     assert not hung.is_set()
     hung.set()
     serving.join()
-    assert (notes / "one.late").exists()
+    assert (control_dir / "one.late").exists()
 
 
-def test_without_a_holder_the_work_is_done_and_that_is_said(notes, monkeypatch):
+def test_snapshot_is_taken_with_a_warning_if_the_active_node_does_not_answer(control_dir, monkeypatch):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
     monkeypatch.setattr(consistency, "ANSWER_TIMEOUT_SECONDS", 0.1)
-    done = []
+    snapshots = []
     assert "did not answer" in consistency.take_consistent_snapshot(
-        notes, lambda: False, lambda: done.append(1), nothing
+        control_dir, lambda: False, lambda: snapshots.append(1), undo_nothing
     )
-    assert done == [1]
-    assert list(notes.iterdir()) == []
+    assert snapshots == [1]
+    assert list(control_dir.iterdir()) == []
 
 
-@pytest.mark.usefixtures("holder")
-def test_a_request_that_never_ends_is_said(notes, monkeypatch):
+@pytest.mark.usefixtures("active_node")
+def test_snapshot_is_taken_with_a_warning_if_a_php_request_never_finishes(control_dir, monkeypatch):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
-    done = []
-    with passing():
+    snapshots = []
+    with run_php_request():
         assert "did not finish in time" in consistency.take_consistent_snapshot(
-            notes, lambda: False, lambda: done.append(1), nothing
+            control_dir, lambda: False, lambda: snapshots.append(1), undo_nothing
         )
-    assert done == [1]
+    assert snapshots == [1]
 
 
-def test_a_node_that_serves_itself_shuts_its_own(notes):
-    done = []
-    assert consistency.take_consistent_snapshot(notes, lambda: True, lambda: done.append(1), nothing) == ""
-    assert done == [1]
+def test_active_node_takes_a_consistent_snapshot_without_asking_another_node(control_dir):
+    snapshots = []
+    assert (
+        consistency.take_consistent_snapshot(control_dir, lambda: True, lambda: snapshots.append(1), undo_nothing) == ""
+    )
+    assert snapshots == [1]
 
 
-def test_what_fails_opens_the_gate(notes):
+def test_failed_snapshot_reopens_the_backup_gate_for_php_requests(control_dir):
     with pytest.raises(ZeroDivisionError):
-        consistency.take_consistent_snapshot(notes, lambda: True, lambda: 1 / 0, nothing)
+        consistency.take_consistent_snapshot(control_dir, lambda: True, lambda: 1 / 0, undo_nothing)
     gate.close_gate(0.1).open()

@@ -15,16 +15,16 @@ Number of entries in split-brain: 0
 Number of entries possibly healing: 0
 
 """
-COUNTED = "".join(f"Brick {name}:/gluster\nNumber of entries: 0\n\n" for name in "abc")
+HEAL_COUNTS = "".join(f"Brick {name}:/gluster\nNumber of entries: 0\n\n" for name in "abc")
 
 
 @pytest.mark.parametrize("pending", [0, 1])
-def test_it_is_waited_for(monkeypatch, pending):
-    said = {"heal-count": COUNTED, "summary": "".join(BRICK.format(name, pending, pending) for name in "abc")}
-    passed = iter(range(0, 10_000, 400))
-    monkeypatch.setattr(healing.time, "monotonic", lambda: next(passed))
+def test_backup_waits_for_pending_heals_that_gluster_heal_count_does_not_show(monkeypatch, pending):
+    outputs = {"heal-count": HEAL_COUNTS, "summary": "".join(BRICK.format(name, pending, pending) for name in "abc")}
+    clock = iter(range(0, 10_000, 400))
+    monkeypatch.setattr(healing.time, "monotonic", lambda: next(clock))
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)
-    monkeypatch.setattr(healing, "run_heal_command", lambda _, *words: CompletedProcess((), 0, said[words[-1]], ""))
+    monkeypatch.setattr(healing, "run_heal_command", lambda _, *args: CompletedProcess((), 0, outputs[args[-1]], ""))
     if pending:
         with pytest.raises(BackupError, match="files of the volume need healing"):
             healing.wait_until_healed("v", "a:/gluster", lambda: "")
@@ -32,7 +32,7 @@ def test_it_is_waited_for(monkeypatch, pending):
         healing.wait_until_healed("v", "a:/gluster", lambda: "")
 
 
-def test_a_node_that_only_mounts_the_volume_makes_no_restore_point(monkeypatch):
-    monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, COUNTED, ""))
+def test_node_without_a_brick_refuses_to_create_a_restore_point(monkeypatch):
+    monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, HEAL_COUNTS, ""))
     with pytest.raises(LocalBackupError, match="d:/gluster is not a brick of v"):
         healing.wait_until_healed("v", "d:/gluster", lambda: "")

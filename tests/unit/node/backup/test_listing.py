@@ -1,4 +1,4 @@
-"""What changed of a folder: found without comparing it with its copy."""
+"""Detect changes in a directory tree without comparing it with its copy."""
 
 import os
 
@@ -10,11 +10,11 @@ from webha_node.backup.repository import BackupError
 from ...stubs import fake_program
 
 
-def paths(found):
-    return {os.fsdecode(path) for path in found}
+def decode_paths(entries):
+    return {os.fsdecode(path) for path in entries}
 
 
-def test_what_is_left_is_not_listed_and_names_are_what_they_are(tmp_path):
+def test_backup_file_listing_skips_excluded_paths_and_preserves_unusual_file_names(tmp_path):
     for name in (
         "a/b.txt",
         "tab\there",
@@ -26,13 +26,13 @@ def test_what_is_left_is_not_listed_and_names_are_what_they_are(tmp_path):
     ):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(name)
-    found = listing.scan_tree(tmp_path, ("/.glusterfs", "/lost+found", ".webha-files"))
-    assert paths(found) == {"a", "a/b.txt", "tab\there", "line\nbreak", "x", "sites", "sites/.glusterfs"}
+    entries = listing.scan_tree(tmp_path, ("/.glusterfs", "/lost+found", ".webha-files"))
+    assert decode_paths(entries) == {"a", "a/b.txt", "tab\there", "line\nbreak", "x", "sites", "sites/.glusterfs"}
     assert len(listing.scan_tree(tmp_path)) == 13
     assert listing.scan_tree(tmp_path / "none") == {}
 
 
-def test_every_kind_of_change_is_seen(tmp_path):
+def test_backup_file_listings_reveal_written_chmodded_renamed_new_and_deleted_files(tmp_path):
     for name in ("same", "written", "moded", "gone/deep", "renamed"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text("1")
@@ -43,13 +43,13 @@ def test_every_kind_of_change_is_seen(tmp_path):
     (tmp_path / "gone").rmdir()
     (tmp_path / "renamed").rename(tmp_path / "named")
     (tmp_path / "new").touch()
-    gone, changed = listing.compare_listings(before, listing.scan_tree(tmp_path))
-    assert [os.fsdecode(path) for path in gone] == ["renamed", "gone/deep", "gone"]
-    assert paths(changed) == {"written", "moded", "named", "new"}
+    deleted, changed = listing.compare_listings(before, listing.scan_tree(tmp_path))
+    assert [os.fsdecode(path) for path in deleted] == ["renamed", "gone/deep", "gone"]
+    assert decode_paths(changed) == {"written", "moded", "named", "new"}
     assert listing.compare_listings(before, before) == ([], [])
 
 
-def test_a_folder_that_cannot_be_listed_is_no_empty_one(tmp_path, monkeypatch):
+def test_unreadable_directory_fails_the_backup_file_listing_instead_of_looking_empty(tmp_path, monkeypatch):
     programs = tmp_path / "bin"
     fake_program(programs, "find", "echo \"find: '.': Input/output error\" >&2; exit 1")
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")

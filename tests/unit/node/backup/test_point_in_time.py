@@ -1,4 +1,4 @@
-"""From a restore point to a given second: whose logs are taken, what they say, and which second a person means."""
+"""Point-in-time recovery: selecting binary logs, reading them, and parsing the target time."""
 
 import time
 from dataclasses import replace
@@ -10,17 +10,17 @@ from webha_node.backup.record import BackupRecord
 from webha_node.backup.repository import BackupError, RestorePoint
 
 
-def event(what, *text):
+def build_event(header, *text):
     return [
         b"# at 4\n",
-        f"#261129  9:48:38 server id 1  end_log_pos 384 CRC32 0x1f \t{what}\n".encode(),
-        *(f"{one}\n".encode() for one in text),
+        f"#261129  9:48:38 server id 1  end_log_pos 384 CRC32 0x1f \t{header}\n".encode(),
+        *(f"{line}\n".encode() for line in text),
     ]
 
 
-def gtid(number, *statement):
-    said = (
-        event(
+def build_transaction(number, *statement):
+    query = (
+        build_event(
             "Query\tthread_id=1\texec_time=0",
             "use `drupal`/*!*/;",
             "SET TIMESTAMP=1/*!*/;",
@@ -32,26 +32,34 @@ def gtid(number, *statement):
         if statement
         else []
     )
-    return [*event(f"GTID 0-1-{number} trans", "/*M!100101 SET @@session.x=0*//*!*/;", "START TRANSACTION"), *said]
+    return [
+        *build_event(f"GTID 0-1-{number} trans", "/*M!100101 SET @@session.x=0*//*!*/;", "START TRANSACTION"),
+        *query,
+    ]
 
 
-def read(*parts):
+def summarize(*parts):
     return transactions.summarize_binlog([line for part in parts for line in part])
 
 
-def test_transactions_are_counted():
-    assert read(gtid(5), gtid(7), event("Gtid list [0-1-7]"), gtid(8)).transactions == 3
-    assert read().transactions == 0
+def test_binlog_summary_counts_transactions():
+    assert (
+        summarize(
+            build_transaction(5), build_transaction(7), build_event("Gtid list [0-1-7]"), build_transaction(8)
+        ).transactions
+        == 3
+    )
+    assert summarize().transactions == 0
 
 
-def test_what_a_visitor_wrote_is_no_transaction():
-    rows = event("Write_rows: table id 32 flags: STMT_END_F", "BINLOG '", "#Q> GTID 0-1-99", "'/*!*/;")
-    assert read(gtid(5), rows, event("Xid = 9", "COMMIT/*!*/;")).transactions == 1
-    assert read(gtid(5, "CREATE TABLE a (b TEXT DEFAULT '", "\tGTID 0-1-77')")).transactions == 1
+def test_binlog_summary_does_not_count_gtid_text_in_user_data_as_a_transaction():
+    rows = build_event("Write_rows: table id 32 flags: STMT_END_F", "BINLOG '", "#Q> GTID 0-1-99", "'/*!*/;")
+    assert summarize(build_transaction(5), rows, build_event("Xid = 9", "COMMIT/*!*/;")).transactions == 1
+    assert summarize(build_transaction(5, "CREATE TABLE a (b TEXT DEFAULT '", "\tGTID 0-1-77')")).transactions == 1
 
 
 @pytest.mark.parametrize(
-    ("statement", "lost"),
+    ("statement", "is_skipped"),
     [
         ("DROP TABLE drupal.node", True),
         ("ALTER TABLE `drupal`.`node` ADD x INT", True),
@@ -63,26 +71,26 @@ def test_what_a_visitor_wrote_is_no_transaction():
         ("GRANT ALL ON drupal.* TO x", False),
     ],
 )
-def test_a_structure_that_is_changed_from_elsewhere_is_seen(statement, lost):
-    everything, taken = (
-        read(gtid(5, statement), gtid(6, "CREATE TABLE t (a INT)")),
-        read(gtid(5), gtid(6, "CREATE TABLE t (a INT)")),
+def test_point_in_time_recovery_detects_site_schema_changes_made_from_another_database(statement, is_skipped):
+    everything, replayed = (
+        summarize(build_transaction(5, statement), build_transaction(6, "CREATE TABLE t (a INT)")),
+        summarize(build_transaction(5), build_transaction(6, "CREATE TABLE t (a INT)")),
     )
-    assert transactions.find_skipped_schema_changes(everything, taken, "drupal") == (
-        [f"{statement}\n/*!*/;".removesuffix("\n/*!*/;")] if lost else []
+    assert transactions.find_skipped_schema_changes(everything, replayed, "drupal") == (
+        [f"{statement}\n/*!*/;".removesuffix("\n/*!*/;")] if is_skipped else []
     )
     assert transactions.find_skipped_schema_changes(everything, everything, "drupal") == []
 
 
-def test_a_second_is_one_of_this_machines_clock():
+def test_recovery_target_time_is_parsed_as_local_time_and_invalid_times_are_rejected():
     assert point_in_time.parse_timestamp("2026-11-25 12:00") == time.mktime((2026, 11, 25, 12, 0, 0, 0, 0, -1))
     assert point_in_time.parse_timestamp("2026-11-25 12:00:07") == point_in_time.parse_timestamp("2026-11-25 12:00") + 7
-    for wrong in ("noon", "2026-13-01 12:00", "2026-11-25 25:00", "2026-11-25", ""):
+    for invalid in ("noon", "2026-13-01 12:00", "2026-11-25 25:00", "2026-11-25", ""):
         with pytest.raises(BackupError, match="must be a time"):
-            point_in_time.parse_timestamp(wrong)
+            point_in_time.parse_timestamp(invalid)
 
 
-def test_what_is_saved_is_known_by_its_tags_alone(monkeypatch):
+def test_binlog_snapshots_are_matched_to_a_node_and_dated_by_their_restic_tags(monkeypatch):
     point = RestorePoint("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", "node=a", "at=1795947848.416"))
     others = [RestorePoint("x", "2026-11-29T10:00:00Z", "ha", ("webha-log", *tags)) for tags in ((), ("node=ab",))]
     monkeypatch.setattr(repository, "list_restore_points", lambda *_: [*others, point])
@@ -90,9 +98,9 @@ def test_what_is_saved_is_known_by_its_tags_alone(monkeypatch):
     assert point.timestamp == 1795947848.416
 
 
-def log(path, *, created=b"aaaa", closed=False, more=b""):
-    """Write what begins as a log of MariaDB's: its creation's time, and the flag that is there while it is open."""
-    first = (
+def write_binlog(path, *, created=b"aaaa", closed=False, extra=b""):
+    """Write a MariaDB binary log header with its creation time and the flag that is set while the log is open."""
+    header = (
         b"\xfebin"
         + created
         + b"\x0f"
@@ -101,59 +109,67 @@ def log(path, *, created=b"aaaa", closed=False, more=b""):
         + b"\xfc\0\0\0"
         + (b"\0\0" if closed else b"\1\0")
     )
-    path.write_bytes(first + b"events" * 50 + more)
+    path.write_bytes(header + b"events" * 50 + extra)
 
 
-def test_a_log_is_the_same_when_it_has_grown_and_was_closed_and_another_one_is_not(tmp_path):
-    one = tmp_path / "webha-bin.000001"
-    log(one)
-    known = record.fingerprint_binlog(one, one.stat().st_size)
-    log(one, closed=True, more=b"more" * 1000)
-    assert record.is_same_binlog(one, known)
-    log(one, created=b"bbbb", more=b"more" * 1000)  # of a node that got a full copy since
-    assert not record.is_same_binlog(one, known)
-    assert not record.is_same_binlog(tmp_path / "none", known)
-    assert not record.is_same_binlog(one, "")
+def test_binlog_fingerprint_survives_growth_and_closing_but_differs_for_a_recreated_log(tmp_path):
+    path = tmp_path / "webha-bin.000001"
+    write_binlog(path)
+    fingerprint = record.fingerprint_binlog(path, path.stat().st_size)
+    write_binlog(path, closed=True, extra=b"more" * 1000)
+    assert record.is_same_binlog(path, fingerprint)
+    write_binlog(path, created=b"bbbb", extra=b"more" * 1000)  # recreated after a full state transfer
+    assert not record.is_same_binlog(path, fingerprint)
+    assert not record.is_same_binlog(tmp_path / "none", fingerprint)
+    assert not record.is_same_binlog(path, "")
 
 
-TOLD = BackupRecord(1.0, "a", "", "ha", "drupal", "/r", "drupal", log="webha-bin.000002", position=40)
+RECORD = BackupRecord(1.0, "a", "", "ha", "drupal", "/r", "drupal", log="webha-bin.000002", position=40)
 A, B = b"aaaa", b"bbbb"
 
 
 @pytest.fixture
-def told(tmp_path):
-    log(tmp_path / "then", created=A)
-    return replace(TOLD, head=record.fingerprint_binlog(tmp_path / "then", 200))
+def backup_record(tmp_path):
+    write_binlog(tmp_path / "then", created=A)
+    return replace(RECORD, head=record.fingerprint_binlog(tmp_path / "then", 200))
 
 
-def reach(monkeypatch, tmp_path, saved, second, told):
-    """Ask for the logs, where ``saved`` is by id when each was, and which logs are in it, by their creation."""
-    known = [RestorePoint(one, "", "ha", (f"at={when}",)) for one, (when, _) in saved.items()]
-    monkeypatch.setattr(binlog, "list_binlog_snapshots", lambda *_: known)
+def fetch_binlog_names(monkeypatch, tmp_path, saved, until, backup_record):
+    """Fetch binary logs. ``saved`` maps a snapshot's ID to its time and to its logs' creation times by name."""
+    snapshots = [RestorePoint(snapshot, "", "ha", (f"at={when}",)) for snapshot, (when, _) in saved.items()]
+    monkeypatch.setattr(binlog, "list_binlog_snapshots", lambda *_: snapshots)
 
-    def brought(one, logs, folder, _):
+    def extract_snapshot(snapshot, logs, folder, _):
         assert logs == binlog.BINLOG_STAGING_DIR
-        place = folder / one
-        place.mkdir(parents=True, exist_ok=True)
-        for name, created in saved[one][1].items():
-            log(place / name, created=created)
-        return place
+        directory = folder / snapshot
+        directory.mkdir(parents=True, exist_ok=True)
+        for name, created in saved[snapshot][1].items():
+            write_binlog(directory / name, created=created)
+        return directory
 
-    monkeypatch.setattr(repository, "extract_snapshot", brought)
+    monkeypatch.setattr(repository, "extract_snapshot", extract_snapshot)
     point = RestorePoint("p", "2026-11-29T10:00:00Z", "ha")
-    return [one.name for one in point_in_time.fetch_binlogs(point, told, second, tmp_path / "logs")]
+    return [path.name for path in point_in_time.fetch_binlogs(point, backup_record, until, tmp_path / "logs")]
 
 
-def test_logs_from_the_points_own_on_are_taken_of_the_newest_that_has_it(monkeypatch, tmp_path, told):
+def test_binlogs_are_fetched_from_the_newest_snapshot_that_contains_the_restore_points_log(
+    monkeypatch, tmp_path, backup_record
+):
     logs = {f"webha-bin.00000{number}": A for number in (1, 2, 3)}
-    assert reach(monkeypatch, tmp_path, {"x": (10, logs)}, 5, told) == ["webha-bin.000002", "webha-bin.000003"]
+    assert fetch_binlog_names(monkeypatch, tmp_path, {"x": (10, logs)}, 5, backup_record) == [
+        "webha-bin.000002",
+        "webha-bin.000003",
+    ]
     later = {"webha-bin.000003": A, "webha-bin.000004": A}
     saved = {"x": (10, logs), "y": (20, later)}
-    assert reach(monkeypatch, tmp_path, saved, 5, told) == ["webha-bin.000002", "webha-bin.000003"]
+    assert fetch_binlog_names(monkeypatch, tmp_path, saved, 5, backup_record) == [
+        "webha-bin.000002",
+        "webha-bin.000003",
+    ]
 
 
 @pytest.mark.parametrize(
-    ("saved", "words"),
+    ("saved", "message"),
     [
         ({}, "the saved binary logs of a do not reach .* there are none"),
         ({"x": (4, {"webha-bin.000002": A})}, "they reach"),
@@ -161,28 +177,30 @@ def test_logs_from_the_points_own_on_are_taken_of_the_newest_that_has_it(monkeyp
         ({"x": (9, {"webha-bin.000002": B})}, "no longer reach back to the restore point p"),
     ],
 )
-def test_logs_that_do_not_reach_are_refused(monkeypatch, tmp_path, told, saved, words):
-    with pytest.raises(point_in_time.MissingBinlogsError, match=words):
-        reach(monkeypatch, tmp_path, saved, 5, told)
+def test_point_in_time_recovery_is_refused_if_the_saved_binlogs_do_not_cover_the_period(
+    monkeypatch, tmp_path, backup_record, saved, message
+):
+    with pytest.raises(point_in_time.MissingBinlogsError, match=message):
+        fetch_binlog_names(monkeypatch, tmp_path, saved, 5, backup_record)
     with pytest.raises(point_in_time.MissingBinlogsError, match="made without binary logs"):
-        reach(monkeypatch, tmp_path, saved, 5, replace(told, log=""))
+        fetch_binlog_names(monkeypatch, tmp_path, saved, 5, replace(backup_record, log=""))
 
 
-def test_where_the_newest_point_cannot_go_on_the_one_before_it_does_unless_one_was_named(monkeypatch):
+def test_point_in_time_recovery_falls_back_to_an_older_restore_point_unless_one_was_named(monkeypatch):
     points = [RestorePoint(f"{number}aaaaaaa", f"2026-11-2{number}T10:00:00Z", "ha") for number in (1, 2, 3)]
-    asked = []
+    tried = []
 
-    def of(_, __, found, ___):
-        asked.append(found.id[0])
-        if found.id[0] != "1":
-            raise point_in_time.MissingBinlogsError(found.id)
+    def restore_from_point(_, __, point, ___):
+        tried.append(point.id[0])
+        if point.id[0] != "1":
+            raise point_in_time.MissingBinlogsError(point.id)
         return "back"
 
-    monkeypatch.setattr(restore, "_restore_from_point", of)
+    monkeypatch.setattr(restore, "_restore_from_point", restore_from_point)
     end = points[2].timestamp + 60
     assert restore._restore_to_point_in_time(None, restore.Restore(until="x"), points, end) == "back"
-    assert asked == ["3", "2", "1"]
+    assert tried == ["3", "2", "1"]
     with pytest.raises(point_in_time.MissingBinlogsError, match="2aaaaaaa"):
         restore._restore_to_point_in_time(None, restore.Restore(point="2aaaaaaa", until="x"), points, end)
-    with pytest.raises(point_in_time.MissingBinlogsError, match="3aaaaaaa"):  # the newest one's words
+    with pytest.raises(point_in_time.MissingBinlogsError, match="3aaaaaaa"):  # the newest point's error
         restore._restore_to_point_in_time(None, restore.Restore(until="x"), points[1:], end)

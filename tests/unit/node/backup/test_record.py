@@ -1,6 +1,4 @@
-"""What a restore point says of itself: rows as a dump has them, sums as sha256sum(1) checks them; and one table out
-of a dump.
-"""
+"""A restore point's metadata (row counts, checksums), and selecting a point, a table or a path to restore."""
 
 import subprocess
 
@@ -15,7 +13,7 @@ HEAD = b"-- MariaDB dump 10.19\n/*!40101 SET NAMES utf8mb4 */;\n\n"
 TAIL = b"\n/*!40103 SET TIME_ZONE=IFNULL(@OLD_TIME_ZONE, 'SYSTEM') */;\n-- Dump completed\n"
 
 
-def section(name, rows):
+def build_table_section(name, rows):
     quoted = name.replace("`", "``").encode()
     text = (
         b"--\n-- Table structure for table `"
@@ -47,47 +45,49 @@ tables = st.dictionaries(
 
 
 @given(tables)
-def test_rows_are_counted_as_they_were_written(tmp_path_factory, made):
+def test_dump_row_counts_match_the_rows_written_for_each_table(tmp_path_factory, rows_by_table):
     path = tmp_path_factory.mktemp("dump") / "d.sql"
-    path.write_bytes(HEAD + b"".join(section(name, rows) for name, rows in made.items()) + TAIL)
-    assert record.count_dump_rows(path) == {name: len(rows) for name, rows in made.items()}
+    path.write_bytes(HEAD + b"".join(build_table_section(name, rows) for name, rows in rows_by_table.items()) + TAIL)
+    assert record.count_dump_rows(path) == {name: len(rows) for name, rows in rows_by_table.items()}
 
 
 @given(tables, st.data())
-def test_one_table_of_a_dump_is_all_of_it_and_nothing_else(made, data):
-    name = data.draw(st.sampled_from(sorted(made)))
-    dump = HEAD + b"".join(section(one, rows) for one, rows in made.items()) + TAIL
-    head, own, tail = (dump[one] for one in restore.find_table_sections(dump, name))
-    assert own.replace(b"--\n-- Table", b"-- Table").startswith(section(name, made[name])[3:].rstrip(b"-\n"))
+def test_table_extracted_from_a_dump_is_complete_and_contains_no_other_table(rows_by_table, data):
+    name = data.draw(st.sampled_from(sorted(rows_by_table)))
+    dump = HEAD + b"".join(build_table_section(key, rows) for key, rows in rows_by_table.items()) + TAIL
+    head, table_section, tail = (dump[key] for key in restore.find_table_sections(dump, name))
+    assert table_section.replace(b"--\n-- Table", b"-- Table").startswith(
+        build_table_section(name, rows_by_table[name])[3:].rstrip(b"-\n")
+    )
     assert HEAD[:20] in head
     assert tail == TAIL
-    for other in set(made) - {name}:
-        assert b"CREATE TABLE `" + other.replace("`", "``").encode() + b"` (" not in own
+    for other in set(rows_by_table) - {name}:
+        assert b"CREATE TABLE `" + other.replace("`", "``").encode() + b"` (" not in table_section
 
 
-def test_a_table_that_is_not_in_it_is_refused_with_those_that_are():
+def test_restoring_a_table_missing_from_the_dump_is_refused_with_the_available_tables():
     with pytest.raises(BackupError, match="has no table nodes; it has node"):
-        restore.find_table_sections(HEAD + section("node", []) + TAIL, "nodes")
+        restore.find_table_sections(HEAD + build_table_section("node", []) + TAIL, "nodes")
 
 
 @settings(deadline=None)  # it runs a program
 @given(
     st.sets(
         st.text(st.characters(codec="utf-8", exclude_characters="/\0"), min_size=1, max_size=20).filter(
-            lambda one: one not in (".", "..") and len(one.encode()) < 200
+            lambda candidate: candidate not in (".", "..") and len(candidate.encode()) < 200
         ),
         min_size=1,
         max_size=6,
     )
 )
-def test_sha256sum_checks_the_list_whatever_files_are_called(tmp_path_factory, names):
+def test_backup_checksum_list_passes_sha256sum_for_any_file_name(tmp_path_factory, names):
     folder = tmp_path_factory.mktemp("tree")
     for name in names:
         (folder / name).write_text(f"of {name}")
-    found = record.compute_checksums(folder, {})
+    checksums = record.compute_checksums(folder, {})
     sums = folder.parent / f"{folder.name}.sha256"
-    sums.write_text(record.format_checksums(found), errors="surrogateescape")
-    done = subprocess.run(
+    sums.write_text(record.format_checksums(checksums), errors="surrogateescape")
+    result = subprocess.run(
         ["sha256sum", "--quiet", "--strict", "-c", str(sums)],
         cwd=folder,
         capture_output=True,
@@ -95,19 +95,19 @@ def test_sha256sum_checks_the_list_whatever_files_are_called(tmp_path_factory, n
         check=False,
         env={"LC_ALL": "C.UTF-8", "PATH": "/usr/bin:/bin"},
     )
-    assert (done.returncode, done.stderr) == (0, "")
-    assert len(found) == len(names)
+    assert (result.returncode, result.stderr) == (0, "")
+    assert len(checksums) == len(names)
 
 
-def test_a_file_that_is_known_is_not_read_again(tmp_path):
+def test_backup_reuses_the_checksum_of_a_file_with_unchanged_size_and_mtime(tmp_path):
     (tmp_path / "a").write_text("x")
-    found = record.compute_checksums(tmp_path, {})
-    size, when, _ = found["a"]
-    assert record.compute_checksums(tmp_path, {"a": (size, when, "known")})["a"][2] == "known"
-    assert record.compute_checksums(tmp_path, {"a": (size, when + 1, "known")})["a"] == found["a"]
+    checksums = record.compute_checksums(tmp_path, {})
+    size, mtime, _ = checksums["a"]
+    assert record.compute_checksums(tmp_path, {"a": (size, mtime, "known")})["a"][2] == "known"
+    assert record.compute_checksums(tmp_path, {"a": (size, mtime + 1, "known")})["a"] == checksums["a"]
 
 
-def test_what_is_remembered_is_there_until_it_is_forgotten(tmp_path):
+def test_backup_state_file_keeps_entries_until_cleared_and_the_request_time_is_read(tmp_path):
     assert record.read_backup_state(tmp_path) == {}
     record.update_backup_state(tmp_path, last={"point": "x"}, failed={"why": "y"})
     record.update_backup_state(tmp_path, failed=None)
@@ -120,21 +120,21 @@ def test_what_is_remembered_is_there_until_it_is_forgotten(tmp_path):
 POINTS = [RestorePoint("0123abcd", "2026-11-24T03:15:00", "ha"), RestorePoint("0123ffff", "2026-11-25T03:15:00", "ha")]
 
 
-def test_a_point_is_chosen_by_name_and_no_other_one():
+def test_restore_point_is_selected_by_id_or_latest_and_ambiguous_or_unknown_ids_are_refused():
     assert restore.select_restore_point(POINTS, "latest") is POINTS[1]
     assert restore.select_restore_point(POINTS, "0123abcd") is POINTS[0]
-    for wanted, words in (("0123", "more than one"), ("ffff", "no restore point")):
-        with pytest.raises(BackupError, match=words):
-            restore.select_restore_point(POINTS, wanted)
+    for name, message in (("0123", "more than one"), ("ffff", "no restore point")):
+        with pytest.raises(BackupError, match=message):
+            restore.select_restore_point(POINTS, name)
     with pytest.raises(BackupError, match="no restore point"):
         restore.select_restore_point([], "latest")
 
 
 @pytest.mark.parametrize("path", ["..", "../etc/passwd", "a/../../b", "/", "", "."])
-def test_a_path_that_leads_out_is_refused(path):
+def test_restore_path_that_is_not_below_the_docroot_is_refused(path):
     with pytest.raises(BackupError, match="below the docroot"):
         restore._normalize_docroot_path(path)
 
 
-def test_a_path_is_below_the_docroot():
+def test_restore_path_is_normalized_relative_to_the_docroot():
     assert restore._normalize_docroot_path("/sites//default/./files/x.jpg") == "sites/default/files/x.jpg"

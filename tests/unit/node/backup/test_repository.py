@@ -1,4 +1,4 @@
-"""restic's words in ours, and what it is told: nothing of a secret on its command line."""
+"""Running restic and explaining its errors, and choosing the one node that creates a restore point."""
 
 import json
 import os
@@ -29,7 +29,7 @@ def programs(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("said", "words"),
+    ("stderr", "explanation"),
     [
         ("Fatal: wrong password or no key found", "wrong password for this repository"),
         (
@@ -64,11 +64,11 @@ def programs(tmp_path, monkeypatch):
         ("", "without a message"),
     ],
 )
-def test_what_restic_says_is_a_sentence(said, words):
-    assert words in explain_restic_error(said, "/b")
+def test_restic_errors_are_translated_into_plain_explanations(stderr, explanation):
+    assert explanation in explain_restic_error(stderr, "/b")
 
 
-def test_the_password_is_in_its_environment_alone(programs, tmp_path):
+def test_restic_gets_the_password_in_its_environment_and_not_on_its_command_line(programs, tmp_path):
     fake_program(
         programs,
         "restic",
@@ -80,7 +80,7 @@ def test_the_password_is_in_its_environment_alone(programs, tmp_path):
     assert "--limit-upload 5" in (tmp_path / "words").read_text()
 
 
-def test_a_repository_is_there_or_not_or_nobody_knows(programs):
+def test_restic_repository_check_distinguishes_present_absent_and_unknown(programs):
     fake_program(programs, "restic", "exit 0")
     assert repository.is_initialized()
     fake_program(
@@ -88,21 +88,21 @@ def test_a_repository_is_there_or_not_or_nobody_knows(programs):
     )
     assert not repository.is_initialized()
     fake_program(programs, "restic", "echo 'unable to open config file: EOF Is there a repository there?' >&2; exit 1")
-    with pytest.raises(BackupError, match="EOF"):  # nobody knows
+    with pytest.raises(BackupError, match="EOF"):  # inconclusive
         repository.is_initialized()
     fake_program(programs, "restic", "echo 'wrong password' >&2; exit 1")
     with pytest.raises(BackupError, match="secrets/backup_password"):
         repository.is_initialized()
 
 
-def test_what_is_not_configured_is_said(monkeypatch, tmp_path):
+def test_missing_backup_configuration_tells_the_user_to_set_backup_target(monkeypatch, tmp_path):
     monkeypatch.setattr(repository, "ENVIRONMENT_FILE", tmp_path / "none")
     with pytest.raises(BackupError, match="set backup_target"):
         repository.read_environment()
 
 
-class Here(Values):
-    """A node whose volume is a folder."""
+class PassiveNodeValues(Values):
+    """A passive node whose volume is a local directory."""
 
     def is_active_node(self):
         return False
@@ -115,113 +115,116 @@ def cluster(tmp_path, monkeypatch):
     monkeypatch.setattr(coordinator, "_LOCK_POLL_SECONDS", 0.0)
     monkeypatch.setattr(coordinator, "MOUNT_TIMEOUT_SECONDS", 0.0)
     monkeypatch.setattr(type(root), "is_mount", lambda self: self == root)
-    return Here("a", "ha", str(root), "10.0.0.250", str(tmp_path / "brick"), "v", "d", "u", 0, 0, {})
+    return PassiveNodeValues("a", "ha", str(root), "10.0.0.250", str(tmp_path / "brick"), "v", "d", "u", 0, 0, {})
 
 
-def test_one_does_it_and_the_next_does_nothing_until_somebody_asks(cluster):
-    made = []
+def test_backup_job_runs_once_and_repeats_only_after_a_new_request(cluster):
+    created = []
 
-    def make():
-        made.append(1)
+    def create_point():
+        created.append(1)
         record.update_backup_state(cluster.control_dir, last={"when": time.time()})
 
     for _ in range(2):
-        coordinator.run_on_one_node(cluster, ("last",), make)
-    assert made == [1]
+        coordinator.run_on_one_node(cluster, ("last",), create_point)
+    assert created == [1]
     (cluster.control_dir / record.REQUEST_FILE_NAME).write_text(str(time.time()))
-    coordinator.run_on_one_node(cluster, ("last",), make)
-    assert made == [1, 1]
+    coordinator.run_on_one_node(cluster, ("last",), create_point)
+    assert created == [1, 1]
 
 
 @pytest.mark.parametrize(
-    ("last", "again"),
+    ("last", "is_created"),
     [
         ({"when": 10}, False),
-        ({"when": 10, "tags": ["before-restore"]}, True),  # that of somebody who restores stands for no night's
-        ({"when": 2 * 3600}, True),  # made by hand, some hours ago
-        ({"when": -86400}, True),  # by a clock that was ahead
+        ({"when": 10, "tags": ["before-restore"]}, True),  # a safety copy does not replace the nightly one
+        ({"when": 2 * 3600}, True),  # created manually, some hours ago
+        ({"when": -86400}, True),  # created by a node whose clock was ahead
     ],
 )
-def test_what_stands_for_the_timers_own(cluster, monkeypatch, last, again):
+def test_scheduled_backup_is_skipped_only_after_a_recent_regular_restore_point(cluster, monkeypatch, last, is_created):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 5 * 86400.0)
     coordinator.prepare_control_dir(cluster)
     record.update_backup_state(cluster.control_dir, last=last | {"when": time.time() - last["when"]})
-    made = []
-    coordinator.run_on_one_node(cluster, ("last",), lambda: made.append(1))
-    assert bool(made) == again
+    created = []
+    coordinator.run_on_one_node(cluster, ("last",), lambda: created.append(1))
+    assert bool(created) == is_created
 
 
-def test_a_node_that_was_off_at_the_time_makes_none_alone(cluster, monkeypatch):
+def test_freshly_booted_node_does_not_repeat_a_backup_made_while_it_was_off(cluster, monkeypatch):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 60.0)
     coordinator.prepare_control_dir(cluster)
     record.update_backup_state(cluster.control_dir, last={"when": time.time() - 4 * 3600})
-    made = []
-    coordinator.run_on_one_node(cluster, ("last",), lambda: made.append(1))
-    assert made == []
+    created = []
+    coordinator.run_on_one_node(cluster, ("last",), lambda: created.append(1))
+    assert created == []
 
 
-def test_how_long_a_node_is_up_is_told():
+def test_backup_coordinator_reads_the_system_uptime():
     assert 0 < coordinator.get_uptime_seconds() < time.clock_gettime(time.CLOCK_BOOTTIME) + 1
 
 
-def test_what_failed_for_one_is_not_tried_by_the_next(cluster):
+def test_backup_that_just_failed_is_not_retried_by_the_next_node(cluster):
     coordinator.prepare_control_dir(cluster)
     record.update_backup_state(cluster.control_dir, failed={"at": time.time()})
     coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: pytest.fail("tried"))
 
 
 @pytest.mark.parametrize(("node", "tries"), [("b", True), ("a", False)])
-def test_what_is_another_nodes_own_trouble_is_tried_by_the_next(cluster, node, tries):
+def test_backup_that_failed_for_a_node_local_reason_is_retried_only_by_another_node(cluster, node, tries):
     coordinator.prepare_control_dir(cluster)
     record.update_backup_state(
         cluster.control_dir, failed={"at": time.time(), "node": node, "why": "no room", "own": True}
     )
-    made = []
-    coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: made.append(1))
-    assert bool(made) == tries
+    created = []
+    coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: created.append(1))
+    assert bool(created) == tries
 
 
-def test_whose_trouble_it_was_is_remembered(cluster, monkeypatch):
+def test_backup_state_records_whether_a_failure_was_local_to_the_node(cluster, monkeypatch):
     monkeypatch.setattr(coordinator.repository, "is_initialized", lambda: True)
     monkeypatch.setattr(coordinator.repository, "remove_stale_locks", lambda: None)
     monkeypatch.setattr(cluster.staging_area, "discard_dump", lambda: None)
     coordinator.prepare_control_dir(cluster)
-    for error, own in ((LocalBackupError("MariaDB does not answer"), True), (BackupError("the target is full"), False)):
+    for error, is_local in (
+        (LocalBackupError("MariaDB does not answer"), True),
+        (BackupError("the target is full"), False),
+    ):
 
-        def fails(error=error):
+        def fail(error=error):
             raise error
 
-        monkeypatch.setattr(cluster.staging_area, "precopy_volume", fails)
+        monkeypatch.setattr(cluster.staging_area, "precopy_volume", fail)
         with pytest.raises(BackupError, match=str(error)):
             coordinator.create_restore_point(cluster, ())
-        assert record.read_backup_state(cluster.control_dir)["failed"]["own"] is own
+        assert record.read_backup_state(cluster.control_dir)["failed"]["own"] is is_local
 
 
-def test_a_volume_that_is_not_mounted_is_refused(cluster, monkeypatch):
+def test_backup_is_refused_if_the_volume_is_not_mounted(cluster, monkeypatch):
     monkeypatch.setattr(type(cluster.staging_area.root), "is_mount", lambda _: False)
     with pytest.raises(BackupError, match="is not mounted here"):
         coordinator.run_on_one_node(cluster, ("last",), lambda: None)
 
 
-def test_a_member_is_desynced_where_two_others_are_left_and_never_stays_so(monkeypatch):
-    said, members = [], iter(("3\n", "", "", "2"))
+def test_backup_desyncs_galera_only_if_two_other_members_remain_and_always_resyncs(monkeypatch):
+    queries, answers = [], iter(("3\n", "", "", "2"))
 
-    def ask(words, seconds):  # noqa: ARG001 (its own name)
-        said.append(words)
-        return SimpleNamespace(stdout=next(members))
+    def run_query(query, seconds):  # noqa: ARG001 (the real function's name for it)
+        queries.append(query)
+        return SimpleNamespace(stdout=next(answers))
 
-    monkeypatch.setattr(coordinator.sql, "run_query", ask)
+    monkeypatch.setattr(coordinator.sql, "run_query", run_query)
     with pytest.raises(ZeroDivisionError), coordinator.desync_galera_node():
         1 / 0  # noqa: B018
-    assert said[1:] == ["SET GLOBAL wsrep_desync=ON", "SET GLOBAL wsrep_desync=OFF"]
-    said.clear()
+    assert queries[1:] == ["SET GLOBAL wsrep_desync=ON", "SET GLOBAL wsrep_desync=OFF"]
+    queries.clear()
     with coordinator.desync_galera_node():
         pass
-    assert len(said) == 1
+    assert len(queries) == 1
 
 
 @pytest.mark.parametrize(
-    ("whole", "name"),
+    ("snapshot_id", "name"),
     [
         ("7d20e1b9ffff", "7d20e1b9"),
         ("79648496ab01", "79648496a"),
@@ -229,15 +232,15 @@ def test_a_member_is_desynced_where_two_others_are_left_and_never_stays_so(monke
         ("9" * 64, "9" * 64),
     ],
 )
-def test_a_point_is_called_by_what_is_no_number(whole, name):
-    assert repository.shorten_snapshot_id(whole) == name
+def test_short_restore_point_id_is_extended_until_it_does_not_look_like_a_number(snapshot_id, name):
+    assert repository.shorten_snapshot_id(snapshot_id) == name
 
 
 @given(st.text("0123456789e", min_size=8, max_size=60), st.sampled_from("abcdf"))
-def test_no_point_is_one_for_pyinfras_command_line(digits, letter):
-    whole = f"{digits}{letter}{digits}"
-    name = repository.shorten_snapshot_id(whole)
-    assert whole.startswith(name)
+def test_short_restore_point_id_never_parses_as_json_on_the_pyinfra_command_line(digits, letter):
+    snapshot_id = f"{digits}{letter}{digits}"
+    name = repository.shorten_snapshot_id(snapshot_id)
+    assert snapshot_id.startswith(name)
     assert len(name) >= 8
     with pytest.raises(json.JSONDecodeError):
         json.loads(name)

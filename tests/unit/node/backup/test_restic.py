@@ -1,4 +1,4 @@
-"""The repository with the restic of this machine, where it has one."""
+"""The repository, tested with the real restic where it is installed."""
 
 import os
 import shutil
@@ -10,9 +10,9 @@ from webha_node.backup import repository, restore
 
 from ...stubs import fake_program
 
-PRESENT = pytest.mark.skipif(shutil.which("restic") is None, reason="needs restic")
+NEEDS_RESTIC = pytest.mark.skipif(shutil.which("restic") is None, reason="needs restic")
 NAMES = ("scan [1].pdf", "a[b.pdf", "st*r", "q?", "back\\slash", "plain", "**")
-OTHERS = ("scan 1.pdf", "star", "qx")  # what those would match
+GLOB_MATCHES = ("scan 1.pdf", "star", "qx")  # what NAMES would match as patterns
 DAY = 86400.0
 
 
@@ -26,26 +26,26 @@ def environment(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def made(environment):
+def initialized_repository(environment):
     repository.run_restic("init")
     return environment
 
 
-@PRESENT
-@pytest.mark.usefixtures("made")
-def test_a_path_is_itself_whatever_is_in_its_name(tmp_path):
-    folder, back = tmp_path / "point", tmp_path / "back"
+@NEEDS_RESTIC
+@pytest.mark.usefixtures("initialized_repository")
+def test_restic_restore_treats_glob_characters_in_file_names_literally(tmp_path):
+    folder, target = tmp_path / "point", tmp_path / "back"
     folder.mkdir()
-    for name in (*NAMES, *OTHERS):
+    for name in (*NAMES, *GLOB_MATCHES):
         (folder / name).touch()
     repository.save_snapshot(folder, "ha", ("webha",), 1.5e9, 0)
-    place = repository.extract_snapshot("latest", folder, back, 1.0, [str(folder / name) for name in NAMES])
-    assert place == back / str(folder).lstrip("/")
-    assert {one.name for one in place.iterdir()} == set(NAMES)
+    extracted = repository.extract_snapshot("latest", folder, target, 1.0, [str(folder / name) for name in NAMES])
+    assert extracted == target / str(folder).lstrip("/")
+    assert {path.name for path in extracted.iterdir()} == set(NAMES)
 
 
-@PRESENT
-def test_the_room_of_old_binary_logs_is_freed_where_no_point_goes(made, tmp_path):
+@NEEDS_RESTIC
+def test_pruning_frees_the_space_of_old_binlogs_even_if_no_restore_point_expires(initialized_repository, tmp_path):
     folder = tmp_path / "logs"
     folder.mkdir()
     now = 1.7e9
@@ -53,33 +53,33 @@ def test_the_room_of_old_binary_logs_is_freed_where_no_point_goes(made, tmp_path
         (folder / "log").write_bytes(os.urandom(1_000_000))
         repository.save_snapshot(folder, "ha", (repository.BINLOG_TAG, "node=a"), now - days * DAY, 0)
     repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG,), now, 0)
-    before = int(subprocess.check_output(["du", "-sk", made]).split()[0])
+    before = int(subprocess.check_output(["du", "-sk", initialized_repository]).split()[0])
     repository.prune_snapshots("ha", {}, 7)
-    after = int(subprocess.check_output(["du", "-sk", made]).split()[0])
+    after = int(subprocess.check_output(["du", "-sk", initialized_repository]).split()[0])
     assert len(repository.list_restore_points("ha", repository.BINLOG_TAG)) == 1
     assert before - after > 700
 
 
 @pytest.mark.usefixtures("environment")
-def test_a_point_has_a_name_that_no_command_line_takes_for_a_number(tmp_path, monkeypatch):
-    """restic 0.14 says eight digits of the id."""
+def test_new_restore_point_id_is_looked_up_in_restic_so_that_it_does_not_look_like_a_number(tmp_path, monkeypatch):
+    """restic 0.14 prints only eight digits of the ID."""
     programs = tmp_path / "bin"
     programs.mkdir()
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
-    whole = "1234e567" + "ab" * 28
+    snapshot_id = "1234e567" + "ab" * 28
     fake_program(
-        programs, "restic", f"""echo '[{{"id": "{whole}", "time": "2026-12-01T10:00:00Z", "hostname": "ha"}}]'"""
+        programs, "restic", f"""echo '[{{"id": "{snapshot_id}", "time": "2026-12-01T10:00:00Z", "hostname": "ha"}}]'"""
     )
     name = repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha")
     assert name == "1234e567a"
     assert restore.select_restore_point(repository.list_restore_points("ha"), name).id == name
     fake_program(programs, "restic", "exit 1")
-    assert repository.find_restore_point_id({"snapshot_id": whole}, "ha") == "1234e567a"
+    assert repository.find_restore_point_id({"snapshot_id": snapshot_id}, "ha") == "1234e567a"
     assert repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha") == "1234e567"
 
 
 @pytest.mark.usefixtures("environment")
-def test_progress_is_not_gathered(tmp_path, monkeypatch):
+def test_restic_progress_output_is_throttled(tmp_path, monkeypatch):
     programs = tmp_path / "bin"
     programs.mkdir()
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
@@ -87,8 +87,8 @@ def test_progress_is_not_gathered(tmp_path, monkeypatch):
     assert 0 < float(repository.run_restic("backup")) < 0.1
 
 
-@PRESENT
-@pytest.mark.usefixtures("made")
+@NEEDS_RESTIC
+@pytest.mark.usefixtures("initialized_repository")
 def test_the_last_restore_point_before_an_unverified_recovery_outlives_pruning(tmp_path):
     folder = tmp_path / "point"
     folder.mkdir()

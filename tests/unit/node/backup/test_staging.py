@@ -1,4 +1,4 @@
-"""rsync's code 24, which says that files went while it copied."""
+"""rsync's exit code 24, which means that files vanished during the copy."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from webha_node.backup.repository import BackupError
 from webha_node.backup.staging import run_rsync
 
 
-def test_files_may_vanish_from_a_live_volume_and_from_no_restore_point(tmp_path, monkeypatch):
+def test_rsync_tolerates_vanished_files_on_the_live_volume_but_not_during_a_restore(tmp_path, monkeypatch):
     (tmp_path / "rsync").write_text("#!/bin/sh\necho vanished >&2\nexit 24\n")
     (tmp_path / "rsync").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")

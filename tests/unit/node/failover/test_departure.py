@@ -1,4 +1,4 @@
-"""The address leaves before the database stops in order."""
+"""The VIP moves to another node before a clean stop of the database."""
 
 import os
 from types import SimpleNamespace
@@ -13,41 +13,43 @@ VIP = "10.0.0.250"
 
 
 @pytest.fixture
-def departing(tmp_path, monkeypatch, capsys):
-    """Run it where the address stays for ``looks`` looks; what was told to Pacemaker, and what was said."""
+def run_departure(tmp_path, monkeypatch, capsys):
+    """Run the departure with a VIP that stays for ``checks`` checks. Return the attribute updates and the output."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     monkeypatch.setattr(departure, "HANDOVER_TIMEOUT_SECONDS", 0.3)
 
-    def run(looks, other=1000, grace=0):
+    def run(checks, peer_score=1000, grace=0):
         rows = "".join(
             f'name="webha-ready" host="{host}" value="{value}"\\n'
-            for host, value in (("nodoha", 1000), ("nodoha2", other))
+            for host, value in (("nodoha", 1000), ("nodoha2", peer_score))
         )
         fake_program(
             tmp_path, "attrd_updater", f"case $* in *-Q*) printf '{rows}';; *) echo \"$*\" >> {tmp_path}/told;; esac"
         )
-        left = iter([True] * looks)
-        monkeypatch.setattr(vip, "is_vip_local", lambda vip: vip == VIP and next(left, False))
+        answers = iter([True] * checks)
+        monkeypatch.setattr(vip, "is_vip_local", lambda vip: vip == VIP and next(answers, False))
         departure.main(departure.Values("nodoha", VIP, grace))
-        told = tmp_path / "told"
-        return told.read_text() if told.exists() else "", capsys.readouterr().out
+        updates = tmp_path / "told"
+        return updates.read_text() if updates.exists() else "", capsys.readouterr().out
 
     return run
 
 
-def test_an_address_that_is_elsewhere_is_no_work(departing):
-    assert departing(0) == ("", "")
+def test_database_stop_skips_the_vip_handover_on_a_passive_node(run_departure):
+    assert run_departure(0) == ("", "")
 
 
-def test_an_address_that_is_here_is_made_to_leave_and_waited_for(departing):
-    told, said = departing(3)
-    assert told == " ".join(vip.ZERO_SCORE_COMMAND[1:]) + "\n"
-    assert said == ""
+def test_database_stop_on_the_active_node_sets_the_readiness_score_to_zero_to_move_the_vip(run_departure):
+    updates, output = run_departure(3)
+    assert updates == " ".join(vip.ZERO_SCORE_COMMAND[1:]) + "\n"
+    assert output == ""
 
 
-@pytest.mark.parametrize(("looks", "waited"), [(3, 45), (0, 0)], ids=["active", "passive"])
-def test_the_active_node_stays_passive_and_serves_for_the_balancers_grace_time(departing, monkeypatch, looks, waited):
+@pytest.mark.parametrize(("checks", "waited"), [(3, 45), (0, 0)], ids=["active", "passive"])
+def test_database_stop_waits_for_the_load_balancer_grace_time_only_on_the_active_node(
+    run_departure, monkeypatch, checks, waited
+):
     clock = SimpleNamespace(now=0.0)
 
     def sleep(seconds):
@@ -55,42 +57,42 @@ def test_the_active_node_stays_passive_and_serves_for_the_balancers_grace_time(d
         assert vip.is_handover_requested()
 
     monkeypatch.setattr(vip, "time", SimpleNamespace(monotonic=lambda: clock.now, sleep=sleep))
-    departing(looks, grace=45)
+    run_departure(checks, grace=45)
     assert clock.now == waited
 
 
-def test_one_that_nobody_takes_is_said_and_does_not_keep_the_database_from_stopping(departing):
-    assert "no other node took it over" in departing(1000)[1]
+def test_database_stop_continues_with_a_warning_if_no_node_takes_over_the_vip(run_departure):
+    assert "no other node took it over" in run_departure(1000)[1]
 
 
-@pytest.mark.parametrize("other", [500, 250, 0, "unknown"])
-def test_it_stays_where_no_other_node_is_worth_more_than_this_one_will_be(departing, other):
-    assert departing(1000, other) == ("", "")
+@pytest.mark.parametrize("peer_score", [500, 250, 0, "unknown"])
+def test_database_stop_keeps_the_vip_if_no_other_node_would_have_a_higher_score(run_departure, peer_score):
+    assert run_departure(1000, peer_score) == ("", "")
 
 
-def test_in_maintenance_mode_nothing_moves(departing, monkeypatch):
+def test_database_stop_does_not_move_the_vip_in_maintenance_mode(run_departure, monkeypatch):
     monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
-    assert departing(1000) == ("", "")
+    assert run_departure(1000) == ("", "")
 
 
 @pytest.fixture
-def note(tmp_path, monkeypatch):
+def marker(tmp_path, monkeypatch):
     monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", tmp_path / "run/leaving")
     return vip.HANDOVER_MARKER_PATH
 
 
-def test_readiness_does_not_call_back_what_was_asked_to_leave_just_now(note, monkeypatch):
+def test_vip_handover_request_holds_for_a_limited_time_and_then_expires(marker, monkeypatch):
     assert not vip.is_handover_requested()
     assert vip.prepare_handover_command() == vip.ZERO_SCORE_COMMAND
     assert vip.is_handover_requested()
     now = vip.time.monotonic()
     monkeypatch.setattr(vip.time, "monotonic", lambda: now + vip.HANDOVER_HOLD_SECONDS + 1)
     assert not vip.is_handover_requested()
-    assert note.exists()
+    assert marker.exists()
 
 
 @pytest.mark.parametrize("text", ["", "soon", "1e999", "-1", "nan"])
-def test_a_note_that_is_none_of_ours_holds_nothing_back(note, text):
-    note.parent.mkdir()
-    note.write_text(text)
+def test_invalid_marker_file_does_not_count_as_a_vip_handover_request(marker, text):
+    marker.parent.mkdir()
+    marker.write_text(text)
     assert not vip.is_handover_requested()

@@ -1,4 +1,4 @@
-"""When silence of the cluster's daemons is a person's doing: a detach in maintenance mode, and never a crash."""
+"""Tell a deliberate stop of Corosync in maintenance mode (a detach) from a crash."""
 
 import os
 
@@ -11,48 +11,46 @@ from webha_node.system import maintenance, reachability
 NODES = {"nodoha": "10.0.0.133", "nodoha2": "10.0.0.134", "nodoha3": "10.0.0.135"}
 VIP = "10.0.0.250"
 PEERS = {"nodoha2", "nodoha3"}
-STOPPED, RUNS = "ActiveState=inactive\nResult=success", "ActiveState=active\nResult=success"
+STOPPED, RUNNING = "ActiveState=inactive\nResult=success", "ActiveState=active\nResult=success"
 KILLED = "ActiveState=failed\nResult=signal"
 
 
-def cib(*sets):
+def build_cib(*sets):
     return "<cib><configuration><crm_config>" + "".join(sets) + "</crm_config></configuration></cib>"
 
 
-def property_set(value, name="maintenance-mode", rule=""):
+def build_property_set(value, name="maintenance-mode", rule=""):
     return f'<cluster_property_set id="a">{rule}<nvpair id="b" name="{name}" value="{value}"/></cluster_property_set>'
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch):
-    """A node's detach in a world of the test's: what systemd says, the CIB on disk, whom it reaches, who answers for
-    the address.
-    """
+def configure_node(tmp_path, monkeypatch):
+    """Return a function that sets Corosync's unit state, the CIB, the unreachable nodes and arping's exit code."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(detach, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     fake_program(tmp_path, "ip", f"echo '2: eth0    inet {VIP}/24 scope global secondary eth0'")
-    world = {"away": set(), "conflict": 0, "corosync": STOPPED}
-    monkeypatch.setattr(reachability, "is_reachable", lambda address: address not in world["away"])
+    state = {"away": set(), "conflict": 0, "corosync": STOPPED}
+    monkeypatch.setattr(reachability, "is_reachable", lambda address: address not in state["away"])
 
-    def put(**changes):
-        world.update(changes)
-        fake_program(tmp_path, "systemctl", f"printf '{world['corosync']}\\n'")
-        fake_program(tmp_path, "arping", f"exit {world['conflict']}")
-        maintenance.CIB_PATH.write_text(world.get("cib", cib(property_set("true"))))
+    def configure(**changes):
+        state.update(changes)
+        fake_program(tmp_path, "systemctl", f"printf '{state['corosync']}\\n'")
+        fake_program(tmp_path, "arping", f"exit {state['conflict']}")
+        maintenance.CIB_PATH.write_text(state.get("cib", build_cib(build_property_set("true"))))
 
-    put()
-    return put
+    configure()
+    return configure
 
 
-def detached():
+def build_tracker():
     return detach.DetachTracker("nodoha", NODES, VIP)
 
 
 @pytest.mark.parametrize("state", ["inactive", "deactivating"])
-def test_daemons_stopped_in_order_in_maintenance_mode_are_a_detach(node, state, capsys):
-    node(corosync=f"ActiveState={state}\nResult=success")
-    assert detached().is_safely_detached(PEERS, set())
+def test_clean_corosync_stop_in_maintenance_mode_counts_as_a_safe_detach(configure_node, state, capsys):
+    configure_node(corosync=f"ActiveState={state}\nResult=success")
+    assert build_tracker().is_safely_detached(PEERS, set())
     assert "detached in maintenance mode" in capsys.readouterr().out
 
 
@@ -67,109 +65,113 @@ def test_daemons_stopped_in_order_in_maintenance_mode_are_a_detach(node, state, 
         "",
     ],
 )
-def test_a_crash_is_no_detach_in_maintenance_mode_either(node, state):
-    node(corosync=state)
-    assert not detached().is_safely_detached(PEERS, set())
+def test_corosync_crash_is_not_a_safe_detach_even_in_maintenance_mode(configure_node, state):
+    configure_node(corosync=state)
+    assert not build_tracker().is_safely_detached(PEERS, set())
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        cib(),
-        cib(property_set("false")),
-        cib(property_set("true", rule="<rule/>")),
-        cib(property_set("true"), property_set("false")),
-        cib(property_set("true", name="maintenance")),
+        build_cib(),
+        build_cib(build_property_set("false")),
+        build_cib(build_property_set("true", rule="<rule/>")),
+        build_cib(build_property_set("true"), build_property_set("false")),
+        build_cib(build_property_set("true", name="maintenance")),
         "<cib><configuration>",
         "",
     ],
 )
-def test_without_maintenance_mode_nothing_is_excused(node, text):
-    node(cib=text)
-    assert not detached().is_safely_detached(PEERS, PEERS)
+def test_stopped_corosync_is_not_a_safe_detach_without_maintenance_mode(configure_node, text):
+    configure_node(cib=text)
+    assert not build_tracker().is_safely_detached(PEERS, PEERS)
 
 
 @pytest.mark.parametrize("value", ["true", "TRUE", "on", "yes", "y", "1"])
-def test_maintenance_mode_is_what_pacemaker_takes_for_it(node, value):
-    node(cib=cib(property_set(value)))
+def test_maintenance_mode_accepts_the_same_true_values_as_pacemaker(configure_node, value):
+    configure_node(cib=build_cib(build_property_set(value)))
     assert maintenance.is_enabled()
 
 
-def test_a_configuration_that_is_not_there_is_none(node):
-    node()
+def test_maintenance_mode_is_off_if_the_cib_file_is_missing(configure_node):
+    configure_node()
     maintenance.CIB_PATH.unlink()
     assert not maintenance.is_enabled()
 
 
 @pytest.mark.parametrize(
-    ("missing", "departed", "excused"),
+    ("missing", "departed", "is_detached"),
     [
-        (PEERS, PEERS, True),  # all others were stopped in order before this one
+        (PEERS, PEERS, True),  # all others were stopped cleanly before this one
         (PEERS, {"nodoha2"}, False),  # one was lost
         (PEERS, set(), False),  # a cut network, or a corosync that hangs
-        (set(), PEERS, False),  # all are there, and yet no quorate corosync is heard
+        (set(), PEERS, False),  # no node is missing, but Corosync reports no quorum
     ],
 )
-def test_where_corosync_runs_only_those_who_left_in_order_may_be_missing(node, missing, departed, excused):
-    node(corosync=RUNS)
-    assert detached().is_safely_detached(missing, departed) is excused
+def test_node_with_running_corosync_is_safely_detached_only_if_all_missing_nodes_left_cleanly(
+    configure_node, missing, departed, is_detached
+):
+    configure_node(corosync=RUNNING)
+    assert build_tracker().is_safely_detached(missing, departed) is is_detached
 
 
-def test_a_corosync_that_was_stopped_in_order_and_runs_again_is_excused_until_there_is_a_majority(node):
-    node(corosync=RUNS)
-    assert not detached().is_safely_detached(PEERS, set())
+def test_corosync_restarted_after_a_clean_stop_stays_safely_detached_until_quorum_returns(configure_node):
+    configure_node(corosync=RUNNING)
+    assert not build_tracker().is_safely_detached(PEERS, set())
     detach.COROSYNC_RESULT_PATH.write_text("success\n")
-    assert detached().is_safely_detached(PEERS, set()), (
-        "also by a guard that starts anew, and that never saw it stopped"
+    assert build_tracker().is_safely_detached(PEERS, set()), (
+        "also for a restarted guard that never saw Corosync stopped"
     )
-    detach.COROSYNC_RESULT_PATH.unlink()  # as the guard does when it hears of a majority
-    assert not detached().is_safely_detached(PEERS, set())
+    detach.COROSYNC_RESULT_PATH.unlink()  # as the guard does when quorum returns
+    assert not build_tracker().is_safely_detached(PEERS, set())
 
 
 @pytest.mark.parametrize("result", ["signal", "core-dump", "timeout", "watchdog", "exit-code", ""])
-def test_a_corosync_that_runs_again_after_a_crash_is_not_excused(node, result):
-    node(corosync=RUNS)
+def test_corosync_restarted_after_a_crash_is_not_a_safe_detach(configure_node, result):
+    configure_node(corosync=RUNNING)
     detach.COROSYNC_RESULT_PATH.write_text(f"{result}\n")
-    assert not detached().is_safely_detached(PEERS, set())
+    assert not build_tracker().is_safely_detached(PEERS, set())
 
 
-@pytest.mark.usefixtures("node")
-def test_its_begin_and_its_end_are_said_once(capsys):
-    one = detached()
+@pytest.mark.usefixtures("configure_node")
+def test_start_and_end_of_a_maintenance_detach_are_each_logged_once(capsys):
+    tracker = build_tracker()
     for _ in range(3):
-        assert one.is_safely_detached(PEERS, set())
+        assert tracker.is_safely_detached(PEERS, set())
     assert capsys.readouterr().out.count("detached in maintenance mode") == 1
-    one.end_detach()
-    one.end_detach()
+    tracker.end_detach()
+    tracker.end_detach()
     assert capsys.readouterr().out.count("no longer detached") == 1
 
 
-@pytest.mark.parametrize(("away", "excused"), [({"10.0.0.134"}, True), ({"10.0.0.134", "10.0.0.135"}, False)])
-def test_a_node_that_does_not_reach_a_majority_lets_go(node, away, excused):
-    node(away=away)
-    assert detached().is_safely_detached(PEERS, set()) is excused
+@pytest.mark.parametrize(
+    ("unreachable", "is_detached"), [({"10.0.0.134"}, True), ({"10.0.0.134", "10.0.0.135"}, False)]
+)
+def test_node_is_safely_detached_only_while_it_reaches_a_majority_of_nodes(configure_node, unreachable, is_detached):
+    configure_node(away=unreachable)
+    assert build_tracker().is_safely_detached(PEERS, set()) is is_detached
 
 
 @pytest.mark.parametrize("conflict", [1, 2, 127])
-def test_somebody_who_answers_for_the_address_or_cannot_be_asked_for_ends_it(node, conflict):
-    node(conflict=conflict)
-    assert not detached().is_safely_detached(PEERS, set())
-    node(conflict=0)
-    assert detached().is_safely_detached(PEERS, set())
+def test_node_is_not_safely_detached_if_another_host_answers_for_the_vip_or_arping_fails(configure_node, conflict):
+    configure_node(conflict=conflict)
+    assert not build_tracker().is_safely_detached(PEERS, set())
+    configure_node(conflict=0)
+    assert build_tracker().is_safely_detached(PEERS, set())
 
 
-def test_without_an_excuse_the_address_stays_a_second_longer_and_calm_begins_anew(node, monkeypatch):
+def test_vip_is_kept_for_a_resettable_one_second_grace_period_without_a_safe_detach(configure_node, monkeypatch):
     clock = [100.0]
     monkeypatch.setattr(detach.time, "monotonic", lambda: clock[0])
-    node(corosync=KILLED)
-    one = detached()
-    for now, kept in ((100.0, True), (100.9, True), (101.1, False), (102.0, False)):
+    configure_node(corosync=KILLED)
+    tracker = build_tracker()
+    for now, is_kept in ((100.0, True), (100.9, True), (101.1, False), (102.0, False)):
         clock[0] = now
-        assert one.can_keep_vip(PEERS, set()) is kept
-    one.reset_grace_period(has_quorum=False)
-    assert one.can_keep_vip(PEERS, set())
-    node(corosync=STOPPED)
-    assert one.can_keep_vip(PEERS, set())
-    assert one.detached
-    one.reset_grace_period(has_quorum=True)
-    assert not one.detached
+        assert tracker.can_keep_vip(PEERS, set()) is is_kept
+    tracker.reset_grace_period(has_quorum=False)
+    assert tracker.can_keep_vip(PEERS, set())
+    configure_node(corosync=STOPPED)
+    assert tracker.can_keep_vip(PEERS, set())
+    assert tracker.detached
+    tracker.reset_grace_period(has_quorum=True)
+    assert not tracker.detached

@@ -1,4 +1,4 @@
-"""When a node lets go of the virtual IP by itself, and that it takes nothing else off."""
+"""When the guard releases the VIP, and that it removes no other address."""
 
 import ctypes
 import os
@@ -11,17 +11,16 @@ import pytest
 
 from lab.patience import scale_timeout
 from tests.unit.stubs import fake_program
-from webha_node.failover import guard as module
-from webha_node.failover import reaper
+from webha_node.failover import guard, reaper
 from webha_node.system import votequorum
 
 VIP = "10.0.0.250"
 NODES = {"nodoha": "10.0.0.133", "nodoha2": "10.0.0.134", "nodoha3": "10.0.0.135"}
-VALUES = module.Values("nodoha", NODES, VIP, patience=1.5, detection=2.2, confirm=0.15)
+VALUES = guard.Values("nodoha", NODES, VIP, patience=1.5, detection=2.2, confirm=0.15)
 
 
 @pytest.mark.parametrize(
-    ("gap", "silence", "lost", "words"),
+    ("gap", "silence", "lost", "expected"),
     [
         (0.1, 0.1, False, None),
         (2.2, 1.5, False, None),
@@ -31,34 +30,36 @@ VALUES = module.Values("nodoha", NODES, VIP, patience=1.5, detection=2.2, confir
         (0.1, 1.6, False, "no quorum reported by Corosync for 1.6 s"),
     ],
 )
-def test_the_address_goes_for_a_standstill_a_lost_majority_or_silence(gap, silence, lost, words):
-    reason = module.find_release_reason(gap, silence, lost, VALUES)
-    assert (reason is None) is (words is None)
-    assert words is None or words in reason
+def test_vip_guard_gives_node_freeze_lost_majority_or_silent_corosync_as_the_release_reason(
+    gap, silence, lost, expected
+):
+    reason = guard.find_release_reason(gap, silence, lost, VALUES)
+    assert (reason is None) is (expected is None)
+    assert expected is None or expected in reason
 
 
-def shown(*addresses):
+def format_ip_output(*addresses):
     """`ip -4 -o address show` of a node; eth0 and eth1 in turn."""
     lines = [
-        f"{i}: eth{i % 2}    inet {one} brd 10.0.0.255 scope global eth{i % 2}\\       valid_lft forever "
+        f"{i}: eth{i % 2}    inet {address} brd 10.0.0.255 scope global eth{i % 2}\\       valid_lft forever "
         "preferred_lft forever"
-        for i, one in enumerate(addresses, 2)
+        for i, address in enumerate(addresses, 2)
     ]
     return "1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever\n" + "\n".join(lines)
 
 
 @pytest.fixture
-def programs(tmp_path, monkeypatch):
+def run_release(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    begun = []
+    processes = []
     monkeypatch.setattr(
         subprocess,
         "Popen",
-        lambda *given, real=subprocess.Popen, **named: begun.append(real(*given, **named)) or begun[-1],
+        lambda *args, real=subprocess.Popen, **kwargs: processes.append(real(*args, **kwargs)) or processes[-1],
     )
 
     def release_vip(addresses, vip=VIP, body=":"):
-        (tmp_path / "shown").write_text(shown(*addresses))
+        (tmp_path / "shown").write_text(format_ip_output(*addresses))
         for name in ("done", "told"):
             (tmp_path / name).unlink(missing_ok=True)
         (tmp_path / "done").touch()
@@ -66,18 +67,18 @@ def programs(tmp_path, monkeypatch):
             tmp_path, "ip", f'case $* in *show) cat {tmp_path}/shown ;; *) echo "$*" >> {tmp_path}/done ;; esac\n{body}'
         )
         fake_program(tmp_path, "attrd_updater", f'echo "$*" > {tmp_path}/told')
-        module.release_vip(vip, "because")
-        for one in begun:
-            one.wait(timeout=10)
-        told = tmp_path / "told"
-        return (tmp_path / "done").read_text().splitlines(), told.read_text() if told.exists() else ""
+        guard.release_vip(vip, "because")
+        for process in processes:
+            process.wait(timeout=10)
+        update_file = tmp_path / "told"
+        return (tmp_path / "done").read_text().splitlines(), update_file.read_text() if update_file.exists() else ""
 
     return release_vip
 
 
-def test_the_address_is_taken_off_its_device_with_its_prefix_and_nothing_else_is(programs, capfd):
-    done, _ = programs(["10.0.0.133/24", "10.0.0.250/24", "10.0.0.25/24"])
-    assert done == ["address del 10.0.0.250/24 dev eth1"]
+def test_releasing_the_vip_removes_only_that_address_from_its_interface(run_release, capfd):
+    commands, _ = run_release(["10.0.0.133/24", "10.0.0.250/24", "10.0.0.25/24"])
+    assert commands == ["address del 10.0.0.250/24 dev eth1"]
     assert capfd.readouterr().out == "released 10.0.0.250: because\n"
 
 
@@ -89,65 +90,66 @@ def test_the_address_is_taken_off_its_device_with_its_prefix_and_nothing_else_is
         ("10.0.0.250", []),
     ],
 )
-def test_what_only_looks_like_the_address_stays(programs, capfd, vip, addresses):
-    assert programs(addresses, vip) == ([], "")
+def test_releasing_the_vip_leaves_similar_looking_addresses_alone(run_release, capfd, vip, addresses):
+    assert run_release(addresses, vip) == ([], "")
     assert capfd.readouterr().out == ""
 
 
-def test_the_address_goes_with_the_prefix_that_somebody_gave_it(programs):
-    assert programs(["10.0.0.250/32", "10.0.0.250/24"])[0] == [
+def test_releasing_the_vip_removes_it_with_every_prefix_length_it_was_added_with(run_release):
+    assert run_release(["10.0.0.250/32", "10.0.0.250/24"])[0] == [
         "address del 10.0.0.250/32 dev eth0",
         "address del 10.0.0.250/24 dev eth1",
     ]
 
 
-def test_an_address_on_two_devices_is_taken_off_both(programs):
-    assert programs(["10.0.0.250/24", "10.0.0.250/24"])[0] == [
+def test_releasing_the_vip_removes_it_from_both_of_two_interfaces(run_release):
+    assert run_release(["10.0.0.250/24", "10.0.0.250/24"])[0] == [
         "address del 10.0.0.250/24 dev eth0",
         "address del 10.0.0.250/24 dev eth1",
     ]
 
 
-def test_pacemaker_is_told_that_this_node_is_not_ready(programs):
-    assert programs(["10.0.0.250/24"])[1] == "-n webha-ready -U 0 -d 0\n"
+def test_releasing_the_vip_sets_the_pacemaker_readiness_score_to_zero(run_release):
+    assert run_release(["10.0.0.250/24"])[1] == "-n webha-ready -U 0 -d 0\n"
 
 
-def test_a_pacemaker_that_hangs_is_not_waited_for_and_does_not_stay(tmp_path, monkeypatch):
+def test_releasing_the_vip_does_not_wait_for_a_hung_pacemaker_and_limits_the_call(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    (tmp_path / "shown").write_text(shown("10.0.0.250/24"))
+    (tmp_path / "shown").write_text(format_ip_output("10.0.0.250/24"))
     fake_program(tmp_path, "ip", f"case $* in *show) cat {tmp_path}/shown ;; esac")
     fake_program(
         tmp_path,
         "timeout",
         f'echo "$*" > {tmp_path}/told.new; mv {tmp_path}/told.new {tmp_path}/told; exec sleep {scale_timeout(3)}',
     )
-    begun = time.monotonic()
-    module.release_vip(VIP, "because")
-    assert time.monotonic() - begun < scale_timeout(2)
+    started_at = time.monotonic()
+    guard.release_vip(VIP, "because")
+    assert time.monotonic() - started_at < scale_timeout(2)
     while not (tmp_path / "told").exists():
-        assert time.monotonic() - begun < scale_timeout(10)
+        assert time.monotonic() - started_at < scale_timeout(10)
         time.sleep(0.01)
     assert (tmp_path / "told").read_text() == "-k 1 8 attrd_updater -n webha-ready -U 0 -d 0\n"
 
 
-class EnoughError(BaseException):
+class StopLoopError(BaseException):
     """Ends an endless loop."""
 
 
-class Corosync:
-    """libvotequorum of connections: each a list of answers, 1 and 0 for quorate or not; at its end the connection
-    breaks.
+class FakeCorosync:
+    """A fake libvotequorum.
+
+    Each connection is a list of answers (1 for quorate, 0 for not), and breaks after the last one.
     """
 
     def __init__(self, *connections):
         self.connections, self.answers = list(connections), []
-        self.peers, self.states = [], {}  # of each answer: the others' states by number
+        self.peers, self.states = [], {}  # for each answer: the other nodes' states by ID
         self.finished, self.number = 0, 1
 
     def votequorum_initialize(self, _handle, callbacks):
         assert callbacks is None
         if not self.connections:
-            raise EnoughError
+            raise StopLoopError
         self.answers = self.connections.pop(0)
         if self.answers is None:
             return 2  # CS_ERR_LIBRARY: corosync does not run
@@ -172,107 +174,111 @@ class Corosync:
         self.finished += 1
 
 
-def watched(monkeypatch, *connections, peers=(), number=1, departed=()):
-    """A watch of these connections: the quorum, and what was lost after each answer."""
-    quorum, seen = module.QuorumMonitor.__new__(module.QuorumMonitor), []
+def run_quorum_monitor(monkeypatch, *connections, peers=(), number=1, departed=()):
+    """Poll these connections. Return the monitor, and its ``quorum_lost`` after each answer."""
+    quorum, lost_flags = guard.QuorumMonitor.__new__(guard.QuorumMonitor), []
     quorum.last_quorate_at, quorum.quorum_lost, quorum.loss_event = 0.0, False, threading.Event()
-    library = Corosync(*connections)
+    library = FakeCorosync(*connections)
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
     quorum.values, quorum.departures = VALUES, SimpleNamespace(update_from_log=lambda: None, names=set(departed))
     library.peers, library.number = list(peers), number
     clock = iter(range(1, 1000))
-    monkeypatch.setattr(module.time, "monotonic", lambda: next(clock))
+    monkeypatch.setattr(guard.time, "monotonic", lambda: next(clock))
     monkeypatch.setattr(
-        module.time, "sleep", lambda seconds: seen.append(quorum.quorum_lost) if seconds < module.POLL_SECONDS else None
+        guard.time,
+        "sleep",
+        lambda seconds: lost_flags.append(quorum.quorum_lost) if seconds < guard.POLL_SECONDS else None,
     )
-    with pytest.raises(EnoughError):
+    with pytest.raises(StopLoopError):
         quorum._poll_forever()
     quorum.finished = library.finished
-    return quorum, seen
+    return quorum, lost_flags
 
 
-def test_a_quorate_corosync_is_heard_each_time(monkeypatch):
-    quorum, seen = watched(monkeypatch, [1, 1, 1])
-    assert seen == [False, False, False]
+def test_quorum_monitor_records_the_time_of_each_quorate_answer(monkeypatch):
+    quorum, lost_flags = run_quorum_monitor(monkeypatch, [1, 1, 1])
+    assert lost_flags == [False, False, False]
     assert quorum.last_quorate_at == 3
     assert not quorum.loss_event.is_set()
 
 
-def test_the_first_majority_makes_how_corosync_ended_old_news(monkeypatch, tmp_path):
-    monkeypatch.setattr(module, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
-    for answers, there in (([0, 0], True), ([0, 1], False)):
-        module.COROSYNC_RESULT_PATH.write_text("success")
-        watched(monkeypatch, answers)
-        assert module.COROSYNC_RESULT_PATH.exists() is there
+def test_quorum_monitor_deletes_the_record_of_the_last_corosync_exit_once_quorate(monkeypatch, tmp_path):
+    monkeypatch.setattr(guard, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
+    for answers, exists in (([0, 0], True), ([0, 1], False)):
+        guard.COROSYNC_RESULT_PATH.write_text("success")
+        run_quorum_monitor(monkeypatch, answers)
+        assert guard.COROSYNC_RESULT_PATH.exists() is exists
 
 
-def test_a_majority_that_is_gone_is_lost_at_once_until_it_is_back(monkeypatch):
-    quorum, seen = watched(monkeypatch, [1, 0, 0, 1])
-    assert seen == [False, True, True, False]
+def test_quorum_monitor_reports_lost_quorum_immediately_and_until_it_returns(monkeypatch):
+    quorum, lost_flags = run_quorum_monitor(monkeypatch, [1, 0, 0, 1])
+    assert lost_flags == [False, True, True, False]
     assert quorum.last_quorate_at == 4
     assert quorum.loss_event.is_set()
 
 
-def test_a_corosync_that_never_had_a_majority_lost_none_and_is_not_heard(monkeypatch):
-    quorum, seen = watched(monkeypatch, [0, 0, 0])
-    assert seen == [False, False, False]
+def test_quorum_monitor_reports_no_loss_if_corosync_never_had_quorum(monkeypatch):
+    quorum, lost_flags = run_quorum_monitor(monkeypatch, [0, 0, 0])
+    assert lost_flags == [False, False, False]
     assert quorum.last_quorate_at == 0
     assert not quorum.loss_event.is_set()
 
 
-def test_a_corosync_that_was_started_again_lost_nothing_by_that(monkeypatch):
-    quorum, seen = watched(monkeypatch, [1, 0], [0, 0], [0, 1, 0])
-    assert seen == [False, True, False, False, False, False, True]
-    assert quorum.quorum_lost is False  # the connection broke: silence tells from here on
+def test_quorum_monitor_does_not_treat_a_corosync_restart_as_lost_quorum(monkeypatch):
+    quorum, lost_flags = run_quorum_monitor(monkeypatch, [1, 0], [0, 0], [0, 1, 0])
+    assert lost_flags == [False, True, False, False, False, False, True]
+    assert quorum.quorum_lost is False  # the connection broke: the timeout applies from here on
     assert quorum.finished == 3
 
 
-def test_a_corosync_that_does_not_run_is_asked_again_and_never_heard(monkeypatch):
-    quorum, seen = watched(monkeypatch, None, None)
-    assert (seen, quorum.last_quorate_at, quorum.quorum_lost) == ([], 0, False)
+def test_quorum_monitor_keeps_reconnecting_while_corosync_is_not_running(monkeypatch):
+    quorum, lost_flags = run_quorum_monitor(monkeypatch, None, None)
+    assert (lost_flags, quorum.last_quorate_at, quorum.quorum_lost) == ([], 0, False)
     assert quorum.finished == 0
 
 
-ALL = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_MEMBER}
-LOST = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_DEAD}
+ALL_MEMBERS = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_MEMBER}
+ONE_LOST = {2: reaper.NODE_STATE_MEMBER, 3: reaper.NODE_STATE_DEAD}
 
 
 @pytest.mark.parametrize(
     ("quorate", "peers", "reaped"),
     [
-        ([1, 1, 1, 1], [ALL, LOST, LOST, LOST], [("nodoha3", "10.0.0.135")]),
-        ([1, 1, 0, 0], [ALL, LOST, LOST, LOST], []),  # it is this node that is lost
-        ([1, 1, 1, 1], [ALL, LOST, ALL, ALL], []),  # a member again
-        ([1, 1, 1, 1], [{2: reaper.NODE_STATE_MEMBER}, LOST, LOST, LOST], []),  # never seen as a member
+        ([1, 1, 1, 1], [ALL_MEMBERS, ONE_LOST, ONE_LOST, ONE_LOST], [("nodoha3", "10.0.0.135")]),
+        ([1, 1, 0, 0], [ALL_MEMBERS, ONE_LOST, ONE_LOST, ONE_LOST], []),  # it is this node that is lost
+        ([1, 1, 1, 1], [ALL_MEMBERS, ONE_LOST, ALL_MEMBERS, ALL_MEMBERS], []),  # a member again
+        ([1, 1, 1, 1], [{2: reaper.NODE_STATE_MEMBER}, ONE_LOST, ONE_LOST, ONE_LOST], []),  # never seen as a member
     ],
 )
-def test_the_connections_to_a_node_that_corosync_lost_are_destroyed_once(monkeypatch, quorate, peers, reaped):
-    done = []
-    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
+def test_tcp_connections_to_a_node_that_corosync_lost_are_destroyed_once(monkeypatch, quorate, peers, reaped):
+    destroyed = []
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *args: destroyed.append(args))
     before = {*threading.enumerate()}
-    watched(monkeypatch, quorate, peers=peers)
+    run_quorum_monitor(monkeypatch, quorate, peers=peers)
     for thread in {*threading.enumerate()} - before:
         thread.join(timeout=5)
-    assert done == reaped
+    assert destroyed == reaped
 
 
-def test_the_connections_to_a_node_that_left_in_order_stay(monkeypatch):
-    done = []
-    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
-    quorum, _ = watched(monkeypatch, [1, 1, 1, 1], peers=[ALL, LOST, LOST, LOST], departed={"nodoha3"})
-    assert done == []
+def test_tcp_connections_to_a_node_that_left_cleanly_are_kept(monkeypatch):
+    destroyed = []
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *args: destroyed.append(args))
+    quorum, _ = run_quorum_monitor(
+        monkeypatch, [1, 1, 1, 1], peers=[ALL_MEMBERS, ONE_LOST, ONE_LOST, ONE_LOST], departed={"nodoha3"}
+    )
+    assert destroyed == []
     assert quorum.get_missing_and_departed_nodes() == ({"nodoha3"}, {"nodoha3"})
 
 
-def test_where_corosync_numbers_the_nodes_otherwise_no_connection_is_destroyed(monkeypatch):
-    """Its file is an older one than these values: number 3 may be another node."""
-    done = []
-    monkeypatch.setattr(reaper, "destroy_connections", lambda *which: done.append(which))
-    watched(monkeypatch, [1, 1, 1, 1], peers=[ALL, LOST, LOST, LOST], number=2)
-    assert done == []
+def test_no_tcp_connection_is_destroyed_if_corosync_node_ids_differ_from_the_configured_ones(monkeypatch):
+    """Corosync's configuration is older than these values, so ID 3 may be another node."""
+    destroyed = []
+    monkeypatch.setattr(reaper, "destroy_connections", lambda *args: destroyed.append(args))
+    run_quorum_monitor(monkeypatch, [1, 1, 1, 1], peers=[ALL_MEMBERS, ONE_LOST, ONE_LOST, ONE_LOST], number=2)
+    assert destroyed == []
 
 
-def test_the_structure_is_votequorums():
+def test_votequorum_info_struct_layout_matches_the_corosync_header():
     """corosync/votequorum.h: struct votequorum_info."""
     assert (
         votequorum.VotequorumInfo.node.offset,
@@ -282,22 +288,24 @@ def test_the_structure_is_votequorums():
     assert ctypes.sizeof(votequorum.VotequorumInfo) == 292
 
 
-def test_a_watch_that_fails_ends_the_program(monkeypatch):
-    ended = []
-    quorum = module.QuorumMonitor.__new__(module.QuorumMonitor)
-    monkeypatch.setattr(module.os, "_exit", ended.append)
+def test_vip_guard_exits_if_its_quorum_monitor_crashes(monkeypatch):
+    exit_codes = []
+    quorum = guard.QuorumMonitor.__new__(guard.QuorumMonitor)
+    monkeypatch.setattr(guard.os, "_exit", exit_codes.append)
     quorum.poll_or_exit()  # it has no values
-    assert ended == [1]
+    assert exit_codes == [1]
 
 
 @pytest.mark.parametrize("body", ["exit 1", "exec sleep 9"], ids=["fails", "hangs"])
-@pytest.mark.parametrize("which", ["show", "del"])
-def test_an_ip_that_does_not_do_it_is_said_and_nothing_is_told(tmp_path, monkeypatch, capfd, body, which):
+@pytest.mark.parametrize("subcommand", ["show", "del"])
+def test_failed_or_hung_ip_command_during_vip_release_is_logged_and_pacemaker_is_not_updated(
+    tmp_path, monkeypatch, capfd, body, subcommand
+):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(module, "IP_COMMAND_TIMEOUT_SECONDS", 0.3)
-    (tmp_path / "shown").write_text(shown("10.0.0.250/24"))
-    fake_program(tmp_path, "ip", f"case $* in *{which}*) {body} ;; esac; cat {tmp_path}/shown")
+    monkeypatch.setattr(guard, "IP_COMMAND_TIMEOUT_SECONDS", 0.3)
+    (tmp_path / "shown").write_text(format_ip_output("10.0.0.250/24"))
+    fake_program(tmp_path, "ip", f"case $* in *{subcommand}*) {body} ;; esac; cat {tmp_path}/shown")
     fake_program(tmp_path, "attrd_updater", f"touch {tmp_path}/told")
-    module.release_vip(VIP, "because")
+    guard.release_vip(VIP, "because")
     assert capfd.readouterr().out.startswith("cannot release 10.0.0.250 yet: ip says ")
     assert not (tmp_path / "told").exists()

@@ -5,14 +5,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node.failover import guard as module
+from webha_node.failover import guard
 from webha_node.system import votequorum
 
-from .test_guard import VALUES, Corosync, EnoughError
+from .test_guard import VALUES, FakeCorosync, StopLoopError
 
 
-def test_the_other_nodes_are_queried_only_when_the_total_of_votes_changes(monkeypatch):
-    library, queried = Corosync([1] * 4), []
+def test_corosync_is_queried_about_other_nodes_only_when_the_vote_total_changes(monkeypatch):
+    library, queried = FakeCorosync([1] * 4), []
     both, one_lost = (
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_MEMBER},
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_DEAD},
@@ -31,19 +31,19 @@ def test_the_other_nodes_are_queried_only_when_the_total_of_votes_changes(monkey
     assert queried == [0, 2, 3, 0, 0, 2, 3, 0, 2, 3]
 
 
-def test_checks_are_slow_only_while_all_are_members_and_the_log_is_quiet(monkeypatch):
+def test_quorum_monitor_polls_slowly_only_while_all_nodes_are_members_and_the_log_is_quiet(monkeypatch):
     both, one_lost = (
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_MEMBER},
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_DEAD},
     )
-    library, sleeps = Corosync([1] * 5), []
+    library, sleeps = FakeCorosync([1] * 5), []
     library.peers, library.number = [both, both, both, both, one_lost], 1
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
-    quorum = module.QuorumMonitor(replace(VALUES, detection=8.0))
+    quorum = guard.QuorumMonitor(replace(VALUES, detection=8.0))
     quorum.departures = SimpleNamespace(update_from_log=iter([False, True, False, False, False]).__next__, names=set())
     quorum._start_connection_cleanup = lambda _: None
-    monkeypatch.setattr(module.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
-    monkeypatch.setattr(module.time, "sleep", sleeps.append)
-    with pytest.raises(EnoughError):
+    monkeypatch.setattr(guard.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
+    monkeypatch.setattr(guard.time, "sleep", sleeps.append)
+    with pytest.raises(StopLoopError):
         quorum._poll_forever()
     assert sleeps[:5] == [0.5, 0.05, 0.05, 0.5, 0.05]

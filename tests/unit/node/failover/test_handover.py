@@ -1,4 +1,4 @@
-"""What a shutdown waits for, and which processes it ends."""
+"""What a node's shutdown waits for, and which processes it stops."""
 
 import os
 from types import SimpleNamespace
@@ -11,25 +11,30 @@ from webha_node.system import commands
 
 
 @pytest.fixture
-def handed(tmp_path, monkeypatch):
-    """The handover of a node in the state ``system``, whose address is gone after ``looks``, and what it ran."""
+def run_handover(tmp_path, monkeypatch):
+    """Run the handover in the systemd state ``system``, with a VIP that stays for ``checks`` checks.
+
+    Return the commands that it ran.
+    """
 
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(handover.maintenance, "CIB_PATH", tmp_path / "cib.xml")
 
-    def program(name, body):
+    def fake_logged_program(name, body):
         fake_program(tmp_path, name, f'echo "{name} $*" >> {tmp_path}/done\n{body}')
 
-    def run(system="stopping", *, looks=0, bricks=1, clock=None, counted=True, address="10.0.0.250"):
-        def held(_vip):
-            with (tmp_path / "done").open("a") as done:
-                done.write("look\n")
-            return (tmp_path / "done").read_text().count("look") <= looks
+    def run(system="stopping", *, checks=0, bricks=1, clock=None, can_count=True, address="10.0.0.250"):
+        def is_vip_local(_vip):
+            with (tmp_path / "done").open("a") as log:
+                log.write("look\n")
+            return (tmp_path / "done").read_text().count("look") <= checks
 
-        monkeypatch.setattr(handover, "is_vip_local", held)
-        program("systemctl", f"echo {system}")
-        program("pkill", f"exit {0 if bricks else 1}")
-        program("pgrep", f"[ $(grep -c ^pgrep {tmp_path}/done) -lt {bricks} ] || exit 1" if counted else "exit 3")
+        monkeypatch.setattr(handover, "is_vip_local", is_vip_local)
+        fake_logged_program("systemctl", f"echo {system}")
+        fake_logged_program("pkill", f"exit {0 if bricks else 1}")
+        fake_logged_program(
+            "pgrep", f"[ $(grep -c ^pgrep {tmp_path}/done) -lt {bricks} ] || exit 1" if can_count else "exit 3"
+        )
         ticks = iter(range(1, 1000))
         time = SimpleNamespace(monotonic=lambda: (clock or 0) * next(ticks), sleep=lambda _: None)
         for module in (handover, commands):
@@ -40,61 +45,61 @@ def handed(tmp_path, monkeypatch):
     return run
 
 
-def ran(commands, *names):
+def filter_commands(commands, *names):
     return [line for line in commands if line.split()[0] in names]
 
 
 @pytest.mark.parametrize(("system", "programs"), [("stopping", ["grace", "pkill"]), ("running", [])])
-def test_behind_a_load_balancer_a_shutdown_hands_over_before_a_brick_ends(
-    handed, monkeypatch, tmp_path, system, programs
+def test_shutdown_behind_a_load_balancer_hands_over_traffic_before_stopping_the_brick(
+    run_handover, monkeypatch, tmp_path, system, programs
 ):
     fake_program(tmp_path, "grace", f"echo grace $1 >> {tmp_path}/done")
     monkeypatch.setattr(handover.departure, "main", lambda values, _: commands.run("grace", str(values.grace)))
-    lines = handed(system, looks=100, address=handover.MARKER_ADDRESS)
-    assert [line.split()[0] for line in ran(lines, "grace", "pkill")] == programs
-    assert len(ran(lines, "look")) == 1, "Pacemaker still runs, so nothing moves by itself"
+    lines = run_handover(system, checks=100, address=handover.MARKER_ADDRESS)
+    assert [line.split()[0] for line in filter_commands(lines, "grace", "pkill")] == programs
+    assert len(filter_commands(lines, "look")) == 1, "Pacemaker still runs, so nothing moves by itself"
 
 
-def test_a_shutdown_waits_until_the_address_is_gone_before_a_brick_ends(handed):
-    commands = handed(looks=3)
+def test_shutdown_waits_for_the_vip_to_move_before_stopping_the_brick(run_handover):
+    commands = run_handover(checks=3)
     assert [line.split()[0] for line in commands] == ["look"] * 4 + ["systemctl", "pkill", "pgrep"]
-    assert ran(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
+    assert filter_commands(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
 
 
-def test_in_maintenance_mode_nothing_moves_and_nothing_is_waited_for(handed, monkeypatch):
+def test_shutdown_in_maintenance_mode_does_not_wait_for_the_vip_to_move(run_handover, monkeypatch):
     monkeypatch.setattr(handover.maintenance, "is_enabled", lambda: True)
-    commands = handed(looks=3)
-    assert len(ran(commands, "look")) == 1
-    assert ran(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
+    commands = run_handover(checks=3)
+    assert len(filter_commands(commands, "look")) == 1
+    assert filter_commands(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
 
 
 @pytest.mark.parametrize("system", ["running", "degraded", "starting", "maintenance", ""])
-def test_where_only_the_unit_is_stopped_no_brick_ends(handed, system):
-    commands = handed(system, looks=2)
-    assert len(ran(commands, "look")) == 3
-    assert ran(commands, "pkill", "pgrep") == []
+def test_stopping_the_handover_unit_without_a_shutdown_leaves_the_brick_running(run_handover, system):
+    commands = run_handover(system, checks=2)
+    assert len(filter_commands(commands, "look")) == 3
+    assert filter_commands(commands, "pkill", "pgrep") == []
 
 
-def test_an_address_that_stays_is_waited_for_a_minute_at_most(handed):
-    commands = handed(looks=99, clock=10)
-    assert len(ran(commands, "look")) == 6
-    assert ran(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
+def test_shutdown_waits_at_most_a_minute_for_the_vip_to_move(run_handover):
+    commands = run_handover(checks=99, clock=10)
+    assert len(filter_commands(commands, "look")) == 6
+    assert filter_commands(commands, "pkill") == ["pkill -TERM -x glusterfsd"]
 
 
-def test_a_node_without_a_brick_is_done_at_once(handed):
-    assert ran(handed(bricks=0), "pkill", "pgrep") == ["pkill -TERM -x glusterfsd"]
+def test_shutdown_does_not_wait_for_brick_processes_if_none_is_running(run_handover):
+    assert filter_commands(run_handover(bricks=0), "pkill", "pgrep") == ["pkill -TERM -x glusterfsd"]
 
 
-def test_a_brick_that_does_not_end_is_ended(handed):
-    commands = ran(handed(bricks=99), "pkill", "pgrep")
+def test_shutdown_kills_a_brick_process_that_ignores_sigterm(run_handover):
+    commands = filter_commands(run_handover(bricks=99), "pkill", "pgrep")
     assert commands[0] == "pkill -TERM -x glusterfsd"
     assert commands[-1] == "pkill -KILL -x glusterfsd"
     assert len(commands) == 12
 
 
-def test_a_brick_that_ends_late_is_not_killed(handed):
-    assert ran(handed(bricks=4), "pkill") == ["pkill -TERM -x glusterfsd"]
+def test_shutdown_does_not_kill_a_brick_process_that_exits_slowly(run_handover):
+    assert filter_commands(run_handover(bricks=4), "pkill") == ["pkill -TERM -x glusterfsd"]
 
 
-def test_processes_that_cannot_be_counted_are_not_gone(handed):
-    assert ran(handed(bricks=99, counted=False), "pkill")[-1] == "pkill -KILL -x glusterfsd"
+def test_shutdown_kills_brick_processes_if_pgrep_cannot_confirm_that_they_exited(run_handover):
+    assert filter_commands(run_handover(bricks=99, can_count=False), "pkill")[-1] == "pkill -KILL -x glusterfsd"

@@ -1,4 +1,4 @@
-"""Whether a node could serve the site: what is believed of each thing, and what each look finds."""
+"""Whether a node can serve the site: the individual checks, their confirmation, and the resulting score."""
 
 import contextlib
 import os
@@ -9,90 +9,90 @@ from types import SimpleNamespace
 import pytest
 
 from tests.unit.stubs import fake_program
-from webha_node.failover import ready as module
+from webha_node.failover import ready
 
 
-def ready(root="/var/www/html/drupal", health_port=8081, interval=1, patience=8):
-    return module.ReadinessChecks(module.Values(socket.gethostname(), 3, str(root), health_port, interval, patience))
+def build_checks(root="/var/www/html/drupal", health_port=8081, interval=1, patience=8):
+    return ready.ReadinessChecks(ready.Values(socket.gethostname(), 3, str(root), health_port, interval, patience))
 
 
-SCRIPT = ready()
-BAD = "galera: Primary, Donor/Desynced, ON"
+CHECKS = build_checks()
+PROBLEM = "galera: Primary, Donor/Desynced, ON"
 
 
-def opinion(*looks, confirm=2):
-    """An opinion after looks (began, ended, problem); a patience of 8 s."""
-    made = module.CheckStatus(timeout=8, confirm=confirm)
-    for began, ended, problem in looks:
-        made.record_start(began)
-        made.record_result(ended, problem)
-    return made
+def build_status(*results, confirm=2):
+    """Return a check's status after ``results`` (start, end, problem), with a timeout of 8 s."""
+    status = ready.CheckStatus(timeout=8, confirm=confirm)
+    for started_at, ended_at, problem in results:
+        status.record_start(started_at)
+        status.record_result(ended_at, problem)
+    return status
 
 
-GOOD = ((0, 1, None), (2, 3, None))
-WELL, ILL = (4, 5, None), (4, 5, BAD)
+TWO_PASSES = ((0, 1, None), (2, 3, None))
+PASSED, FAILED = (4, 5, None), (4, 5, PROBLEM)
 
 
-def test_nothing_is_believed_before_two_looks_agree():
-    assert opinion().is_healthy(0) is None
-    assert [opinion((0, 1, problem)).is_healthy(1) for problem in (None, BAD)] == [None, None]
-    assert opinion((0, 1, None), (2, 3, BAD), (4, 5, None)).is_healthy(5) is None
+def test_readiness_check_is_undecided_until_two_consecutive_results_agree():
+    assert build_status().is_healthy(0) is None
+    assert [build_status((0, 1, problem)).is_healthy(1) for problem in (None, PROBLEM)] == [None, None]
+    assert build_status((0, 1, None), (2, 3, PROBLEM), (4, 5, None)).is_healthy(5) is None
 
 
-def test_two_good_looks_are_good_and_two_bad_ones_are_bad_from_the_start():
-    assert opinion(*GOOD).is_healthy(3) is True
-    bad = opinion(ILL, ILL)
-    assert bad.is_healthy(5) is False
-    assert bad.problem == BAD
+def test_first_two_matching_results_decide_a_readiness_check():
+    assert build_status(*TWO_PASSES).is_healthy(3) is True
+    status = build_status(FAILED, FAILED)
+    assert status.is_healthy(5) is False
+    assert status.problem == PROBLEM
 
 
-def test_one_bad_look_moves_nothing_and_a_second_one_does():
-    assert (opinion(*GOOD, ILL).is_healthy(5), opinion(*GOOD, ILL).problem) == (True, None)
-    assert opinion(*GOOD, ILL, ILL).is_healthy(5) is False
+def test_readiness_check_tolerates_one_failure_but_not_two():
+    assert (build_status(*TWO_PASSES, FAILED).is_healthy(5), build_status(*TWO_PASSES, FAILED).problem) == (True, None)
+    assert build_status(*TWO_PASSES, FAILED, FAILED).is_healthy(5) is False
 
 
-def test_bad_looks_count_only_in_a_row():
-    assert opinion(*GOOD, ILL, WELL, ILL).is_healthy(5) is True
-    assert opinion(*GOOD, ILL, WELL, ILL, ILL).is_healthy(5) is False
+def test_readiness_check_counts_only_consecutive_failures():
+    assert build_status(*TWO_PASSES, FAILED, PASSED, FAILED).is_healthy(5) is True
+    assert build_status(*TWO_PASSES, FAILED, PASSED, FAILED, FAILED).is_healthy(5) is False
 
 
-def test_two_good_looks_bring_it_back_and_one_does_not():
-    assert opinion(ILL, ILL, WELL).is_healthy(5) is False
-    assert opinion(ILL, ILL, WELL, ILL, WELL).is_healthy(5) is False
-    back = opinion(ILL, ILL, WELL, WELL)
-    assert (back.is_healthy(5), back.problem) == (True, None)
+def test_failed_readiness_check_recovers_after_two_consecutive_passes():
+    assert build_status(FAILED, FAILED, PASSED).is_healthy(5) is False
+    assert build_status(FAILED, FAILED, PASSED, FAILED, PASSED).is_healthy(5) is False
+    status = build_status(FAILED, FAILED, PASSED, PASSED)
+    assert (status.is_healthy(5), status.problem) == (True, None)
 
 
-def test_one_slow_look_that_ended_well_moves_nothing():
+def test_slow_but_successful_readiness_check_does_not_change_the_health_state():
     slow = (4, 13, None)
-    assert opinion(*GOOD, slow).is_healthy(14) is True
-    assert opinion((0, 1, None), slow).is_healthy(14) is None
-    assert opinion(ILL, ILL, WELL, slow).is_healthy(14) is False
-    assert opinion(*GOOD, slow, slow, slow).is_healthy(14) is True
+    assert build_status(*TWO_PASSES, slow).is_healthy(14) is True
+    assert build_status((0, 1, None), slow).is_healthy(14) is None
+    assert build_status(FAILED, FAILED, PASSED, slow).is_healthy(14) is False
+    assert build_status(*TWO_PASSES, slow, slow, slow).is_healthy(14) is True
 
 
-def test_a_look_under_way_for_longer_than_patience_is_bad_and_says_since_when():
-    waits = opinion(*GOOD)
-    waits.record_start(10)
-    assert waits.is_healthy(18) is True
-    assert waits.is_healthy(19) is False
-    assert waits.problem == "no answer since 9 s"
+def test_readiness_check_running_past_its_timeout_fails_and_reports_the_duration():
+    status = build_status(*TWO_PASSES)
+    status.record_start(10)
+    assert status.is_healthy(18) is True
+    assert status.is_healthy(19) is False
+    assert status.problem == "no answer since 9 s"
 
 
-def test_after_such_a_look_two_good_ones_are_needed():
-    waits = opinion(*GOOD)
-    waits.record_start(10)
-    waits.is_healthy(19)
-    waits.record_result(20, None)
-    assert waits.is_healthy(20) is False
-    for began, known in ((21, False), (23, True)):
-        waits.record_start(began)
-        waits.record_result(began + 1, None)
-        assert waits.is_healthy(began + 1) is known
+def test_timed_out_readiness_check_needs_two_passes_to_recover():
+    status = build_status(*TWO_PASSES)
+    status.record_start(10)
+    status.is_healthy(19)
+    status.record_result(20, None)
+    assert status.is_healthy(20) is False
+    for started_at, is_healthy in ((21, False), (23, True)):
+        status.record_start(started_at)
+        status.record_result(started_at + 1, None)
+        assert status.is_healthy(started_at + 1) is is_healthy
 
 
 @pytest.mark.parametrize(
-    ("serving", "room", "value"),
+    ("serving", "has_space", "value"),
     [
         ([True, True, True], True, 1000),
         ([True, True, True], False, 750),
@@ -105,138 +105,143 @@ def test_after_such_a_look_two_good_ones_are_needed():
         ([True, True, True], None, None),
     ],
 )
-def test_the_score_is_whole_or_by_parts_or_not_known_yet(serving, room, value):
-    assert module.compute_score(serving, room) == value
+def test_readiness_score_is_full_partial_or_unknown_depending_on_the_checks(serving, has_space, value):
+    assert ready.compute_score(serving, has_space) == value
 
 
-def test_a_node_that_lacks_one_thing_is_worth_less_than_ready_by_more_than_the_stickiness():
-    assert module.compute_score([True] * 3, True) - module.compute_score([True] * 3, False) > 100
+def test_low_disk_space_lowers_the_readiness_score_by_more_than_the_vip_stickiness():
+    assert ready.compute_score([True] * 3, True) - ready.compute_score([True] * 3, False) > 100
 
 
 @pytest.mark.parametrize(("free", "problem"), [(200, None), (199, "199 MB free in /var/lib/mysql, but 200 are needed")])
-def test_a_database_without_room_is_no_place_for_the_address(monkeypatch, free, problem):
+def test_readiness_check_fails_below_200_mb_free_in_the_database_directory(monkeypatch, free, problem):
     disk = SimpleNamespace(f_bavail=free * 1_000_000 // 500, f_frsize=500, f_bfree=10**9)
-    monkeypatch.setattr(module.os, "statvfs", {"/var/lib/mysql": disk}.get)
+    monkeypatch.setattr(ready.os, "statvfs", {"/var/lib/mysql": disk}.get)
     if problem is None:
-        SCRIPT.check_free_space()
+        CHECKS.check_free_space()
     else:
-        with pytest.raises(module.CheckFailedError) as broken:
-            SCRIPT.check_free_space()
-        assert str(broken.value) == problem
+        with pytest.raises(ready.CheckFailedError) as failure:
+            CHECKS.check_free_space()
+        assert str(failure.value) == problem
 
 
 @pytest.fixture
 def mariadb(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
 
-    def says(body):
+    def set_reply(body):
         fake_program(tmp_path, "mariadb", f'echo "$*" > {tmp_path}/asked\n{body}')
-        return SCRIPT.check_database
+        return CHECKS.check_database
 
-    says.asked = lambda: Path(tmp_path / "asked").read_text()
-    return says
+    set_reply.read_arguments = lambda: Path(tmp_path / "asked").read_text()
+    return set_reply
 
 
-def galera(status="Primary", state="Synced", is_ready="ON"):
+def build_galera_reply(status="Primary", state="Synced", is_ready="ON"):
     lines = f"wsrep_local_state_comment\\t{state}\\nwsrep_cluster_status\\t{status}\\nwsrep_ready\\t{is_ready}\\n"
     return f"printf '{lines}'"
 
 
-def test_a_synced_member_of_the_primary_component_is_well(mariadb):
-    mariadb(galera())()
-    assert "--connect-timeout=" in mariadb.asked()
+def test_database_readiness_check_passes_on_a_synced_member_of_the_primary_component(mariadb):
+    mariadb(build_galera_reply())()
+    assert "--connect-timeout=" in mariadb.read_arguments()
 
 
 @pytest.mark.parametrize(
-    ("body", "words"),
+    ("body", "message"),
     [
-        (galera(state="Donor/Desynced"), "galera: Donor/Desynced, Primary, ON"),
-        (galera(state="Joining"), "Joining"),
-        (galera("non-Primary", "Initialized", "OFF"), "galera: Initialized, non-Primary, OFF"),
-        (galera(is_ready="OFF"), "OFF"),
+        (build_galera_reply(state="Donor/Desynced"), "galera: Donor/Desynced, Primary, ON"),
+        (build_galera_reply(state="Joining"), "Joining"),
+        (build_galera_reply("non-Primary", "Initialized", "OFF"), "galera: Initialized, non-Primary, OFF"),
+        (build_galera_reply(is_ready="OFF"), "OFF"),
         (":", "galera: "),
         ('echo first >&2; echo "ERROR 2002: Can\'t connect" >&2; exit 1', "ERROR 2002: Can't connect"),
         ("exit 1", "mariadbd does not answer"),
     ],
 )
-def test_any_other_database_is_broken_and_says_how(mariadb, body, words):
-    with pytest.raises(module.CheckFailedError) as broken:
+def test_database_readiness_check_fails_with_the_reason_if_galera_is_not_synced_or_down(mariadb, body, message):
+    with pytest.raises(ready.CheckFailedError) as failure:
         mariadb(body)()
-    assert words in str(broken.value)
+    assert message in str(failure.value)
 
 
-def counted(size):
-    return f"{galera()}; printf 'wsrep_cluster_size\\t{size}\\n'"
+def build_size_reply(size):
+    return f"{build_galera_reply()}; printf 'wsrep_cluster_size\\t{size}\\n'"
 
 
 @pytest.fixture
-def sizes(mariadb, monkeypatch):
-    """What a readiness of so many nodes says of the component at a second, after looks (second, what the database
-    answers).
-    """
+def describe_minority(mariadb, monkeypatch):
+    """Return the minority problem at the time ``at``, after ``replies`` (time, the database's reply)."""
 
-    def said(nodes, *looks, at):
+    def describe(nodes, *replies, at):
         mariadb(":")
-        script = module.ReadinessChecks(module.Values("nodoha", nodes, "/srv", 8081, interval=1, patience=8))
-        for second, body in looks:
-            monkeypatch.setattr(module.time, "monotonic", lambda second=second: second)
+        checks = ready.ReadinessChecks(ready.Values("nodoha", nodes, "/srv", 8081, interval=1, patience=8))
+        for second, body in replies:
+            monkeypatch.setattr(ready.time, "monotonic", lambda second=second: second)
             mariadb(body)
-            with contextlib.suppress(module.CheckFailedError):
-                script.check_database()
-        return script.describe_galera_minority(at)
+            with contextlib.suppress(ready.CheckFailedError):
+                checks.check_database()
+        return checks.describe_galera_minority(at)
 
-    return said
-
-
-@pytest.mark.parametrize(
-    ("size", "nodes", "few"), [(1, 3, True), (2, 3, False), (3, 3, False), (2, 4, True), (3, 4, False), (2, 5, True)]
-)
-def test_a_component_without_most_of_the_nodes_is_said_once_it_lasts(sizes, size, nodes, few):
-    assert sizes(nodes, (100, counted(size)), at=110) is None
-    expected = f"{size} of {nodes} nodes in its component" if few else None
-    assert sizes(nodes, (100, counted(size)), (105, counted(size)), at=110.1) == expected
+    return describe
 
 
 @pytest.mark.parametrize(
-    "body", [counted(2), galera(), galera("non-Primary", "Initialized", "OFF"), 'echo "ERROR 2002: no" >&2; exit 1']
+    ("size", "nodes", "is_minority"),
+    [(1, 3, True), (2, 3, False), (3, 3, False), (2, 4, True), (3, 4, False), (2, 5, True)],
 )
-def test_one_that_comes_back_and_one_that_does_not_say_are_no_minority_at_once(sizes, body):
-    assert sizes(3, (100, counted(1)), (111, body), at=111) is None
-    assert sizes(3, (100, counted(1)), (111, body), (112, counted(1)), at=113) is None
+def test_galera_minority_is_reported_only_after_it_lasts_ten_seconds(describe_minority, size, nodes, is_minority):
+    assert describe_minority(nodes, (100, build_size_reply(size)), at=110) is None
+    expected = f"{size} of {nodes} nodes in its component" if is_minority else None
+    assert describe_minority(nodes, (100, build_size_reply(size)), (105, build_size_reply(size)), at=110.1) == expected
 
 
-def test_a_minority_serves_where_nobody_is_better_and_gives_way_to_the_majority():
-    lonely, without_database = module.compute_score([True] * 3, False), module.compute_score([True, False, True], True)
-    assert without_database < lonely < module.compute_score([True] * 3, True) - 100
+@pytest.mark.parametrize(
+    "body",
+    [
+        build_size_reply(2),
+        build_galera_reply(),
+        build_galera_reply("non-Primary", "Initialized", "OFF"),
+        'echo "ERROR 2002: no" >&2; exit 1',
+    ],
+)
+def test_galera_minority_timer_resets_on_a_majority_or_an_answer_without_a_cluster_size(describe_minority, body):
+    assert describe_minority(3, (100, build_size_reply(1)), (111, body), at=111) is None
+    assert describe_minority(3, (100, build_size_reply(1)), (111, body), (112, build_size_reply(1)), at=113) is None
 
 
-class EnoughError(BaseException):
+def test_galera_minority_node_ranks_below_a_healthy_node_and_above_one_without_a_database():
+    minority, without_database = ready.compute_score([True] * 3, False), ready.compute_score([True, False, True], True)
+    assert without_database < minority < ready.compute_score([True] * 3, True) - 100
+
+
+class StopLoopError(BaseException):
     """Ends an endless loop."""
 
 
 @pytest.mark.parametrize(
     ("error", "problem"),
     [
-        (module.CheckFailedError("not mounted"), "not mounted"),
+        (ready.CheckFailedError("not mounted"), "not mounted"),
         (OSError(107, "Transport endpoint is not connected"), "Transport endpoint is not connected"),
         (ValueError("a line without a tab"), "a line without a tab"),
         (TimeoutError(), "TimeoutError"),
     ],
 )
-def test_what_a_look_raises_is_its_problem(monkeypatch, error, problem):
-    monkeypatch.setattr(module.time, "sleep", lambda _: (_ for _ in ()).throw(EnoughError))
-    ended = []
+def test_exception_in_a_readiness_check_is_recorded_as_its_problem(monkeypatch, error, problem):
+    monkeypatch.setattr(ready.time, "sleep", lambda _: (_ for _ in ()).throw(StopLoopError))
+    problems = []
 
-    def look():
+    def check():
         raise error
 
-    seen = SimpleNamespace(record_start=lambda _: None, record_result=lambda _, problem: ended.append(problem))
-    with pytest.raises(EnoughError):
-        module.run_check_forever(look, seen, 1)
-    assert problem in ended[0]
+    status = SimpleNamespace(record_start=lambda _: None, record_result=lambda _, problem: problems.append(problem))
+    with pytest.raises(StopLoopError):
+        ready.run_check_forever(check, status, 1)
+    assert problem in problems[0]
 
 
-def test_a_node_without_its_public_link_ranks_below_every_node_that_serves_at_all():
-    without_link = module.compute_score([True] * 3, True, has_link=False)
-    assert 0 < without_link < module.compute_score([True, False, False], False)
-    assert module.compute_score([True] * 3, True, has_link=None) is None
+def test_node_without_its_public_link_ranks_below_any_node_with_a_working_service():
+    without_link = ready.compute_score([True] * 3, True, has_link=False)
+    assert 0 < without_link < ready.compute_score([True, False, False], False)
+    assert ready.compute_score([True] * 3, True, has_link=None) is None

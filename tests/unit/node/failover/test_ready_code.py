@@ -1,4 +1,4 @@
-"""Whether the release that runs, where it lies on this node's own disk, is there and the web server gets to it."""
+"""The readiness check that the current release exists on the node's own disk and that Apache can read it."""
 
 import os
 import stat
@@ -11,28 +11,28 @@ from webha_node.site import layout
 
 @pytest.fixture
 def link(tmp_path, monkeypatch):
-    """Above the folder of the test all is as on a node: anybody may pass."""
-    real = os.stat
+    """Return the path of the release link. The test directory's parents appear world-searchable, as on a node."""
+    real_stat = os.stat
 
-    def passable(path, **more):
-        found = real(path, **more)
-        mode = found.st_mode if str(path).startswith(str(tmp_path / "disk")) else found.st_mode | stat.S_IXOTH
-        return os.stat_result((mode, *tuple(found)[1:]))
+    def stat_with_open_parents(path, **kwargs):
+        result = real_stat(path, **kwargs)
+        mode = result.st_mode if str(path).startswith(str(tmp_path / "disk")) else result.st_mode | stat.S_IXOTH
+        return os.stat_result((mode, *tuple(result)[1:]))
 
-    monkeypatch.setattr(ready.os, "stat", passable)
+    monkeypatch.setattr(ready.os, "stat", stat_with_open_parents)
     monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "disk")
     (tmp_path / "disk").mkdir()
     (tmp_path / "disk/www").symlink_to("/var/www/html/drupal")
     return tmp_path / ".webha-current"
 
 
-def test_code_on_the_volume_is_looked_at_with_the_volume(link):
+def test_release_readiness_check_passes_without_a_link_or_with_code_on_the_volume(link):
     ready._check_current_release(str(link))
     link.symlink_to(".webha-releases/1-a")
     ready._check_current_release(str(link))
 
 
-def test_code_on_this_nodes_disk_is_there_and_the_web_server_gets_to_it(link, tmp_path):
+def test_release_readiness_check_fails_if_local_code_is_missing_or_unreadable_for_apache(link, tmp_path):
     link.symlink_to(tmp_path / "disk/release")
     with pytest.raises(ready.CheckFailedError, match="is not on this node's disk"):
         ready._check_current_release(str(link))
@@ -43,10 +43,10 @@ def test_code_on_this_nodes_disk_is_there_and_the_web_server_gets_to_it(link, tm
         ready._check_current_release(str(link))
 
 
-@pytest.mark.parametrize("runs", [None, ".webha-releases/1-a", "disk/2-b-local/web"])
-def test_a_web_server_that_still_begins_at_another_release_is_not_ready(link, tmp_path, runs):
-    if runs:
-        link.symlink_to(tmp_path / runs if runs.startswith("disk") else runs)
+@pytest.mark.parametrize("release", [None, ".webha-releases/1-a", "disk/2-b-local/web"])
+def test_node_is_not_ready_while_apache_still_serves_another_release(link, tmp_path, release):
+    if release:
+        link.symlink_to(tmp_path / release if release.startswith("disk") else release)
     (tmp_path / "disk/2-b-local/web").mkdir(parents=True)
     ready._check_current_release(str(link))
     (tmp_path / "disk/www").unlink()

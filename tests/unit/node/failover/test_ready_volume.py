@@ -1,4 +1,4 @@
-"""Whether the volume can serve the site: mounted, read and written."""
+"""The readiness check of the volume: mounted, readable and writable."""
 
 import os
 import socket
@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node.failover import ready as module
+from webha_node.failover import ready
 from webha_node.site import layout
 
-from .test_ready import ready
+from .test_ready import build_checks
 
 
 @pytest.fixture
@@ -18,7 +18,7 @@ def mounted(tmp_path, monkeypatch):
     """The docroot's parent on another file system than the docroot, as far as stat tells."""
     root = tmp_path / "drupal"
     root.mkdir()
-    script = ready(root)
+    checks = build_checks(root)
 
     def stat(path):
         return SimpleNamespace(st_dev=1 if str(path) == str(tmp_path) else os.stat(path).st_dev)  # noqa: PTH116
@@ -26,53 +26,53 @@ def mounted(tmp_path, monkeypatch):
     monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path)
     (tmp_path / "www").symlink_to(root)
     monkeypatch.setattr(
-        module, "os", SimpleNamespace(stat=stat, readlink=os.readlink, path=os.path, fsync=os.fsync, unlink=os.unlink)
+        ready, "os", SimpleNamespace(stat=stat, readlink=os.readlink, path=os.path, fsync=os.fsync, unlink=os.unlink)
     )
-    return script, root
+    return checks, root
 
 
-def test_a_docroot_on_its_parents_file_system_is_not_mounted(tmp_path):
+def test_volume_check_fails_if_the_docroot_is_not_a_mount_point(tmp_path):
     (tmp_path / "drupal").mkdir()
-    script = ready(tmp_path / "drupal")
-    with pytest.raises(module.CheckFailedError, match=f"not mounted at {tmp_path}/drupal"):
-        script.check_volume()
+    checks = build_checks(tmp_path / "drupal")
+    with pytest.raises(ready.CheckFailedError, match=f"not mounted at {tmp_path}/drupal"):
+        checks.check_volume()
 
 
-def test_a_docroot_that_is_not_there_is_an_error(tmp_path):
+def test_volume_check_fails_if_the_docroot_is_missing(tmp_path):
     with pytest.raises(FileNotFoundError):
-        ready(tmp_path / "drupal").check_volume()
+        build_checks(tmp_path / "drupal").check_volume()
 
 
-def test_a_mounted_volume_with_a_site_is_read_and_written(mounted):
-    script, root = mounted
+def test_volume_check_writes_a_heartbeat_file_on_a_mounted_volume_with_a_site(mounted):
+    checks, root = mounted
     (root / ".webha-release").write_text("sha256:x\n")
-    script.check_volume()
+    checks.check_volume()
     written = root / f".webha-ready.{socket.gethostname()}"
     assert abs(int(written.read_text().split()[0]) - time.time()) < 5
-    assert {one.name for one in root.iterdir()} == {".webha-release", written.name}
+    assert {path.name for path in root.iterdir()} == {".webha-release", written.name}
 
 
-def test_it_is_written_once_in_a_while_only(mounted):
-    script, root = mounted
+def test_volume_check_writes_its_heartbeat_file_only_once_per_interval(mounted):
+    checks, root = mounted
     (root / ".webha-release").write_text("sha256:x\n")
-    script.check_volume()
+    checks.check_volume()
     (root / f".webha-ready.{socket.gethostname()}").unlink()
-    script.check_volume()
+    checks.check_volume()
     assert not (root / f".webha-ready.{socket.gethostname()}").exists()
-    script.last_write_at -= module.WRITE_TEST_INTERVAL_SECONDS
-    script.check_volume()
+    checks.last_write_at -= ready.WRITE_TEST_INTERVAL_SECONDS
+    checks.check_volume()
     assert (root / f".webha-ready.{socket.gethostname()}").exists()
 
 
-def test_nothing_is_put_on_a_volume_without_a_site(mounted):
-    script, root = mounted
-    script.check_volume()
+def test_volume_check_writes_nothing_to_a_volume_without_a_site(mounted):
+    checks, root = mounted
+    checks.check_volume()
     assert list(root.iterdir()) == []
 
 
-def test_a_volume_that_cannot_be_written_is_an_error(mounted):
-    script, root = mounted
+def test_volume_check_fails_if_its_heartbeat_file_cannot_be_written(mounted):
+    checks, root = mounted
     (root / ".webha-release").write_text("sha256:x\n")
     (root / f".webha-ready.{socket.gethostname()}").mkdir()
     with pytest.raises(OSError, match="directory"):
-        script.check_volume()
+        checks.check_volume()

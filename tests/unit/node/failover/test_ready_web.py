@@ -1,4 +1,4 @@
-"""Whether Apache serves the site's pages, as readiness finds it."""
+"""The readiness check of Apache and PHP."""
 
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -7,18 +7,18 @@ from threading import Thread
 import pytest
 
 from tests.unit.stubs import ROOT
-from webha_node.failover import ready as module
+from webha_node.failover import ready
 
-from .test_ready import ready
+from .test_ready import build_checks
 
 
 @contextmanager
-def apache(status, page=b"alive"):
-    asked = []
+def run_fake_apache(status, page=b"alive"):
+    requests = []
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
-            asked.append(self.path)
+            requests.append(self.path)
             self.send_response(status)
             self.end_headers()
             self.wfile.write(page)
@@ -30,45 +30,48 @@ def apache(status, page=b"alive"):
     thread = Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
     try:
-        yield ready(health_port=server.server_port), asked
+        yield build_checks(health_port=server.server_port), requests
     finally:
         server.shutdown()
         thread.join()
         server.server_close()
 
 
-HEALTH = (ROOT / "templates/apache/health.php.j2").read_bytes()
+HEALTH_PAGE_SOURCE = (ROOT / "templates/apache/health.php.j2").read_bytes()
 
 
-def test_apache_is_asked_for_a_word_that_only_php_makes_of_the_page():
-    with apache(200) as (script, asked):
-        script.check_web_server()
-    assert asked == ["/?alive"]
-    assert b"isset($_GET['alive'])" in HEALTH
+def test_web_server_check_requests_the_php_health_page():
+    with run_fake_apache(200) as (checks, requests):
+        checks.check_web_server()
+    assert requests == ["/?alive"]
+    assert b"isset($_GET['alive'])" in HEALTH_PAGE_SOURCE
 
 
 @pytest.mark.parametrize(
-    ("page", "words"),
+    ("page", "message"),
     [
-        (HEALTH, "Apache answers without PHP"),
+        (HEALTH_PAGE_SOURCE, "Apache answers without PHP"),
         (b"ready", "the health page is not from pyinfra-webha"),
         (b"", "the health page is not from pyinfra-webha"),
         (b"<html>It works!</html>", "the health page is not from pyinfra-webha"),
     ],
 )
-def test_an_apache_whose_page_no_php_has_made_is_broken(page, words):
-    with apache(200, page) as (script, _), pytest.raises(module.CheckFailedError, match=words):
-        script.check_web_server()
+def test_web_server_check_fails_on_raw_php_source_or_a_foreign_health_page(page, message):
+    with run_fake_apache(200, page) as (checks, _), pytest.raises(ready.CheckFailedError, match=message):
+        checks.check_web_server()
 
 
 @pytest.mark.parametrize("status", [403, 500, 503])
-def test_an_apache_that_answers_with_an_error_is_broken(status):
-    with apache(status) as (script, _), pytest.raises(module.CheckFailedError, match=f"Apache answers {status}"):
-        script.check_web_server()
+def test_web_server_check_fails_on_an_http_error_status(status):
+    with (
+        run_fake_apache(status) as (checks, _),
+        pytest.raises(ready.CheckFailedError, match=f"Apache answers {status}"),
+    ):
+        checks.check_web_server()
 
 
-def test_an_apache_that_does_not_listen_is_an_error():
-    with apache(200) as (script, _):
+def test_web_server_check_fails_if_apache_is_not_listening():
+    with run_fake_apache(200) as (checks, _):
         pass
     with pytest.raises(ConnectionRefusedError):
-        script.check_web_server()
+        checks.check_web_server()

@@ -1,4 +1,4 @@
-"""When a node that not all others hear steps aside, and when it comes back."""
+"""When a node with a partly broken network isolates itself from the cluster, and when it rejoins."""
 
 import os
 import socket
@@ -15,8 +15,8 @@ VALUES = self_isolation.Values("nodoha2", NODES, 10.0)
 
 
 @pytest.fixture
-def script(tmp_path, monkeypatch):
-    """The script, with the test's programs first in the PATH and its note in a folder of the test's."""
+def isolation(tmp_path, monkeypatch):
+    """The self-isolation module, with its PATH, marker file, log and CIB in the test's directory."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(self_isolation, "ISOLATION_MARKER_PATH", tmp_path / "run/stepped-aside")
     monkeypatch.setattr(corosync_log, "COROSYNC_LOG_PATH", tmp_path / "corosync.log")
@@ -27,18 +27,18 @@ def script(tmp_path, monkeypatch):
 MEMBERS = {1: "2", 2: "2 3", 3: "1 2 3"}
 
 
-def formed(*memberships):
-    """Let corosync's log tell of memberships: of so many nodes, or of these."""
+def log_memberships(*memberships):
+    """Append memberships to Corosync's log. Each is a number of nodes or a string of node IDs."""
     with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
-        for one in memberships:
-            members = MEMBERS.get(one, one)
+        for membership in memberships:
+            members = MEMBERS.get(membership, membership)
             count = len(members.split())
             log.write(f"Nov 24 17:59:15 [81] nodoha2 corosync info    [QUORUM] Sync members[{count}]: {members}\n")
             log.write(f"Nov 24 17:59:15 [81] nodoha2 corosync notice  [QUORUM] Members[{count}]: {members}\n")
 
 
 @pytest.mark.parametrize(
-    ("counts", "unsettled"),
+    ("counts", "is_flapping"),
     [
         ((), False),
         ((1,), False),  # cut off, or the last one left
@@ -50,125 +50,127 @@ def formed(*memberships):
         ((1, 2, 1), False),
     ],
 )
-def test_who_forms_two_memberships_without_a_majority_disturbs(script, counts, unsettled):
-    seen = script.MembershipHistory(VALUES)
+def test_two_consecutive_corosync_memberships_without_a_majority_count_as_flapping(isolation, counts, is_flapping):
+    history = isolation.MembershipHistory(VALUES)
     for now, count in enumerate(counts):
-        formed(count)
-        seen.update_from_log(float(now))
-    assert seen.is_flapping() is unsettled
+        log_memberships(count)
+        history.update_from_log(float(now))
+    assert history.is_flapping() is is_flapping
 
 
-def test_what_was_in_the_log_before_does_not_count(script):
-    formed(1, 1, 1)
-    seen = script.MembershipHistory(VALUES)
-    seen.update_from_log(1.0)
-    assert seen.is_flapping() is False
-    assert seen.has_recently_lost_majority(99.0) is False
+def test_flapping_detection_ignores_memberships_logged_before_it_started(isolation):
+    log_memberships(1, 1, 1)
+    history = isolation.MembershipHistory(VALUES)
+    history.update_from_log(1.0)
+    assert history.is_flapping() is False
+    assert history.has_recently_lost_majority(99.0) is False
 
 
 @pytest.mark.parametrize(
-    ("before", "counts", "left"),
+    ("before", "counts", "has_lost"),
     [
         ((3,), (1,), True),
         ((3,), (2,), False),
-        ((3,), (1, 2), False),  # in passing
+        ((3,), (1, 2), False),  # only briefly
         ((3,), (1, 2, 1), True),
         ((), (1,), False),  # a boot: it was never with the others
         ((1,), (1,), False),
         ((), (3, 1), True),
     ],
 )
-def test_who_was_with_the_majority_and_is_not_has_left_it(script, before, counts, left):
-    formed(*before)
-    seen = script.MembershipHistory(VALUES)
+def test_loss_of_the_corosync_majority_counts_only_if_the_node_had_it_recently(isolation, before, counts, has_lost):
+    log_memberships(*before)
+    history = isolation.MembershipHistory(VALUES)
     for count in counts:
-        formed(count)
-        seen.update_from_log(5.0)
-    assert seen.has_recently_lost_majority(5.5) is False  # too early to tell
-    assert seen.has_recently_lost_majority(6.0) is left
+        log_memberships(count)
+        history.update_from_log(5.0)
+    assert history.has_recently_lost_majority(5.5) is False  # too early to tell
+    assert history.has_recently_lost_majority(6.0) is has_lost
     assert (
-        seen.has_recently_lost_majority(16.0) is False
+        history.has_recently_lost_majority(16.0) is False
     )  # long ago: the last one of three stays where the first of the others boots
 
 
-@pytest.mark.parametrize("own", ["nodoha2", "nodoha3"])
-def test_a_node_that_was_lost_before_is_no_broken_link(script, monkeypatch, own):
-    """One is dead for days; the corosync of another is restarted, and its kernel answers."""
-    clock = Clock(monkeypatch, script)
+@pytest.mark.parametrize("node_name", ["nodoha2", "nodoha3"])
+def test_node_that_was_already_down_is_not_mistaken_for_a_broken_link(isolation, monkeypatch, node_name):
+    """One node has been down for days. Another node's Corosync is restarted, and its kernel still answers."""
+    clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha1"])
-    formed(3, "2 3")
-    seen = script.MembershipHistory(replace(VALUES, name=own))
-    formed(own[-1])
-    seen.update_from_log(clock.now - 2)
-    assert seen.has_recently_lost_majority(clock.now) is True
-    assert script.needs_isolation_for_broken_link(seen) is False
+    log_memberships(3, "2 3")
+    history = isolation.MembershipHistory(replace(VALUES, name=node_name))
+    log_memberships(node_name[-1])
+    history.update_from_log(clock.now - 2)
+    assert history.has_recently_lost_majority(clock.now) is True
+    assert isolation.needs_isolation_for_broken_link(history) is False
 
 
 @pytest.mark.parametrize(
-    ("own", "gone", "then"),
+    ("node_name", "unreachable", "expected"),
     [
         ("nodoha2", ["nodoha1"], "at once"),
-        ("nodoha1", ["nodoha2"], "later"),  # the earlier end of the link lets the other one go first
+        ("nodoha1", ["nodoha2"], "later"),  # the node that comes first waits for the other one to isolate itself
         ("nodoha2", ["nodoha1", "nodoha3"], "nothing"),  # cut off, or the last one left
         ("nodoha2", [], "nothing"),
     ],
 )
-def test_a_node_that_reaches_one_of_the_others_has_a_broken_link(script, monkeypatch, own, gone, then):
-    clock = Clock(monkeypatch, script)
-    lost = [NODES[name] for name in gone]
+def test_node_that_reaches_only_one_of_two_peers_isolates_itself_for_a_broken_link(
+    isolation, monkeypatch, node_name, unreachable, expected
+):
+    clock = Clock(monkeypatch, isolation)
+    lost = [NODES[name] for name in unreachable]
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address not in lost)
-    formed(3)
-    seen = script.MembershipHistory(replace(VALUES, name=own))
-    formed(1)
-    seen.update_from_log(clock.now - 2)
-    begin = clock.now
-    assert script.needs_isolation_for_broken_link(seen) is (then != "nothing")
-    assert (clock.now > begin) is (then == "later")
+    log_memberships(3)
+    history = isolation.MembershipHistory(replace(VALUES, name=node_name))
+    log_memberships(1)
+    history.update_from_log(clock.now - 2)
+    started_at = clock.now
+    assert isolation.needs_isolation_for_broken_link(history) is (expected != "nothing")
+    assert (clock.now > started_at) is (expected == "later")
 
 
-def test_the_earlier_end_stays_where_the_other_one_has_gone_meanwhile(script, monkeypatch):
-    clock = Clock(monkeypatch, script)
+def test_first_node_of_a_broken_link_stays_if_the_other_node_has_left_meanwhile(isolation, monkeypatch):
+    clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
-    formed(3)
-    seen = script.MembershipHistory(replace(VALUES, name="nodoha1"))
-    formed(1)
-    seen.update_from_log(clock.now)
-    formed(2)
-    assert script.needs_isolation_for_broken_link(seen) is False
+    log_memberships(3)
+    history = isolation.MembershipHistory(replace(VALUES, name="nodoha1"))
+    log_memberships(1)
+    history.update_from_log(clock.now)
+    log_memberships(2)
+    assert isolation.needs_isolation_for_broken_link(history) is False
 
 
-def test_the_earlier_end_stops_waiting_when_the_membership_begins_to_flap(script, monkeypatch):
-    clock = Clock(monkeypatch, script)
+def test_first_node_of_a_broken_link_isolates_itself_at_once_when_membership_flaps(isolation, monkeypatch):
+    clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
-    formed(3)
-    seen, begin = script.MembershipHistory(replace(VALUES, name="nodoha1")), clock.now
-    formed(1)
-    seen.update_from_log(clock.now - 1)
-    formed(1)
-    assert script.needs_isolation_for_broken_link(seen) is True
-    assert clock.now == begin
+    log_memberships(3)
+    history, started_at = isolation.MembershipHistory(replace(VALUES, name="nodoha1")), clock.now
+    log_memberships(1)
+    history.update_from_log(clock.now - 1)
+    log_memberships(1)
+    assert isolation.needs_isolation_for_broken_link(history) is True
+    assert clock.now == started_at
 
 
-def test_memberships_far_apart_are_no_disturbance(script):
-    seen = script.MembershipHistory(VALUES)
-    formed(1)
-    seen.update_from_log(0.0)
-    formed(1)
-    seen.update_from_log(11.0)
-    assert seen.is_flapping() is False
+def test_minority_memberships_far_apart_in_time_do_not_count_as_flapping(isolation):
+    history = isolation.MembershipHistory(VALUES)
+    log_memberships(1)
+    history.update_from_log(0.0)
+    log_memberships(1)
+    history.update_from_log(11.0)
+    assert history.is_flapping() is False
 
 
-def test_a_log_that_was_rotated_is_read_from_its_beginning(script):
-    formed(3, 3, 3)
-    seen = script.MembershipHistory(VALUES)
+def test_flapping_detection_reads_a_rotated_corosync_log_from_the_start(isolation):
+    log_memberships(3, 3, 3)
+    history = isolation.MembershipHistory(VALUES)
     corosync_log.COROSYNC_LOG_PATH.unlink()
-    seen.update_from_log(0.0)
-    formed(1, 1)
-    seen.update_from_log(1.0)
-    assert seen.is_flapping() is True
+    history.update_from_log(0.0)
+    log_memberships(1, 1)
+    history.update_from_log(1.0)
+    assert history.is_flapping() is True
 
 
-def test_a_refusal_and_a_connection_are_reached_and_silence_is_not(monkeypatch):
+def test_node_is_reachable_if_it_accepts_or_refuses_a_connection_but_not_on_timeout(monkeypatch):
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         server.listen()
@@ -176,52 +178,52 @@ def test_a_refusal_and_a_connection_are_reached_and_silence_is_not(monkeypatch):
         assert reachability.is_reachable("127.0.0.1") is True
     assert reachability.is_reachable("127.0.0.1") is True  # refused now
 
-    def silent(*_arguments, **_named):
+    def time_out(*_args, **_kwargs):
         raise TimeoutError
 
-    monkeypatch.setattr(reachability.socket, "create_connection", silent)
+    monkeypatch.setattr(reachability.socket, "create_connection", time_out)
     assert reachability.is_reachable("127.0.0.1") is False
 
 
 class Clock:
-    """Time that only passes where somebody sleeps."""
+    """A clock that advances only in ``sleep``."""
 
-    def __init__(self, monkeypatch, script):
+    def __init__(self, monkeypatch, isolation):
         self.now = 100.0
-        for module in (script, commands):
+        for module in (isolation, commands):
             monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
 
     def sleep(self, seconds):
         self.now += seconds
 
 
-def noted(script, monkeypatch, state="inactive\ninactive\n"):
-    done = []
+def record_commands(isolation, monkeypatch, state="inactive\ninactive\n"):
+    commands_run = []
 
-    def run(*words, seconds=2):  # noqa: ARG001 (its own name)
-        done.append(words)
+    def run(*args, seconds=2):  # noqa: ARG001 (the real function's name for it)
+        commands_run.append(args)
         return SimpleNamespace(stdout=state)
 
-    monkeypatch.setattr(script, "run", run)
-    return done
+    monkeypatch.setattr(isolation, "run", run)
+    return commands_run
 
 
-def test_it_comes_back_as_soon_as_all_are_reached(script, monkeypatch, capsys):
-    clock, done = Clock(monkeypatch, script), noted(script, monkeypatch)
+def test_isolated_node_rejoins_as_soon_as_all_nodes_are_reachable(isolation, monkeypatch, capsys):
+    clock, commands_run = Clock(monkeypatch, isolation), record_commands(isolation, monkeypatch)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != "127.0.0.2" or clock.now > 105)
-    script.wait_and_rejoin(VALUES, 0)
-    assert done == [("systemctl", "start", "corosync.service", "pacemaker.service")]
+    isolation.wait_and_rejoin(VALUES, 0)
+    assert commands_run == [("systemctl", "start", "corosync.service", "pacemaker.service")]
     assert "back after 6 s" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(("times", "seconds"), [(0, 30), (1, 60), (3, 300), (99, 300)])
-def test_where_a_node_stays_out_of_reach_it_comes_back_after_a_growing_while(
-    script, monkeypatch, capsys, times, seconds
+def test_isolated_node_rejoins_after_a_growing_delay_if_nodes_stay_unreachable(
+    isolation, monkeypatch, capsys, times, seconds
 ):
-    Clock(monkeypatch, script)
-    noted(script, monkeypatch)
+    Clock(monkeypatch, isolation)
+    record_commands(isolation, monkeypatch)
     monkeypatch.setattr(reachability, "is_reachable", lambda _: False)
-    script.wait_and_rejoin(VALUES, times)
+    isolation.wait_and_rejoin(VALUES, times)
     assert f"back after {seconds} s" in capsys.readouterr().out
 
 
@@ -233,83 +235,85 @@ def test_where_a_node_stays_out_of_reach_it_comes_back_after_a_growing_while(
         ("", ["pacemaker.service", "corosync.service"]),  # systemd did not answer: unknown is not stopped
     ],
 )
-def test_daemons_that_do_not_end_are_killed(script, monkeypatch, state, killed):
-    Clock(monkeypatch, script)
-    done = noted(script, monkeypatch, state)
-    script.stop_cluster_daemons()
-    assert done[0] == ("systemctl", "--no-block", "stop", "pacemaker.service", "corosync.service")
-    assert [words[-1] for words in done if words[1] == "kill"] == killed
+def test_self_isolation_kills_pacemaker_and_corosync_if_they_do_not_stop(isolation, monkeypatch, state, killed):
+    Clock(monkeypatch, isolation)
+    commands_run = record_commands(isolation, monkeypatch, state)
+    isolation.stop_cluster_daemons()
+    assert commands_run[0] == ("systemctl", "--no-block", "stop", "pacemaker.service", "corosync.service")
+    assert [args[-1] for args in commands_run if args[1] == "kill"] == killed
 
 
-class EndedError(Exception):
-    """The test has seen enough of an endless loop."""
+class StopLoopError(Exception):
+    """Ends an endless loop."""
 
 
-def rounds(script, monkeypatch, *counts):
-    """Run main while corosync forms these memberships, one a second; return what it did to units."""
-    clock, done = Clock(monkeypatch, script), noted(script, monkeypatch)
-    coming = list(counts)
+def run_main_loop(isolation, monkeypatch, *counts):
+    """Run ``main`` while Corosync forms these memberships, one per round. Return the systemctl actions."""
+    clock, commands_run = Clock(monkeypatch, isolation), record_commands(isolation, monkeypatch)
+    pending = list(counts)
 
     def sleep(seconds):
         clock.now += seconds
-        if not done:
-            if not coming:
-                raise EndedError
-            formed(*filter(None, [coming.pop(0)]))
-        elif done and done[-1][1] == "start":
-            raise EndedError
+        if not commands_run:
+            if not pending:
+                raise StopLoopError
+            log_memberships(*filter(None, [pending.pop(0)]))
+        elif commands_run and commands_run[-1][1] == "start":
+            raise StopLoopError
 
     clock.sleep = sleep
-    for module in (script, commands):
+    for module in (isolation, commands):
         monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: clock.now, sleep=sleep))
     monkeypatch.setattr(reachability, "is_reachable", lambda _: True)
-    with pytest.raises(EndedError):
-        script.main(VALUES)
-    return [words[1] for words in done if words[1] in ("--no-block", "start", "kill")]
+    with pytest.raises(StopLoopError):
+        isolation.main(VALUES)
+    return [args[1] for args in commands_run if args[1] in ("--no-block", "start", "kill")]
 
 
-def test_a_node_that_disturbs_stops_and_starts_its_daemons(script, monkeypatch):
-    assert rounds(script, monkeypatch, 1, 1) == ["--no-block", "start"]
+def test_node_with_flapping_membership_stops_and_restarts_its_cluster_daemons(isolation, monkeypatch):
+    assert run_main_loop(isolation, monkeypatch, 1, 1) == ["--no-block", "start"]
 
 
 @pytest.mark.parametrize("counts", [(3, 2, 2, 2), (1,), (2, 1), (1, 3)])
-def test_any_other_node_does_nothing(script, monkeypatch, counts):
-    assert rounds(script, monkeypatch, *counts) == []
+def test_node_without_flapping_membership_does_not_isolate_itself(isolation, monkeypatch, counts):
+    assert run_main_loop(isolation, monkeypatch, *counts) == []
 
 
-def test_what_its_forerunner_stopped_it_starts(script, monkeypatch):
-    script.ISOLATION_MARKER_PATH.parent.mkdir(parents=True)
-    script.ISOLATION_MARKER_PATH.touch()
-    assert rounds(script, monkeypatch, 3) == ["start"]
-    assert not script.ISOLATION_MARKER_PATH.exists()
+def test_self_isolation_starts_cluster_daemons_that_its_previous_process_left_stopped(isolation, monkeypatch):
+    isolation.ISOLATION_MARKER_PATH.parent.mkdir(parents=True)
+    isolation.ISOLATION_MARKER_PATH.touch()
+    assert run_main_loop(isolation, monkeypatch, 3) == ["start"]
+    assert not isolation.ISOLATION_MARKER_PATH.exists()
 
 
-def test_a_node_with_a_broken_link_stops_and_starts_its_daemons(script, monkeypatch):
-    monkeypatch.setattr(script, "needs_isolation_for_broken_link", lambda _: True)
-    assert rounds(script, monkeypatch, 3, 1, None, None, None) == ["--no-block", "start"]
+def test_node_with_a_broken_link_stops_and_restarts_its_cluster_daemons(isolation, monkeypatch):
+    monkeypatch.setattr(isolation, "needs_isolation_for_broken_link", lambda _: True)
+    assert run_main_loop(isolation, monkeypatch, 3, 1, None, None, None) == ["--no-block", "start"]
 
 
-def test_in_maintenance_mode_a_node_that_disturbs_does_not_step_aside(script, monkeypatch):
+def test_flapping_node_does_not_isolate_itself_in_maintenance_mode(isolation, monkeypatch):
     monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
-    assert rounds(script, monkeypatch, 1, 1) == []
+    assert run_main_loop(isolation, monkeypatch, 1, 1) == []
 
 
 @pytest.mark.parametrize(("members", "is_frozen"), [(3, True), (1, False)])
-def test_with_sbd_a_former_member_freezes_corosync_and_waits_for_its_reset(script, monkeypatch, members, is_frozen):
+def test_self_isolation_with_sbd_freezes_corosync_only_on_a_former_majority_member(
+    isolation, monkeypatch, members, is_frozen
+):
     commands_run = []
 
-    def run(*words, seconds):  # noqa: ARG001 (the real function's name for it)
-        commands_run.append(words)
-        if "--no-block" in words:
-            raise EndedError
+    def run(*args, seconds):  # noqa: ARG001 (the real function's name for it)
+        commands_run.append(args)
+        if "--no-block" in args:
+            raise StopLoopError
         return SimpleNamespace(stdout="active\n")
 
-    Clock(monkeypatch, script)
-    monkeypatch.setattr(script, "run", run)
-    formed(members)
-    memberships = script.MembershipHistory(VALUES)
-    monkeypatch.setattr(script, "MembershipHistory", lambda _: memberships)
-    formed(1, 1)
-    with pytest.raises(EndedError):
-        script.main(VALUES)
-    assert any("STOP" in words for words in commands_run) == is_frozen
+    Clock(monkeypatch, isolation)
+    monkeypatch.setattr(isolation, "run", run)
+    log_memberships(members)
+    memberships = isolation.MembershipHistory(VALUES)
+    monkeypatch.setattr(isolation, "MembershipHistory", lambda _: memberships)
+    log_memberships(1, 1)
+    with pytest.raises(StopLoopError):
+        isolation.main(VALUES)
+    assert any("STOP" in args for args in commands_run) == is_frozen

@@ -1,4 +1,4 @@
-"""Who steps aside goes on serving at its own address: Apache is a process of pacemaker.service."""
+"""An isolated node keeps serving at its own address, although Apache is a process of pacemaker.service."""
 
 import os
 import subprocess
@@ -21,12 +21,12 @@ def processes():
     """Pacemaker's main process, and an Apache that it started."""
     both = [subprocess.Popen(["sleep", "60"]) for _ in range(2)]
     yield both
-    for one in both:
-        one.kill()
-        one.wait()
+    for process in both:
+        process.kill()
+        process.wait()
 
 
-def test_apache_outlives_a_pacemaker_that_does_not_end(tmp_path, monkeypatch, processes):
+def test_apache_survives_when_self_isolation_kills_a_hung_pacemaker(tmp_path, monkeypatch, processes):
     main, apache = processes
     fake_program(tmp_path, "systemctl", SYSTEMCTL.format(main=main.pid, apache=apache.pid))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

@@ -12,7 +12,7 @@ from webha_node.monitor.problems import MonitorSnapshot, find_problems
 from webha_node.monitor.state import Measurements
 
 
-def test_the_response_time_is_the_daemons_and_not_the_kernels():
+def test_slow_node_probe_times_the_daemons_response_and_not_the_tcp_handshake():
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         started_at = time.monotonic()
@@ -39,11 +39,11 @@ def test_the_response_time_is_the_daemons_and_not_the_kernels():
     ],
     ids=["one slow", "one slow and one dead", "merely busy", "two slow", "all slow", "one dead", "nothing to compare"],
 )
-def test_only_a_single_slow_node_is_an_outlier(seconds, outlier):
+def test_node_is_a_latency_outlier_only_if_it_alone_is_slow(seconds, outlier):
     assert slow_node.find_outlier(dict(zip(("web1", "web2", "web3"), seconds, strict=True))) == outlier
 
 
-def test_a_node_is_named_after_a_lasting_slowness_and_stays_named_through_a_good_moment():
+def test_node_is_reported_slow_after_sustained_slowness_and_stays_so_through_a_brief_recovery():
     tracker, named = slow_node.SlowNodeTracker(), []
     for outlier in [*["web2", "web3", None] * 10, *[None] * 15, *["web3"] * 10, *[None] * 11]:
         tracker.record_round(outlier)
@@ -51,7 +51,7 @@ def test_a_node_is_named_after_a_lasting_slowness_and_stays_named_through_a_good
     assert named == [*[None] * 54, *["web3"] * 11, None]
 
 
-def test_the_report_of_a_daemon_that_has_stopped_expires(tmp_path, monkeypatch):
+def test_stale_slow_node_report_is_ignored(tmp_path, monkeypatch):
     monkeypatch.setattr(slow_node, "REPORT_PATH", tmp_path / "slow-node")
     slow_node.REPORT_PATH.write_text("web3\n")
     assert slow_node.read_slow_node() == "web3"
@@ -66,7 +66,7 @@ def test_the_report_of_a_daemon_that_has_stopped_expires(tmp_path, monkeypatch):
         ({"slow_node": "web3", "evicted_node": "web3", "away": ("web3",)}, "node-away", "back"),
     ],
 )
-def test_the_alert_names_the_node_and_the_command(state, code, task):
+def test_slow_node_alert_names_the_node_and_the_task_to_run(state, code, task):
     (problem,) = (problem for problem in find_problems(MonitorSnapshot(Measurements(), **state), 0) if problem.about)
     assert (problem.code, problem.about) == (code, "web3")
     assert problem.help.endswith(f"tasks/{task}.py --data node=web3")

@@ -1,5 +1,6 @@
-"""Three keepers over three pretended nodes, interleaved at random: one bootstrap, of the most advanced, and never
-two.
+"""Three Galera recovery services on simulated nodes, in random order.
+
+Exactly one bootstrap happens, on the most advanced node.
 """
 
 from itertools import pairwise
@@ -8,16 +9,16 @@ import pytest
 
 from tests.unit.stubs import NAMES
 
-from .simulated_cluster import OURS, Node, World, world
+from .simulated_cluster import CLUSTER_UUID, Node, SimulatedCluster, build_cluster
 
 A, B, C = NAMES
-LONG = 300  # steps: where a bootstrap is due, it has been within 180
+ENOUGH_STEPS = 300  # a bootstrap that is due happens within 180 steps
 
 
-BEGINNINGS = {
+INITIAL_STATES = {
     "all crashed": {},
     "all wait": {name: Node("activating", since=1000.0) for name in NAMES},
-    "all stopped cleanly and gave up": {name: Node("failed", written=0) for name in NAMES},
+    "all stopped cleanly and gave up": {name: Node("failed", saved_seqno=0) for name in NAMES},
     "all are active and serve nothing": {name: Node("active", status="non-Primary") for name in NAMES},
     "two crashed beside one": {A: Node("active", status="non-Primary")},
     "one waits, one crashed, one serves nothing": {
@@ -28,126 +29,130 @@ BEGINNINGS = {
 
 
 @pytest.mark.parametrize("seed", range(60))
-@pytest.mark.parametrize("beginning", BEGINNINGS.values(), ids=BEGINNINGS)
-def test_the_component_returns_by_one_bootstrap_and_all_join(beginning, seed):
-    here = world(seed, **beginning)
-    here.run_until_primary(NAMES)
-    assert len(here.bootstraps) == 1, [node.said for node in here.nodes.values()]
-    assert here.primary == list(NAMES), [node.said for node in here.nodes.values()]
+@pytest.mark.parametrize("initial_state", INITIAL_STATES.values(), ids=INITIAL_STATES)
+def test_galera_recovers_from_a_full_outage_with_one_bootstrap_and_all_nodes_join(initial_state, seed):
+    cluster = build_cluster(seed, **initial_state)
+    cluster.run_until_primary(NAMES)
+    assert len(cluster.bootstraps) == 1, [node.last_reason for node in cluster.nodes.values()]
+    assert cluster.primary == list(NAMES), [node.last_reason for node in cluster.nodes.values()]
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_a_node_that_is_cut_and_returns_meanwhile_ends_well(seed):
-    here = world(seed)
-    name = here.dice.choice(NAMES)
-    here.run(here.dice.randint(1, 80))
-    before = bool(here.bootstraps)
-    here.cut(name)
-    here.run(150)
-    assert before or here.bootstraps == []
-    survives = set(here.primary)
-    if before and not survives:
-        here.bootstraps.clear()  # the only primary node was cut: another bootstrap is due
-    here.power(name)
-    here.run_until_primary(NAMES)
-    assert here.primary == list(NAMES), [node.said for node in here.nodes.values()]
+def test_galera_recovers_if_a_node_loses_power_and_returns_during_recovery(seed):
+    cluster = build_cluster(seed)
+    name = cluster.rng.choice(NAMES)
+    cluster.run(cluster.rng.randint(1, 80))
+    was_bootstrapped = bool(cluster.bootstraps)
+    cluster.power_off(name)
+    cluster.run(150)
+    assert was_bootstrapped or cluster.bootstraps == []
+    survivors = set(cluster.primary)
+    if was_bootstrapped and not survivors:
+        cluster.bootstraps.clear()  # the only primary node lost power: another bootstrap is due
+    cluster.power_on(name)
+    cluster.run_until_primary(NAMES)
+    assert cluster.primary == list(NAMES), [node.last_reason for node in cluster.nodes.values()]
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_without_one_node_the_others_wait_for_ever(seed):
-    here = world(seed, **{name: Node("activating", since=1000.0) for name in NAMES})
-    here.cut(here.dice.choice(NAMES))
-    here.run(LONG)
-    assert here.bootstraps == []
-    assert here.primary == []
+def test_galera_recovery_never_bootstraps_while_a_node_is_powered_off(seed):
+    cluster = build_cluster(seed, **{name: Node("activating", since=1000.0) for name in NAMES})
+    cluster.power_off(cluster.rng.choice(NAMES))
+    cluster.run(ENOUGH_STEPS)
+    assert cluster.bootstraps == []
+    assert cluster.primary == []
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_what_a_person_stopped_stays_so(seed):
-    here = world(seed, **{B: Node("inactive", written=0)})
-    here.nodes[B].seqno = here.nodes[B].written = 6
-    here.run_until_primary((A, C), then=250)
-    assert here.primary == [A, C]
-    assert here.nodes[B].unit == "inactive"
+def test_galera_recovery_does_not_start_a_database_that_an_operator_stopped(seed):
+    cluster = build_cluster(seed, **{B: Node("inactive", saved_seqno=0)})
+    cluster.nodes[B].seqno = cluster.nodes[B].saved_seqno = 6
+    cluster.run_until_primary((A, C), then=250)
+    assert cluster.primary == [A, C]
+    assert cluster.nodes[B].unit == "inactive"
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_a_person_who_starts_one_meanwhile_makes_no_second_component(seed):
-    here = world(seed)
-    here.run(here.dice.randint(1, 60))
-    node = here.nodes[here.dice.choice(NAMES)]
+def test_manual_database_start_during_galera_recovery_causes_no_second_bootstrap(seed):
+    cluster = build_cluster(seed)
+    cluster.run(cluster.rng.randint(1, 60))
+    node = cluster.nodes[cluster.rng.choice(NAMES)]
     if node.unit in ("failed", "inactive"):
-        node.unit, node.since, node.reading = "activating", here.time, None
-    here.run_until_primary(NAMES)
-    assert len(here.bootstraps) == 1
-    assert here.primary == list(NAMES)
+        node.unit, node.since, node.recovery_ends_at = "activating", cluster.time, None
+    cluster.run_until_primary(NAMES)
+    assert len(cluster.bootstraps) == 1
+    assert cluster.primary == list(NAMES)
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_bootstrap_that_fails_is_tried_again_and_not_at_once(seed):
-    here = world(seed)
-    for node in here.nodes.values():
-        node.fails = 2
-    here.run_until_primary(NAMES)
-    assert len(here.bootstraps) >= 3
-    mine = [at for name, at in zip(here.bootstraps, here.tried, strict=True) if name == here.bootstraps[0]]
-    assert all(later - earlier >= 10 for earlier, later in pairwise(mine))
-    assert here.primary == list(NAMES)
+def test_failed_galera_bootstrap_is_retried_after_a_delay(seed):
+    cluster = build_cluster(seed)
+    for node in cluster.nodes.values():
+        node.failing_bootstraps = 2
+    cluster.run_until_primary(NAMES)
+    assert len(cluster.bootstraps) >= 3
+    attempt_times = [
+        at
+        for name, at in zip(cluster.bootstraps, cluster.bootstrap_times, strict=True)
+        if name == cluster.bootstraps[0]
+    ]
+    assert all(later - earlier >= 10 for earlier, later in pairwise(attempt_times))
+    assert cluster.primary == list(NAMES)
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_mariadbd_that_does_not_stop_is_ended_after_a_minute(seed):
-    here = world(seed, **{name: Node("activating", since=1000.0, hangs=name == B) for name in NAMES})
-    here.run_until_primary(NAMES)
-    assert len(here.bootstraps) == 1
-    assert here.primary == list(NAMES)
+def test_galera_recovery_kills_a_mariadb_that_does_not_stop_within_a_minute(seed):
+    cluster = build_cluster(seed, **{name: Node("activating", since=1000.0, hangs=name == B) for name in NAMES})
+    cluster.run_until_primary(NAMES)
+    assert len(cluster.bootstraps) == 1
+    assert cluster.primary == list(NAMES)
 
 
-def test_a_value_counts_once_it_changed_and_until_it_is_silent_for_fifteen_seconds():
-    here = World(0, {name: Node() for name in NAMES})
-    one = here.keepers[A]
+def test_published_database_state_counts_once_it_changes_and_expires_after_15_seconds():
+    cluster = SimulatedCluster(0, {name: Node() for name in NAMES})
+    service = cluster.keepers[A]
 
-    def fresh(second, now, members=NAMES):
-        return sorted(one._collect_fresh_states(set(members), {B: f"down/{OURS}/7/0/wants/{second}"}, now))
+    def collect_fresh(counter, now, members=NAMES):
+        return sorted(service._collect_fresh_states(set(members), {B: f"down/{CLUSTER_UUID}/7/0/wants/{counter}"}, now))
 
-    assert fresh("1", 0.0) == []
-    assert fresh("1", 3.0) == []  # of a keeper that is dead, perhaps for long
-    assert fresh("2", 6.0) == [B]
-    assert fresh("2", 21.0) == [B]
-    assert fresh("2", 21.1) == []
-    assert fresh("3", 22.0, members=(A,)) == []
-    assert fresh("4", 23.0) == []
+    assert collect_fresh("1", 0.0) == []
+    assert collect_fresh("1", 3.0) == []  # its recovery service may have died long ago
+    assert collect_fresh("2", 6.0) == [B]
+    assert collect_fresh("2", 21.0) == [B]
+    assert collect_fresh("2", 21.1) == []
+    assert collect_fresh("3", 22.0, members=(A,)) == []
+    assert collect_fresh("4", 23.0) == []
 
 
-def test_a_primarys_value_counts_while_its_node_is_a_member():
-    one = World(0, {name: Node() for name in NAMES}).keepers[A]
-    value = {B: f"primary/{OURS}/?/0/left/1"}
-    assert sorted(one._collect_fresh_states({A, B}, value, 0.0)) == [B]
-    assert sorted(one._collect_fresh_states({A, B}, value, 900.0)) == [B]
-    assert one._collect_fresh_states({A}, value, 901.0) == {}
+def test_published_primary_state_stays_valid_while_its_node_is_a_cluster_member():
+    service = SimulatedCluster(0, {name: Node() for name in NAMES}).keepers[A]
+    value = {B: f"primary/{CLUSTER_UUID}/?/0/left/1"}
+    assert sorted(service._collect_fresh_states({A, B}, value, 0.0)) == [B]
+    assert sorted(service._collect_fresh_states({A, B}, value, 900.0)) == [B]
+    assert service._collect_fresh_states({A}, value, 901.0) == {}
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_without_one_of_the_keepers_nothing_is_bootstrapped(seed):
-    here = world(seed)
-    here.nodes[here.dice.choice(NAMES)].keeper = False
-    here.run(LONG)
-    assert here.bootstraps == []
+def test_galera_is_not_bootstrapped_while_one_recovery_service_is_down(seed):
+    cluster = build_cluster(seed)
+    cluster.nodes[cluster.rng.choice(NAMES)].keeper = False
+    cluster.run(ENOUGH_STEPS)
+    assert cluster.bootstraps == []
 
 
-def create_world_with_joiner(seed, joiner):
-    return world(seed, **{A: joiner, B: Node("active", status="Primary"), C: Node("active", status="Primary")})
+def build_cluster_with_joiner(seed, joiner):
+    return build_cluster(seed, **{A: joiner, B: Node("active", status="Primary"), C: Node("active", status="Primary")})
 
 
 @pytest.mark.parametrize("seed", range(10))
 def test_a_database_that_never_connects_after_a_crash_is_restarted(seed):
-    here = create_world_with_joiner(seed, Node("activating", since=1000.0, has_peer=False, hangs=True))
-    here.run_until_primary(NAMES)
-    assert (here.primary, here.bootstraps) == (list(NAMES), [])
+    cluster = build_cluster_with_joiner(seed, Node("activating", since=1000.0, has_peer=False, hangs=True))
+    cluster.run_until_primary(NAMES)
+    assert (cluster.primary, cluster.bootstraps) == (list(NAMES), [])
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_a_long_state_transfer_is_not_interrupted(seed):
-    here = create_world_with_joiner(seed, Node("activating", since=1000.0, join_seconds=600))
-    here.run_until_primary(NAMES)
-    assert (here.primary, here.nodes[A].standstill) == (list(NAMES), 1)
+def test_galera_recovery_does_not_interrupt_a_long_state_transfer(seed):
+    cluster = build_cluster_with_joiner(seed, Node("activating", since=1000.0, join_seconds=600))
+    cluster.run_until_primary(NAMES)
+    assert (cluster.primary, cluster.nodes[A].stop_count) == (list(NAMES), 1)

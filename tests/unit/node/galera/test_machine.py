@@ -1,4 +1,4 @@
-"""What the keeper asks of a node and does to it, with the node's programs replaced."""
+"""How the Galera recovery service queries and changes a node, with fake programs."""
 
 import socket
 import time
@@ -11,58 +11,67 @@ from tests.unit.stubs import NAMES, fake_program
 from webha_node.galera import decisions, machine
 
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
-OURS = "772159c2-e6ae-11f1-b424-5a194bf1f37b"
-GRASTATE = f"# GALERA saved state\nversion: 2.1\nuuid:    {OURS}\nseqno:   {{}}\nsafe_to_bootstrap: 0\n"
-PRIMARY = f"printf 'wsrep_cluster_status\\tPrimary\\nwsrep_cluster_state_uuid\\t{OURS}\\n'"
-SHOWN = "ActiveState={}\\nJob=0\\nUnitFileState=enabled\\nInactiveEnterTimestampMonotonic=42\\nMainPID=0"
+CLUSTER_UUID = "772159c2-e6ae-11f1-b424-5a194bf1f37b"
+GRASTATE = f"# GALERA saved state\nversion: 2.1\nuuid:    {CLUSTER_UUID}\nseqno:   {{}}\nsafe_to_bootstrap: 0\n"
+PRIMARY = f"printf 'wsrep_cluster_status\\tPrimary\\nwsrep_cluster_state_uuid\\t{CLUSTER_UUID}\\n'"
+UNIT_PROPERTIES = "ActiveState={}\\nJob=0\\nUnitFileState=enabled\\nInactiveEnterTimestampMonotonic=42\\nMainPID=0"
 
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    """A node whose mariadbd has failed after a crash, and whose peers refuse."""
-    programs, data, notes = tmp_path / "bin", tmp_path / "mysql", tmp_path / "run"
+    """A node whose mariadbd has crashed, and whose peers refuse connections to the Galera port."""
+    programs, data, runtime_dir = tmp_path / "bin", tmp_path / "mysql", tmp_path / "run"
     data.mkdir()
-    notes.mkdir()
+    runtime_dir.mkdir()
     (data / "grastate.dat").write_text(GRASTATE.format(-1))
     (data / "grastate.dat").chmod(0o660)
     monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin")
     monkeypatch.setattr(machine, "DATA_DIR", data)
-    monkeypatch.setattr(machine, "RUNTIME_DIR", notes)
+    monkeypatch.setattr(machine, "RUNTIME_DIR", runtime_dir)
     monkeypatch.setattr(machine, "is_mariadb_running", lambda: False)
     monkeypatch.setattr(machine, "is_galera_port_closed", lambda _address: True)
     monkeypatch.setattr(machine.os, "statvfs", lambda _: SimpleNamespace(f_bavail=9**9, f_frsize=4096, f_blocks=9**9))
-    shows(programs, "failed")
+    set_unit_state(programs, "failed")
     fake_program(programs, "galera_new_cluster", f"echo new >> {tmp_path}/done")
-    fake_program(programs, "runuser", f"echo '--wsrep_start_position={OURS}:12,0-1-3'")
+    fake_program(programs, "runuser", f"echo '--wsrep_start_position={CLUSTER_UUID}:12,0-1-3'")
     return SimpleNamespace(
-        machine=machine.Machine(NAMES[0], ADDRESSES), programs=programs, data=data, done=tmp_path / "done", notes=notes
+        machine=machine.Machine(NAMES[0], ADDRESSES),
+        programs=programs,
+        data=data,
+        done=tmp_path / "done",
+        runtime_dir=runtime_dir,
     )
 
 
-def shows(programs, unit):
-    fake_program(programs, "systemctl", f'[ "$1" = show ] && printf "{SHOWN.format(unit)}\\n"; true')
+def set_unit_state(programs, unit):
+    fake_program(programs, "systemctl", f'[ "$1" = show ] && printf "{UNIT_PROPERTIES.format(unit)}\\n"; true')
 
 
-def ended(machine):
+def wait_for_position(machine):
     for _ in range(100):
-        found = machine.collect_recovered_position()
-        if found is not None:
-            return found
+        position = machine.collect_recovered_position()
+        if position is not None:
+            return position
         time.sleep(0.02)
     raise AssertionError("galera_recovery does not end")
 
 
-def test_a_failed_mariadbd_is_seen_with_what_its_directory_says(node):
-    seen = node.machine.observe_database()
-    assert (seen.unit, seen.stopped_at, seen.enabled, seen.queued) == ("failed", "42", True, False)
-    assert (seen.grastate, seen.room, seen.job) == ((OURS, -1, False), True, "")
+def test_failed_mariadb_is_observed_with_its_unit_state_and_grastate(node):
+    observation = node.machine.observe_database()
+    assert (observation.unit, observation.stopped_at, observation.enabled, observation.queued) == (
+        "failed",
+        "42",
+        True,
+        False,
+    )
+    assert (observation.grastate, observation.room, observation.job) == ((CLUSTER_UUID, -1, False), True, "")
 
 
-def test_a_primary_is_seen_by_its_answer(node):
-    shows(node.programs, "active")
+def test_running_mariadb_is_observed_with_its_galera_status_and_cluster_uuid(node):
+    set_unit_state(node.programs, "active")
     fake_program(node.programs, "mariadb", PRIMARY)
-    seen = node.machine.observe_database()
-    assert (seen.status, seen.uuid) == ("Primary", OURS)
+    observation = node.machine.observe_database()
+    assert (observation.status, observation.uuid) == ("Primary", CLUSTER_UUID)
 
 
 @pytest.mark.parametrize(
@@ -71,53 +80,53 @@ def test_a_primary_is_seen_by_its_answer(node):
         (PRIMARY, "active"),
         ("exit 1", "failed"),
         (PRIMARY.replace("Primary", "non-Primary"), "failed"),
-        (PRIMARY.replace(OURS, "another"), "failed"),
+        (PRIMARY.replace(CLUSTER_UUID, "another"), "failed"),
     ],
 )
-def test_systemd_is_asked_again_as_soon_as_a_primary_answers_otherwise(node, answer, unit):
-    shows(node.programs, "active")
+def test_galera_recovery_queries_systemd_again_only_when_a_primary_changes_its_answer(node, answer, unit):
+    set_unit_state(node.programs, "active")
     fake_program(node.programs, "mariadb", PRIMARY)
     node.machine.observe_database()
-    shows(node.programs, "failed")
+    set_unit_state(node.programs, "failed")
     fake_program(node.programs, "mariadb", answer)
     assert node.machine.observe_database().unit == unit
 
 
-def test_a_mariadbd_that_does_not_answer_has_no_status(node):
-    shows(node.programs, "active")
+def test_database_state_is_unknown_if_mariadb_does_not_answer(node):
+    set_unit_state(node.programs, "active")
     fake_program(node.programs, "mariadb", "exit 1")
     assert decisions.derive_database_state(node.machine.observe_database(), "", None, False).kind == "unknown"
 
 
 @pytest.mark.parametrize("body", ["exit 1", "kill $$"])
-def test_a_systemd_that_does_not_answer_is_unknown(node, body):
+def test_database_state_is_unknown_if_systemctl_fails(node, body):
     fake_program(node.programs, "systemctl", body)
     assert decisions.derive_database_state(node.machine.observe_database(), "", None, False).kind == "unknown"
 
 
-def test_a_position_is_read_by_galera_recovery_and_belongs_to_this_standstill(node):
+def test_recovered_galera_position_is_returned_once_and_tied_to_the_latest_database_stop(node):
     node.machine.observe_database()
     node.machine.start_position_recovery()
-    assert ended(node.machine) == decisions.RecoveredPosition("42", OURS, 12)
+    assert wait_for_position(node.machine) == decisions.RecoveredPosition("42", CLUSTER_UUID, 12)
     assert node.machine.collect_recovered_position() is None
 
 
-@pytest.mark.parametrize("body", ["exit 1", "echo", f"echo '--wsrep_start_position={OURS}:-1'"])
-def test_a_position_that_cannot_be_read_is_none(node, body):
+@pytest.mark.parametrize("body", ["exit 1", "echo", f"echo '--wsrep_start_position={CLUSTER_UUID}:-1'"])
+def test_failed_galera_position_recovery_returns_no_position(node, body):
     fake_program(node.programs, "runuser", body)
     node.machine.observe_database()
     node.machine.start_position_recovery()
-    assert ended(node.machine) == decisions.RecoveredPosition("42")
+    assert wait_for_position(node.machine) == decisions.RecoveredPosition("42")
 
 
-def test_beside_a_live_mariadbd_no_position_is_read(node, monkeypatch):
+def test_galera_position_recovery_is_not_started_while_mariadb_runs(node, monkeypatch):
     monkeypatch.setattr(machine, "is_mariadb_running", lambda: True)
     node.machine.observe_database()
     node.machine.start_position_recovery()
     assert node.machine.job_process is None
 
 
-def test_a_bootstrap_marks_the_directory_safe_and_keeps_its_mode(node):
+def test_galera_bootstrap_sets_safe_to_bootstrap_and_keeps_the_grastate_file_mode(node):
     node.machine.observe_database()
     node.machine.bootstrap_cluster()
     node.machine.job_process.wait()
@@ -127,7 +136,7 @@ def test_a_bootstrap_marks_the_directory_safe_and_keeps_its_mode(node):
     assert node.done.read_text() == "new\n"
 
 
-def test_where_a_peer_does_not_refuse_nothing_is_bootstrapped(node, monkeypatch, capsys):
+def test_galera_bootstrap_is_skipped_if_a_peers_galera_port_may_be_open(node, monkeypatch, capsys):
     monkeypatch.setattr(machine, "is_galera_port_closed", lambda address: address != "10.0.0.135")
     node.machine.observe_database()
     node.machine.bootstrap_cluster()
@@ -136,49 +145,49 @@ def test_where_a_peer_does_not_refuse_nothing_is_bootstrapped(node, monkeypatch,
     assert NAMES[2] in capsys.readouterr().out
 
 
-def test_what_the_keeper_stopped_is_remembered_by_the_next_one(node):
+def test_database_stop_requested_by_galera_recovery_is_remembered_across_its_restart(node):
     node.machine.save_requested_stop("42")
     assert machine.Machine(NAMES[0], ADDRESSES).load_requested_stop() == "42"
-    (node.notes / "galera-keeper.json").write_text("")
+    (node.runtime_dir / "galera-keeper.json").write_text("")
     assert node.machine.load_requested_stop() == ""
 
 
-def test_a_reason_is_said_once_and_kept_for_the_status(node, capsys):
+def test_galera_recovery_logs_each_reason_once_and_saves_it_for_the_status_task(node, capsys):
     for reason in ("one", "one", "two", "two"):
         node.machine.log_reason(reason)
     assert capsys.readouterr().out == "one\ntwo\n"
-    assert (node.notes / "galera-keeper.said").read_text() == "two\n"
+    assert (node.runtime_dir / "galera-keeper.said").read_text() == "two\n"
 
 
-def test_members_and_values_come_from_pacemaker(node):
+def test_galera_recovery_exchanges_members_and_states_through_pacemaker(node):
     fake_program(node.programs, "crm_node", "echo 'nodoha nodoha2 '")
     fake_program(node.programs, "attrd_updater", """echo 'name="webha-galera" host="nodoha" value="x/1"'""")
     assert node.machine.read_members_and_states() == ({"nodoha", "nodoha2"}, {"nodoha": "x/1"})
     assert node.machine.publish_state("x")
 
 
-def test_without_pacemaker_nobody_is_a_member_and_nothing_was_said(node):
+def test_galera_recovery_sees_no_members_and_cannot_publish_without_pacemaker(node):
     assert node.machine.read_members_and_states() == (set(), {})
     assert not node.machine.publish_state("x")
 
 
-@pytest.mark.parametrize(("word", "stays"), [("bootstrap_cluster", True), ("start_position_recovery", False)])
-def test_a_bootstrap_that_takes_long_is_left_to_systemd_and_a_reading_is_ended(node, word, stays):
-    """galera_new_cluster takes its mark away when it ends: killed, it would leave every later start a bootstrap."""
+@pytest.mark.parametrize(("method", "keeps_running"), [("bootstrap_cluster", True), ("start_position_recovery", False)])
+def test_overdue_galera_bootstrap_keeps_running_but_overdue_position_recovery_is_killed(node, method, keeps_running):
+    """galera_new_cluster clears its flag when it exits. If it were killed, every later start would bootstrap."""
     for program in ("galera_new_cluster", "runuser"):
         fake_program(node.programs, program, "exec sleep 60")
     node.machine.observe_database()
-    getattr(node.machine, word)()
-    work, node.machine.job_deadline = node.machine.job_process, 0
+    getattr(node.machine, method)()
+    process, node.machine.job_deadline = node.machine.job_process, 0
     try:
         node.machine.collect_recovered_position()
-        assert (work.poll() is None) is stays
+        assert (process.poll() is None) is keeps_running
     finally:
-        work.kill()
-        work.wait()
+        process.kill()
+        process.wait()
 
 
-def test_only_an_established_connection_with_another_machine_is_a_peer(monkeypatch):
+def test_only_an_established_connection_from_another_address_counts_as_a_galera_peer(monkeypatch):
     with socket.create_server(("127.0.0.1", 0)) as server:
         monkeypatch.setattr(machine, "GALERA_PORT", server.getsockname()[1])
         table = Path("/proc/net/tcp")

@@ -1,4 +1,4 @@
-"""The docroot's keeper starts no process while nothing changes."""
+"""The Gluster repair service starts no process while nothing changes."""
 
 import os
 import subprocess
@@ -8,23 +8,23 @@ import pytest
 from webha_node.gluster import docroot
 
 from .test_docroot import (
-    ALL,
+    ALL_SOCKETS,
     MOUNT,
     SHD,
     C,
+    format_socket,
     node,  # noqa: F401 (node is a fixture)
-    socket,
 )
 
 
 @pytest.mark.parametrize("change", ["a connection", "the client", "the brick", "the mount", "the brick's id"])
-def test_a_healthy_node_is_checked_without_a_process_until_something_changes(node, monkeypatch, change):  # noqa: F811 (the fixture)
+def test_healthy_gluster_node_is_checked_without_subprocesses_until_something_changes(node, monkeypatch, change):  # noqa: F811 (the fixture)
     open_sockets = {SHD: frozenset({"socket:[1]"}), MOUNT: frozenset({"socket:[2]"})}
     monkeypatch.setattr(docroot, "read_socket_inodes", open_sockets.get)
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as brick:
         node.processes["brick"] = [str(brick.pid)]
         assert not node.keeper.is_still_healthy()
-        node.look()
+        node.run_checks()
         node.keeper.run_command = node.keeper.find_pids = None
         assert node.keeper.is_still_healthy()
         {
@@ -37,9 +37,9 @@ def test_a_healthy_node_is_checked_without_a_process_until_something_changes(nod
         assert not node.keeper.is_still_healthy()
 
 
-def test_a_client_that_misses_a_brick_is_looked_at_every_time(node, monkeypatch):  # noqa: F811 (the fixture)
+def test_gluster_client_disconnected_from_a_brick_always_gets_the_full_check(node, monkeypatch):  # noqa: F811 (the fixture)
     monkeypatch.setattr(docroot, "read_socket_inodes", lambda _: frozenset({"socket:[1]"}))
     node.processes["brick"] = [str(os.getpid())]
-    node.sockets = ALL.replace(socket(SHD, C), "")
-    node.look()
+    node.sockets = ALL_SOCKETS.replace(format_socket(SHD, C), "")
+    node.run_checks()
     assert not node.keeper.is_still_healthy()

@@ -1,4 +1,4 @@
-"""The docroot's keeper while other nodes ask glusterd, too."""
+"""The Gluster repair service while other nodes hold glusterd's lock."""
 
 from itertools import cycle
 
@@ -6,33 +6,33 @@ import pytest
 
 from webha_node.gluster import docroot
 
-from .test_docroot import SHD, A, node, without
+from .test_docroot import SHD, A, drop_socket, node
 
 __all__ = ["node"]
 
 
-def refusing(node, monkeypatch, words, times):
-    """Have glusterd refuse each command so many times before it does it."""
-    answers = cycle([*[node.result(f"<opErrstr>{words}</opErrstr>")] * times, None])
+def refuse_gluster_commands(node, monkeypatch, error, times):
+    """Make glusterd refuse each command ``times`` times before it runs it."""
+    answers = cycle([*[node.build_result(f"<opErrstr>{error}</opErrstr>")] * times, None])
 
-    def run(program, *rest, **options):
+    def run(program, *args, **options):
         if program != "gluster":
-            return node.run(program, *rest, **options)
-        return next(answers) or node.gluster(*rest[1:])
+            return node.run(program, *args, **options)
+        return next(answers) or node.run_gluster(*args[1:])
 
     del node.keeper.run_gluster
     node.keeper.run_command = run
     monkeypatch.setattr(docroot.time, "sleep", lambda _: None)
 
 
-@pytest.mark.parametrize("words", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
-def test_a_client_is_started_anew_although_other_nodes_ask_glusterd_at_the_same_moment(node, monkeypatch, words):
-    refusing(node, monkeypatch, words, 2)
-    node.sockets = without(SHD, A)
-    assert node.look(3) == [f"kill {SHD}", "gluster volume start fs_ha force"]
+@pytest.mark.parametrize("error", ["Another transaction is in progress for fs_ha.", "Locking failed on nodoha3."])
+def test_self_heal_daemon_is_restarted_despite_brief_glusterd_lock_contention(node, monkeypatch, error):
+    refuse_gluster_commands(node, monkeypatch, error, 2)
+    node.sockets = drop_socket(SHD, A)
+    assert node.run_checks(3) == [f"kill {SHD}", "gluster volume start fs_ha force"]
 
 
-def test_a_look_ends_and_starts_nothing_while_glusterd_keeps_its_lock(node, monkeypatch):
-    refusing(node, monkeypatch, "Another transaction is in progress for fs_ha.", 1000)
-    node.sockets = without(SHD, A)
-    assert node.look(5) == []
+def test_gluster_repair_restarts_nothing_while_glusterd_stays_locked(node, monkeypatch):
+    refuse_gluster_commands(node, monkeypatch, "Another transaction is in progress for fs_ha.", 1000)
+    node.sockets = drop_socket(SHD, A)
+    assert node.run_checks(5) == []

@@ -1,4 +1,4 @@
-"""When the docroot's keeper looks, and when its process ends."""
+"""When the Gluster repair service runs its checks, and when its process exits."""
 
 import os
 import subprocess
@@ -16,39 +16,41 @@ def _skip_heal_reports(monkeypatch):
     monkeypatch.setattr(docroot, "start_background_checks", lambda _: None)
 
 
-@pytest.mark.parametrize("on", [True, False])
-def test_in_maintenance_mode_nothing_is_looked_after(monkeypatch, on):
-    looked = []
-    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: on)
-    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
-    monkeypatch.setattr(docroot_service, "switch_to_current_release", lambda _: looked.append(2))
+@pytest.mark.parametrize("in_maintenance", [True, False])
+def test_gluster_repair_is_skipped_in_maintenance_mode(monkeypatch, in_maintenance):
+    calls = []
+    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: in_maintenance)
+    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: calls.append(1))
+    monkeypatch.setattr(docroot_service, "switch_to_current_release", lambda _: calls.append(2))
     monkeypatch.setattr(docroot, "CHECKS_PER_PROCESS", 1)
     docroot_service.main(VALUES)
-    assert bool(looked) is not on
+    assert bool(calls) is not in_maintenance
 
 
 @pytest.mark.parametrize(
-    ("happens", "looks"),
+    ("event", "expected_checks"),
     [("nothing", docroot.CHECKS_PER_PROCESS), ("timer stopped", 2), ("deploy", 2), ("reset", 2), ("maintenance", 2)],
 )
-def test_one_process_looks_again_until_something_says_otherwise(monkeypatch, tmp_path, happens, looks):
-    looked, happened, file = [], set(), tmp_path / "node.json"
+def test_gluster_repair_loop_ends_early_on_timer_stop_deploy_reset_or_maintenance(
+    monkeypatch, tmp_path, event, expected_checks
+):
+    calls, events, file = [], set(), tmp_path / "node.json"
     file.touch()
 
     def sleep(_):
-        if len(looked) == 2:
-            happened.add(happens)
-            {"deploy": lambda: os.utime(file, (1, 1)), "reset": file.unlink}.get(happens, lambda: None)()
+        if len(calls) == 2:
+            events.add(event)
+            {"deploy": lambda: os.utime(file, (1, 1)), "reset": file.unlink}.get(event, lambda: None)()
 
     monkeypatch.setattr(docroot, "NODE_CONFIG_PATH", file)
     monkeypatch.setattr(docroot.time, "sleep", sleep)
-    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: "maintenance" in happened)
+    monkeypatch.setattr(docroot.maintenance, "is_enabled", lambda: "maintenance" in events)
     monkeypatch.setattr(
         docroot.DocrootKeeper,
         "run_command",
-        lambda *words: subprocess.CompletedProcess(words, 3 if "timer stopped" in happened else 0),
+        lambda *args: subprocess.CompletedProcess(args, 3 if "timer stopped" in events else 0),
     )
-    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: looked.append(1))
+    monkeypatch.setattr(docroot.DocrootKeeper, "check_and_repair", lambda _: calls.append(1))
     monkeypatch.setattr(docroot_service, "switch_to_current_release", lambda _: None)
     docroot_service.main(VALUES)
-    assert len(looked) == looks
+    assert len(calls) == expected_checks

@@ -45,14 +45,16 @@ def build_heartbeat(node: str, lacking: int, age: float = 0, report_age: float =
         "no heartbeat",
     ],
 )
-def test_a_copy_is_verified_only_if_the_last_heartbeats_say_so(heartbeats: list[Heartbeat], problem: str) -> None:
+def test_brick_counts_as_complete_only_if_the_latest_peer_heartbeats_confirm_it(
+    heartbeats: list[Heartbeat], problem: str
+) -> None:
     found = describe_copy_problem("web3", heartbeats)
     assert problem in found
     assert bool(found) is bool(problem)
 
 
 @pytest.mark.parametrize("report", ["", "{", "[]", '{"at": 1}', '{"at": "x", "pending": {}}', '{"pending": 3}'])
-def test_an_unreadable_report_confirms_nothing(report: str) -> None:
+def test_unreadable_heal_report_does_not_confirm_a_brick_as_complete(report: str) -> None:
     assert UNCONFIRMED in describe_copy_problem("web3", [verification.parse_heartbeat("web1", NOW, report)])
 
 
@@ -87,7 +89,7 @@ def send_heartbeat(brick: Path) -> list[Heartbeat]:
     return verification.read_heartbeats(brick)
 
 
-def test_the_heartbeat_names_the_node_that_lacks_files(brick: Path) -> None:
+def test_heartbeat_lists_pending_heals_per_node(brick: Path) -> None:
     add_pending_heal(brick, "aabb01", web2=0, web3=4)
     add_pending_heal(brick, "aacc02", web3=1)
     (brick / ".glusterfs/indices/xattrop/deleted").touch()
@@ -95,19 +97,19 @@ def test_the_heartbeat_names_the_node_that_lacks_files(brick: Path) -> None:
     assert heartbeat.pending == {"web1": 0, "web2": 0, "web3": 2}
 
 
-def test_a_node_whose_brick_is_gone_withdraws_its_report(brick: Path) -> None:
+def test_node_whose_brick_is_gone_withdraws_its_heal_report(brick: Path) -> None:
     assert send_heartbeat(brick)[0].pending
     (brick / ".glusterfs").rename(brick / "gone")
     assert send_heartbeat(brick)[0].pending == {}
 
 
-def test_an_unfilled_brick_does_not_vouch_for_others(brick: Path) -> None:
+def test_brick_that_is_still_being_filled_publishes_no_heal_counts(brick: Path) -> None:
     verification.UNFILLED_MARKER_PATH.touch()
     assert send_heartbeat(brick)[0].pending == {}
 
 
 @pytest.mark.parametrize(("age", "lacking", "is_filled"), [(0, 0, True), (0, 1, False), (40, 0, False)])
-def test_a_new_brick_counts_as_filled_only_after_a_later_report_without_heals(
+def test_new_brick_counts_as_filled_only_after_a_later_report_without_pending_heals(
     brick: Path, age: int, lacking: int, is_filled: bool
 ) -> None:
     marker, now = verification.UNFILLED_MARKER_PATH, time.time()
@@ -119,7 +121,7 @@ def test_a_new_brick_counts_as_filled_only_after_a_later_report_without_heals(
 
 
 @pytest.mark.parametrize(("lacking", "age", "is_marked"), [(0, 5, True), (1, 5, False), (0, 600, False)])
-def test_apache_may_read_the_brick_only_after_a_recent_confirmation(
+def test_brick_is_marked_complete_for_apache_only_after_a_recent_peer_confirmation(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lacking: int, age: float, is_marked: bool
 ) -> None:
     marker = tmp_path / "complete"

@@ -31,40 +31,42 @@ PROBLEM = {"code": "disk-full", "layer": "hosts", "text": "/ is full", "help": "
 STATE = {"format": 1, "at": NOW, "name": "nodoha", "problems": [PROBLEM], "values": VALUES}
 
 
-def samples(text: str) -> dict[str, str]:
+def parse_samples(text: str) -> dict[str, str]:
     return dict(line.rsplit(" ", 1) for line in text.splitlines() if not line.startswith("#"))
 
 
-def test_what_is_known_is_a_number_and_what_is_not_is_missing() -> None:
-    found = samples(metrics.render_metrics(STATE))
-    assert found["webha_ready"] == "1"
-    assert found["webha_holds_virtual_ip"] == "0"
-    assert found["webha_files_to_heal"] == "0"
-    assert found["webha_restore_point_timestamp_seconds"] == "1799996400"
-    assert found['webha_disk_free_ratio{path="/"}'] == "0.63"
-    assert found['webha_disk_free_ratio{path="a \\"b\\"\\\\"}'] == "0.5"
-    assert found['webha_problem{code="disk-full",layer="hosts",about="/"}'] == "1"
-    assert not {"webha_quorum", "webha_drill_timestamp_seconds"} & set(found)
+def test_prometheus_metrics_include_known_values_and_omit_unknown_ones() -> None:
+    samples = parse_samples(metrics.render_metrics(STATE))
+    assert samples["webha_ready"] == "1"
+    assert samples["webha_holds_virtual_ip"] == "0"
+    assert samples["webha_files_to_heal"] == "0"
+    assert samples["webha_restore_point_timestamp_seconds"] == "1799996400"
+    assert samples['webha_disk_free_ratio{path="/"}'] == "0.63"
+    assert samples['webha_disk_free_ratio{path="a \\"b\\"\\\\"}'] == "0.5"
+    assert samples['webha_problem{code="disk-full",layer="hosts",about="/"}'] == "1"
+    assert not {"webha_quorum", "webha_drill_timestamp_seconds"} & set(samples)
 
 
-def test_a_state_of_which_nothing_is_known_has_its_time() -> None:
-    found = samples(metrics.render_metrics({"at": NOW, "values": {}, "problems": []}))
-    assert found == {"webha_state_timestamp_seconds": "1800000000", "webha_problems": "0"}
+def test_prometheus_metrics_for_an_empty_state_have_only_the_timestamp_and_problem_count() -> None:
+    samples = parse_samples(metrics.render_metrics({"at": NOW, "values": {}, "problems": []}))
+    assert samples == {"webha_state_timestamp_seconds": "1800000000", "webha_problems": "0"}
 
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="needs Debian's package prometheus")
-def test_prometheus_takes_the_text() -> None:
-    done = subprocess.run(
+def test_metrics_text_passes_promtool_check() -> None:
+    result = subprocess.run(
         ["promtool", "check", "metrics"],
         input=metrics.render_metrics(STATE),
         capture_output=True,
         text=True,
         check=False,
     )
-    assert (done.returncode, done.stdout + done.stderr) == (0, "")
+    assert (result.returncode, result.stdout + result.stderr) == (0, "")
 
 
-def test_it_is_written_whole_for_everybody_and_only_where_somebody_reads_it(tmp_path: Path, monkeypatch) -> None:
+def test_metrics_file_is_written_world_readable_and_only_if_the_exporter_link_exists(
+    tmp_path: Path, monkeypatch
+) -> None:
     link, file = tmp_path / "webha.prom", tmp_path / "metrics.prom"
     monkeypatch.setattr(metrics, "EXPORTER_LINK", link)
     monkeypatch.setattr(metrics, "METRICS_PATH", file)
@@ -74,4 +76,4 @@ def test_it_is_written_whole_for_everybody_and_only_where_somebody_reads_it(tmp_
     metrics.publish_metrics(STATE)
     assert link.read_text() == metrics.render_metrics(STATE)
     assert file.stat().st_mode & 0o777 == 0o644
-    assert sorted(one.name for one in tmp_path.iterdir()) == ["metrics.prom", "webha.prom"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["metrics.prom", "webha.prom"]

@@ -1,4 +1,4 @@
-"""What of all that is seen a person should know of."""
+"""Which measurements the monitor reports as problems."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from webha_node.system.readiness import ReadinessReport
 
 NOW = 1_800_000_000.0
 DAY = 86400.0
-WELL = Measurements(
+HEALTHY_MEASUREMENTS = Measurements(
     ready=True,
     holds_vip=False,
     quorum=True,
@@ -27,32 +27,38 @@ WELL = Measurements(
     certificate_expires=NOW + 90 * DAY,
     disk_free={"/": 0.5},
 )
-FINE = ReadinessReport(1000, {}, {"wsrep_local_state_comment": "Synced"})
+READY_REPORT = ReadinessReport(1000, {}, {"wsrep_local_state_comment": "Synced"})
 
 
-def moved(times, code="database", before=60):
-    return tuple(Failover(NOW - before * number, "a", "b", code) for number in range(times))
+def build_failovers(times, code="database", interval=60):
+    return tuple(Failover(NOW - interval * number, "a", "b", code) for number in range(times))
 
 
-def codes(seen=None, **more):
-    values = {**vars(WELL), **(seen or {})}
-    facts = MonitorSnapshot(
-        **{"seen": Measurements(**values), "volume": "fs_ha", "findings": FINE, "point_age": 48 * 3600.0, **more}
+def find_codes(measurements=None, **fields):
+    values = {**vars(HEALTHY_MEASUREMENTS), **(measurements or {})}
+    snapshot = MonitorSnapshot(
+        **{
+            "seen": Measurements(**values),
+            "volume": "fs_ha",
+            "findings": READY_REPORT,
+            "point_age": 48 * 3600.0,
+            **fields,
+        }
     )
-    return [one.code for one in find_problems(facts, NOW)]
+    return [problem.code for problem in find_problems(snapshot, NOW)]
 
 
-def test_a_cluster_that_is_well_has_no_problem():
-    assert codes() == []
+def test_monitor_finds_no_problem_in_a_healthy_cluster():
+    assert find_codes() == []
 
 
-def test_what_is_not_known_is_no_problem():
-    assert list(find_problems(MonitorSnapshot(Measurements(), findings=FINE), NOW)) == []
-    assert [one.code for one in find_problems(MonitorSnapshot(Measurements()), NOW)] == ["readiness"]
+def test_unknown_measurements_are_not_problems_but_a_missing_readiness_report_is():
+    assert list(find_problems(MonitorSnapshot(Measurements(), findings=READY_REPORT), NOW)) == []
+    assert [problem.code for problem in find_problems(MonitorSnapshot(Measurements()), NOW)] == ["readiness"]
 
 
 @pytest.mark.parametrize(
-    ("seen", "more", "code"),
+    ("measurements", "fields", "code"),
     [
         ({}, {"away": ("nodoha2",)}, "node-away"),
         ({"quorum": False}, {}, "no-quorum"),
@@ -72,28 +78,28 @@ def test_what_is_not_known_is_no_problem():
         ({"drill_age": 9 * DAY}, {}, "drill-old"),
         ({}, {"points": {"begun": "/srv/backup"}}, "backup-none"),
         ({}, {"silent": ("nodoha2",)}, "node-silent"),
-        ({}, {"failovers": moved(4)}, "address-restless"),
+        ({}, {"failovers": build_failovers(4)}, "address-restless"),
         ({}, {"answering": ("02:00:00:00:00:01", "02:00:00:00:00:09")}, "address-shared"),
         ({}, {"maintenance": True}, "maintenance"),
     ],
 )
-def test_each_trouble_has_its_code(seen, more, code):
-    assert codes(seen, **more) == [code]
+def test_monitor_reports_each_fault_with_its_own_problem_code(measurements, fields, code):
+    assert find_codes(measurements, **fields) == [code]
 
 
-def test_an_address_that_moves_now_and_then_or_by_a_persons_wish_is_well():
+def test_occasional_or_planned_failovers_are_not_a_problem():
     assert (
-        codes(failovers=moved(3))
-        == codes(failovers=moved(5, "planned"))
-        == codes(failovers=moved(5, before=1500))
+        find_codes(failovers=build_failovers(3))
+        == find_codes(failovers=build_failovers(5, "planned"))
+        == find_codes(failovers=build_failovers(5, interval=1500))
         == []
     )
 
 
 @pytest.mark.parametrize("answering", [None, (), ("02:00:00:00:00:01",)])
-def test_one_answer_for_the_address_is_well_whoever_gives_it(answering):
+def test_at_most_one_mac_address_answering_for_the_vip_is_not_a_problem(answering):
     """A cloud's switch may answer in the node's place."""
-    assert codes(answering=answering) == []
+    assert find_codes(answering=answering) == []
 
 
 @pytest.mark.parametrize(
@@ -105,20 +111,20 @@ def test_one_answer_for_the_address_is_well_whoever_gives_it(answering):
         ("Joining, Primary, OFF", "database", False),
     ],
 )
-def test_a_node_whose_database_gives_a_copy_still_serves(state, code, serving):
+def test_galera_donor_in_the_primary_component_still_counts_as_serving_the_site(state, code, serving):
     findings = ReadinessReport(500, {"database": f"galera: {state}"}, {})
-    assert (codes(findings=findings), can_serve_site(findings)) == ([code], serving)
+    assert (find_codes(findings=findings), can_serve_site(findings)) == ([code], serving)
 
 
-def test_a_node_that_is_away_explains_its_brick():
-    assert codes({"bricks_up": 2}, away=("nodoha2",)) == ["node-away"]
+def test_missing_node_is_reported_without_a_separate_problem_for_its_brick():
+    assert find_codes({"bricks_up": 2}, away=("nodoha2",)) == ["node-away"]
 
 
-def test_where_no_restore_points_are_wanted_none_is_missed():
-    assert codes({"restore_point_age": 1e9}, point_age=0.0, points={"failed": {"why": "x"}}) == []
+def test_monitor_reports_no_backup_problems_if_backups_are_disabled():
+    assert find_codes({"restore_point_age": 1e9}, point_age=0.0, points={"failed": {"why": "x"}}) == []
 
 
 @pytest.mark.parametrize("value", [None, 5, "x", [], {}, {"why": 5}, {"at": "x", "when": None}])
-@pytest.mark.parametrize("which", ["last", "failed", "drill"])
-def test_a_record_of_any_kind_ends_no_look(which, value):
-    assert all(one.startswith(("backup", "drill")) for one in codes(points={which: value}))
+@pytest.mark.parametrize("key", ["last", "failed", "drill"])
+def test_malformed_backup_record_does_not_crash_the_monitor(key, value):
+    assert all(code.startswith(("backup", "drill")) for code in find_codes(points={key: value}))

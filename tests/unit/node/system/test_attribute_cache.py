@@ -30,7 +30,7 @@ def pacemaker(tmp_path, monkeypatch):
         ("", 31, "new"),
     ],
 )
-def test_the_values_are_kept_until_the_log_or_their_age_says_otherwise(pacemaker, line, seconds, value):
+def test_pacemaker_attribute_cache_is_refreshed_on_a_logged_change_or_after_30_seconds(pacemaker, line, seconds, value):
     pacemaker.log.write_text(CHANGE)
     reader = attributes.CachedAttributeReader("webha-watch")
     reader.read_values()
@@ -39,7 +39,7 @@ def test_the_values_are_kept_until_the_log_or_their_age_says_otherwise(pacemaker
     assert reader.read_values() == {"nodoha2": value}
 
 
-def test_nothing_is_kept_where_pacemaker_does_not_log_changes(pacemaker):
+def test_pacemaker_attributes_are_not_cached_without_a_pacemaker_log(pacemaker):
     reader = attributes.CachedAttributeReader("webha-watch")
     reader.read_values()
     pacemaker.value, pacemaker.now = "new", 2.0

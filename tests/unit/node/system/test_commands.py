@@ -3,12 +3,12 @@
 from webha_node.system.commands import run
 
 
-def test_what_is_run_speaks_english_whatever_the_machine_speaks(monkeypatch):
+def test_node_commands_run_in_the_c_locale_regardless_of_the_system_language(monkeypatch):
     for name, value in (("LANG", "es_ES.UTF-8"), ("LC_ALL", "es_ES.UTF-8"), ("LANGUAGE", "es_ES:es"), ("KEPT", "yes")):
         monkeypatch.setenv(name, value)
     assert run("sh", "-c", 'echo "$LC_ALL [$LANGUAGE] $KEPT"').stdout == "C.UTF-8 [] yes\n"
 
 
-def test_what_is_not_there_or_takes_too_long_is_said():
+def test_missing_or_timed_out_node_command_returns_exit_code_124():
     assert run("no-such-program").returncode == 124
     assert run("sleep", "5", seconds=0.1).returncode == 124

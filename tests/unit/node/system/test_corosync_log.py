@@ -1,4 +1,4 @@
-"""Who left in order, from what Corosync 3.1.9 wrote."""
+"""Which nodes left cleanly, according to the log of Corosync 3.1.9."""
 
 import pytest
 
@@ -13,17 +13,17 @@ FAILED = "[TOTEM ] Failed to receive the leave message. failed: {}"
 
 
 @pytest.fixture
-def told(tmp_path, monkeypatch):
-    """Return who has left in order once these lines were written, one look after each."""
+def read_departures(tmp_path, monkeypatch):
+    """Log these lines, reading after each one, and return the nodes that left cleanly."""
     monkeypatch.setattr(corosync_log, "COROSYNC_LOG_PATH", tmp_path / "corosync.log")
 
-    def run(*lines, ended=True):
-        seen = DepartureTracker(NODES)
+    def run(*lines, has_newline=True):
+        tracker = DepartureTracker(NODES)
         for line in lines:
             with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
-                log.write(f"Nov 27 23:47:41 [15497] nodoha3 corosync notice  {line}" + ("\n" if ended else ""))
-            seen.update_from_log()
-        return seen.names
+                log.write(f"Nov 27 23:47:41 [15497] nodoha3 corosync notice  {line}" + ("\n" if has_newline else ""))
+            tracker.update_from_log()
+        return tracker.names
 
     return run
 
@@ -35,7 +35,7 @@ def told(tmp_path, monkeypatch):
         ((LEFT,), {"nodoha"}),
         ((LEFT, FAILED.format(1)), set()),  # killed, cut off, or its machine is gone
         ((BOTH, FAILED.format(3)), set()),
-        ((BOTH,), set()),  # restarted in order
+        ((BOTH,), set()),  # restarted cleanly
         ((LEFT, JOINED), set()),
         ((LEFT, LEFT.replace("left: 1", "left: 2")), {"nodoha", "nodoha2"}),
         ((LEFT.replace("left: 1", "left: 1 2"), FAILED.format("1 2")), set()),
@@ -44,28 +44,28 @@ def told(tmp_path, monkeypatch):
         (("[QUORUM] Sync left[1]: 1",), set()),
     ],
 )
-def test_who_left_in_order_is_told_from_who_was_lost(told, lines, names):
-    assert told(*lines) == names
+def test_corosync_log_distinguishes_nodes_that_left_cleanly_from_lost_nodes(read_departures, lines, names):
+    assert read_departures(*lines) == names
 
 
-def test_a_line_that_is_not_whole_yet_is_read_later(told):
-    assert told(LEFT, ended=False) == set()
+def test_incomplete_corosync_log_line_is_parsed_only_once_it_is_complete(read_departures):
+    assert read_departures(LEFT, has_newline=False) == set()
     with corosync_log.COROSYNC_LOG_PATH.open("a") as log:
         log.write("\n")
-    assert told() == set(), "not read by this one yet"
-    seen = DepartureTracker(NODES)
-    seen.update_from_log()
-    assert seen.names == {"nodoha"}, "what stood there before counts"
+    assert read_departures() == set(), "this tracker has not read the log yet"
+    tracker = DepartureTracker(NODES)
+    tracker.update_from_log()
+    assert tracker.names == {"nodoha"}, "lines from before the tracker's start count"
 
 
-def test_a_log_that_is_not_there_or_was_rotated_tells_nothing(told):
-    assert told() == set()
-    seen = DepartureTracker(NODES)
-    told(LEFT, LEFT)
-    seen.update_from_log()
+def test_missing_or_rotated_corosync_log_does_not_change_the_departed_nodes(read_departures):
+    assert read_departures() == set()
+    tracker = DepartureTracker(NODES)
+    read_departures(LEFT, LEFT)
+    tracker.update_from_log()
     corosync_log.COROSYNC_LOG_PATH.write_text("")
-    seen.update_from_log()
-    assert seen.names == {"nodoha"}
+    tracker.update_from_log()
+    assert tracker.names == {"nodoha"}
     corosync_log.COROSYNC_LOG_PATH.write_text(f"x {JOINED}\n")
-    seen.update_from_log()
-    assert seen.names == set()
+    tracker.update_from_log()
+    assert tracker.names == set()

@@ -1,4 +1,4 @@
-"""A file on a node is written whole, with the mode that it is to have."""
+"""Files on a node are written atomically and with the requested mode."""
 
 import os
 import tempfile
@@ -10,14 +10,14 @@ from webha_node.system import files
 
 
 @pytest.fixture(autouse=True)
-def secretive():
-    before = os.umask(0o077)
+def _restrictive_umask():
+    old_umask = os.umask(0o077)
     yield
-    os.umask(before)
+    os.umask(old_umask)
 
 
 @pytest.mark.parametrize("mode", [0o644, 0o600])
-def test_a_file_has_its_mode_whatever_the_umask_is(tmp_path, mode):
+def test_atomic_write_sets_the_file_mode_regardless_of_umask(tmp_path, mode):
     path = tmp_path / "state.json"
     for text in ("old", "new"):
         files.write_atomically(path, text, mode)
@@ -25,7 +25,7 @@ def test_a_file_has_its_mode_whatever_the_umask_is(tmp_path, mode):
     assert list(tmp_path.iterdir()) == [path]
 
 
-def test_an_edited_file_keeps_its_mode_and_bytes_that_are_no_text(tmp_path):
+def test_rewriting_a_file_keeps_its_mode_and_non_utf8_bytes(tmp_path):
     path = tmp_path / "settings.php"
     path.write_bytes(b"caf\xe9")
     path.chmod(0o640)
@@ -35,7 +35,7 @@ def test_an_edited_file_keeps_its_mode_and_bytes_that_are_no_text(tmp_path):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can create files for others")
-def test_what_a_thread_creates_for_the_web_server_is_its_own_and_what_comes_after_is_roots():
+def test_files_created_as_another_user_belong_to_that_user_and_later_files_to_root():
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
         folder = Path(name)
         folder.chmod(0o777)
@@ -43,5 +43,5 @@ def test_what_a_thread_creates_for_the_web_server_is_its_own_and_what_comes_afte
             (folder / "folder").mkdir()
             (folder / "folder/upload").touch()
         (folder / "other").touch()
-        owners = [(folder / one).owner() for one in ("folder", "folder/upload", "other")]
+        owners = [(folder / path).owner() for path in ("folder", "folder/upload", "other")]
     assert owners == ["nobody", "nobody", "root"]

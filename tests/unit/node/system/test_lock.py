@@ -1,4 +1,4 @@
-"""A program on a node holds the cluster's lock there, in a process of its own, and what others see of it."""
+"""The cluster's lock as a program on a node holds it, and as other processes see it."""
 
 import os
 import subprocess
@@ -15,7 +15,7 @@ from tests.unit.stubs import ROOT, fake_program
 from webha.lock import state
 from webha_node.system import lock
 
-HOLDS = """
+HOLD_LOCK_SCRIPT = """
 import sys
 from pathlib import Path
 from webha_node.system import lock
@@ -26,65 +26,65 @@ with lock.hold_node_lock("upgrades", "security updates"):
 
 
 @pytest.fixture(autouse=True)
-def folder(tmp_path, monkeypatch):
+def lock_dir(tmp_path, monkeypatch):
     monkeypatch.setattr(lock, "LOCK_PATH", tmp_path / "webha/lock")
     monkeypatch.setattr(os, "close", get_original("os", "close"))  # gevent's, which no node has, closes later
     return tmp_path / "webha"
 
 
 @pytest.fixture
-def other():
+def locking_process():
     """Another program that holds the lock, until it is killed or its input ends."""
-    words = [sys.executable, "-c", HOLDS, str(lock.LOCK_PATH)]
-    one = subprocess.Popen(words, stdin=subprocess.PIPE, env={"PYTHONPATH": f"{ROOT}/src"})
-    end = time.monotonic() + 60
+    command = [sys.executable, "-c", HOLD_LOCK_SCRIPT, str(lock.LOCK_PATH)]
+    process = subprocess.Popen(command, stdin=subprocess.PIPE, env={"PYTHONPATH": f"{ROOT}/src"})
+    deadline = time.monotonic() + 60
     while not lock.LOCK_PATH.exists():
-        assert one.poll() is None
-        assert time.monotonic() < end
+        assert process.poll() is None
+        assert time.monotonic() < deadline
         time.sleep(0.05)
-    yield one
-    one.kill()
-    one.wait()
+    yield process
+    process.kill()
+    process.wait()
 
 
-def test_a_free_lock_is_held_and_given_back_with_its_folder(folder):
+def test_free_node_lock_is_acquired_and_its_directory_is_removed_on_release(lock_dir):
     assert lock.describe_current_holder() is None
     with lock.hold_node_lock("upgrades", "security updates"):
         assert lock.describe_current_holder().startswith("upgrades from ")
-        assert [one.name for one in folder.iterdir()] == ["lock"]
+        assert [path.name for path in lock_dir.iterdir()] == ["lock"]
         assert lock.LOCK_PATH.stat().st_mode & 0o777 == 0o644
     assert lock.describe_current_holder() is None
-    assert not folder.exists()
+    assert not lock_dir.exists()
 
 
-def test_of_two_programs_the_second_one_learns_who_the_first_one_is(other):
+def test_second_program_is_refused_the_node_lock_with_the_name_of_the_first(locking_process):
     with pytest.raises(
         lock.LockedError,
-        match=rf"upgrades from .* \(security updates, pid {other.pid}, a program on the node\) holds the",
+        match=rf"upgrades from .* \(security updates, pid {locking_process.pid}, a program on the node\) holds the",
     ):
         lock.hold_node_lock("backup", "drill").__enter__()
-    other.stdin.close()
-    assert other.wait() == 0
+    locking_process.stdin.close()
+    assert locking_process.wait() == 0
     with lock.hold_node_lock("backup", "drill"):
         pass
 
 
-def test_a_killed_program_holds_nothing(other):
-    other.kill()
-    other.wait()
+def test_node_lock_of_a_killed_program_is_free(locking_process):
+    locking_process.kill()
+    locking_process.wait()
     assert lock.LOCK_PATH.exists()
     assert lock.describe_current_holder() is None
     with lock.hold_node_lock("backup", "drill"):
         assert "backup" in lock.describe_current_holder()
 
 
-def test_a_deploy_sees_a_program_as_one_of_its_own_kind(other):
-    seen = state.decode_lock(b64encode(lock.LOCK_PATH.read_bytes()).decode())
-    assert (seen.run.who, seen.run.task, seen.run.pid) == ("upgrades", "security updates", other.pid)
+def test_deploy_can_parse_the_lock_file_of_a_program_on_the_node(locking_process):
+    decoded = state.decode_lock(b64encode(lock.LOCK_PATH.read_bytes()).decode())
+    assert (decoded.run.who, decoded.run.task, decoded.run.pid) == ("upgrades", "security updates", locking_process.pid)
 
 
-def test_a_deploys_lock_counts_until_it_is_removed(folder):
-    folder.mkdir()
+def test_lock_file_of_a_deploy_blocks_programs_on_the_node(lock_dir):
+    lock_dir.mkdir()
     run = lock.LockHolder("0" * 32, "ana@control", "/srv/ha", "deploy.py", "0.2.0", 4711, 0)
     lock.LOCK_PATH.write_bytes(run.file_content)
     with pytest.raises(
@@ -95,23 +95,23 @@ def test_a_deploys_lock_counts_until_it_is_removed(folder):
     assert lock.LOCK_PATH.read_bytes() == run.file_content
 
 
-def test_a_lock_that_a_person_gave_to_somebody_else_stays(folder):
+def test_releasing_the_node_lock_keeps_a_lock_file_that_a_deploy_took_over(lock_dir):
     with lock.hold_node_lock("upgrades", "security updates"):
-        new = folder / "new"
+        new = lock_dir / "new"
         new.write_text("a deploy with takeover=True")
         new.replace(lock.LOCK_PATH)
     assert lock.LOCK_PATH.exists()
 
 
 @pytest.mark.parametrize("text", ["", "nonsense", "[]", '{"flock": false}', '{"since": 1e300}'])
-def test_an_invalid_file_is_held(folder, text):
-    folder.mkdir()
+def test_invalid_lock_file_counts_as_held(lock_dir, text):
+    lock_dir.mkdir()
     lock.LOCK_PATH.write_text(text)
     assert "is not a valid lock file" in lock.describe_current_holder()
 
 
-def test_what_cannot_be_read_is_not_free(folder):
-    folder.mkdir()
+def test_unreadable_lock_file_raises_an_error_instead_of_counting_as_free(lock_dir):
+    lock_dir.mkdir()
     lock.LOCK_PATH.symlink_to("nowhere")
     with pytest.raises(OSError, match="symbolic links"):
         lock.describe_current_holder()
@@ -120,10 +120,8 @@ def test_what_cannot_be_read_is_not_free(folder):
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch):
-    """Make this machine the node of that name, in a cluster whose configuration is a file; crm_node alone is no real
-    one.
-    """
+def become_node(tmp_path, monkeypatch):
+    """Return a function that makes this machine the named node. The CIB is a file, and only crm_node is fake."""
     if which("cibadmin") is None:
         pytest.skip("needs Debian's package pacemaker-cli-utils")
     programs, cib = tmp_path / "bin", tmp_path / "cib.xml"
@@ -140,33 +138,33 @@ def node(tmp_path, monkeypatch):
     return become
 
 
-def test_one_node_has_its_turn_and_the_next_one_after_it(node):
+def test_only_one_node_at_a_time_holds_the_cluster_wide_maintenance_turn(become_node):
     with lock.hold_cluster_turn("upgrades", "security updates"):
-        assert 'value="nodoha"' in node.cib.read_text()
+        assert 'value="nodoha"' in become_node.cib.read_text()
         lock.LOCK_PATH.unlink()  # nodoha2 has its own
-        node("nodoha2")
+        become_node("nodoha2")
         with pytest.raises(
             lock.LockedError, match=r"it is the turn of nodoha\. If that node is permanently gone: cibadmin --delete"
         ):
             lock.hold_cluster_turn("upgrades", "security updates").__enter__()
-        assert lock.describe_current_holder() is None, "refused as a whole"
-    assert lock.TURN_PROPERTY not in node.cib.read_text()
+        assert lock.describe_current_holder() is None, "the node lock is released too"
+    assert lock.TURN_PROPERTY not in become_node.cib.read_text()
     with lock.hold_cluster_turn("upgrades", "security updates"):
-        assert 'value="nodoha2"' in node.cib.read_text()
+        assert 'value="nodoha2"' in become_node.cib.read_text()
 
 
-def test_a_node_that_died_in_its_turn_goes_on_with_it(node):
+def test_node_that_died_holding_the_cluster_wide_maintenance_turn_can_take_it_again(become_node):
     turn = lock.hold_cluster_turn("upgrades", "security updates")
     turn.__enter__()
     Path(lock.LOCK_PATH).unlink()
     with lock.hold_cluster_turn("upgrades", "security updates"):
         pass
-    assert lock.TURN_PROPERTY not in node.cib.read_text()
+    assert lock.TURN_PROPERTY not in become_node.cib.read_text()
 
 
-def test_a_node_without_a_majority_has_no_turn(node):
-    node("nodoha", quorum="0")
+def test_node_without_quorum_is_refused_the_cluster_wide_maintenance_turn(become_node):
+    become_node("nodoha", quorum="0")
     with pytest.raises(lock.LockedError, match="does not belong to a majority"):
         lock.hold_cluster_turn("upgrades", "security updates").__enter__()
-    assert lock.TURN_PROPERTY not in node.cib.read_text()
+    assert lock.TURN_PROPERTY not in become_node.cib.read_text()
     assert lock.describe_current_holder() is None

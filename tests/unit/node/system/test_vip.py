@@ -4,7 +4,7 @@ import pytest
 
 from webha_node.system import vip
 
-TABLE = """Main:
+FIB_TRIE = """Main:
   +-- 0.0.0.0/0 3 0 5
      |-- 0.0.0.0
         /0 universe UNICAST
@@ -21,31 +21,31 @@ TABLE = """Main:
 """
 
 
-@pytest.mark.parametrize(("ip", "ours"), [("127.0.0.1", True), ("192.0.2.1", False)])
-def test_an_address_is_held_where_the_kernel_has_it(ip, ours):
-    assert vip.is_vip_local(ip) is ours
+@pytest.mark.parametrize(("ip", "is_local"), [("127.0.0.1", True), ("192.0.2.1", False)])
+def test_vip_is_local_only_if_the_kernel_has_the_address(ip, is_local):
+    assert vip.is_vip_local(ip) is is_local
 
 
 @pytest.mark.parametrize(
-    ("ip", "ours"),
+    ("ip", "is_local"),
     [
         ("10.0.0.133", True),
         ("10.0.0.25", True),
-        ("10.0.0.250", False),  # a longer one
+        ("10.0.0.250", False),  # only its prefix is in the table
         ("0.0.0.25", False),
-        ("10.0.0.251", False),  # a route to somebody else's
+        ("10.0.0.251", False),  # a route to another host
         ("10.0.0.255", False),
         ("10.0.0.0", False),
         ("10x0.0.133", False),
     ],
 )
-def test_no_other_entry_of_the_table_is_an_address_of_ours(tmp_path, monkeypatch, ip, ours):
+def test_only_an_exact_local_entry_in_the_routing_table_makes_the_vip_local(tmp_path, monkeypatch, ip, is_local):
     monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "fib_trie")
-    vip.FIB_TRIE_PATH.write_text(TABLE)
-    assert vip.is_vip_local(ip) is ours
+    vip.FIB_TRIE_PATH.write_text(FIB_TRIE)
+    assert vip.is_vip_local(ip) is is_local
 
 
-def test_what_cannot_be_read_counts_as_held(tmp_path, monkeypatch):
-    """The guard then looks for it with ip and takes off what is there; the docroot stays mounted."""
+def test_vip_counts_as_local_if_the_routing_table_is_unreadable(tmp_path, monkeypatch):
+    """The guard then checks with ip and removes the address if it is there. The docroot stays mounted."""
     monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "gone")
     assert vip.is_vip_local("10.0.0.250") is True

@@ -1,5 +1,6 @@
-"""An outbox's senders try again for ever: left alone they would print into later tests, and write to this machine's
-/var/lib.
+"""Stop the outboxes' sender threads after each test.
+
+They retry for ever, so they would print into later tests and write to this machine's /var/lib.
 """
 
 from threading import Event
@@ -11,22 +12,22 @@ from webha_node.monitor.alerts.outbox import Outbox
 
 
 @pytest.fixture(autouse=True)
-def _senders_rest(monkeypatch):
-    boxes, start = [], Outbox.start
-    monkeypatch.setattr(Outbox, "start", lambda box, channels: (boxes.append(box), start(box, channels)))
+def _stop_senders_after_test(monkeypatch):
+    outboxes, start = [], Outbox.start
+    monkeypatch.setattr(Outbox, "start", lambda outbox, channels: (outboxes.append(outbox), start(outbox, channels)))
     yield
-    for box in boxes:
-        _bring_to_rest(box)
+    for outbox in outboxes:
+        _stop_senders(outbox)
 
 
-def _bring_to_rest(box):
-    resting = {channel: Event() for channel in box._wakeups}
+def _stop_senders(outbox):
+    idle = {channel: Event() for channel in outbox._wakeups}
 
-    def nothing_waits(channel):
-        resting[channel].set()
+    def report_empty_queue(channel):
+        idle[channel].set()
         return True
 
-    box.flush_channel = nothing_waits
-    for channel, news in box._wakeups.items():
-        news.set()
-        assert resting[channel].wait(scale_timeout(30)), f"the sender by {channel} goes on"
+    outbox.flush_channel = report_empty_queue
+    for channel, wakeup in outbox._wakeups.items():
+        wakeup.set()
+        assert idle[channel].wait(scale_timeout(30)), f"the {channel} sender is still running"

@@ -1,4 +1,4 @@
-"""Messages on their way to a real mail server and a real webhook: away, slow, refusing. Nothing is lost."""
+"""Alert delivery to a real mail server and webhook that are down, slow or refusing. No alert is lost."""
 
 import itertools
 import json
@@ -28,141 +28,143 @@ MESSAGE = Message(
 
 
 @pytest.fixture(autouse=True)
-def people(tmp_path, monkeypatch):
+def receivers(tmp_path, monkeypatch):
     monkeypatch.setattr(outbox, "OUTBOX_FILE", tmp_path / "kept/alerts")
     monkeypatch.setattr(channels, "CHANNELS_FILE", tmp_path / "alerts.json")
     monkeypatch.setattr(channels, "RESPONSE_TIMEOUT_SECONDS", 0.5)
     monkeypatch.setattr(outbox, "RETRY_DELAYS_SECONDS", (0.05,))
-    there = Receivers()
-    there.set = Channels("hacloud", "ops@example.org", "site@example.org", there.relay, there.url, there.url)
-    yield there
-    there.close()
+    servers = Receivers()
+    servers.channels = Channels(
+        "hacloud", "ops@example.org", "site@example.org", servers.relay, servers.url, servers.url
+    )
+    yield servers
+    servers.close()
 
 
-def box(people, told=None):
-    return Outbox("nodoha", people.set.send, lambda: told or {})
+def build_outbox(receivers, peer_marks=None):
+    return Outbox("nodoha", receivers.channels.send, lambda: peer_marks or {})
 
 
-def arrived(people, number):
+def wait_for_deliveries(receivers, count):
     end = time.monotonic() + 20
-    while len(people.got) < number and time.monotonic() < end:
+    while len(receivers.got) < count and time.monotonic() < end:
         time.sleep(0.02)
-    return {one["way"]: one for one in people.got}
+    return {delivery["way"]: delivery for delivery in receivers.got}
 
 
-def all_sent():
-    """Wait for the senders' threads: people have a message before its sender knows that."""
+def wait_until_all_sent():
+    """Wait for the sender threads: a message arrives before its sender has recorded that."""
 
-    def noted():
-        kept = json.loads(outbox.OUTBOX_FILE.read_text())
-        return bool(kept["told"]) and not kept["waiting"]
+    def is_recorded():
+        saved = json.loads(outbox.OUTBOX_FILE.read_text())
+        return bool(saved["told"]) and not saved["waiting"]
 
-    wait_for_condition(noted, 20, "the outbox has not noted what it sent")
-
-
-def test_a_message_goes_both_ways(people):
-    there = box(people)
-    there.start(("mail", "url"))
-    there.enqueue_message(MESSAGE, ("mail", "url"))
-    got = arrived(people, 2)
-    assert got["mail"]["subject"] == "[hacloud] nodoha2 is off"
-    assert got["mail"]["envelope"][1:] == ["mail FROM:<site@example.org>", "rcpt TO:<ops@example.org>"]
-    assert got["url"]["body"]["summary"] == "nodoha2 is off"
-    all_sent()
-    assert there.sent_marks == {"nodoha2": (1, True)}
+    wait_for_condition(is_recorded, 20, "the outbox has not noted what it sent")
 
 
-def test_an_address_may_have_letters_of_any_language_where_the_mail_server_takes_them(people):
-    people.set = replace(people.set, mail="wache@müller.example")
-    assert "250" in people.set.send("mail", MESSAGE)
-    people.set = replace(people.set, mail="jörg@müller.example")
+def test_alert_is_delivered_by_both_mail_and_webhook(receivers):
+    queue = build_outbox(receivers)
+    queue.start(("mail", "url"))
+    queue.enqueue_message(MESSAGE, ("mail", "url"))
+    deliveries = wait_for_deliveries(receivers, 2)
+    assert deliveries["mail"]["subject"] == "[hacloud] nodoha2 is off"
+    assert deliveries["mail"]["envelope"][1:] == ["mail FROM:<site@example.org>", "rcpt TO:<ops@example.org>"]
+    assert deliveries["url"]["body"]["summary"] == "nodoha2 is off"
+    wait_until_all_sent()
+    assert queue.sent_marks == {"nodoha2": (1, True)}
+
+
+def test_alert_mail_encodes_international_domains_and_needs_smtputf8_for_non_ascii_users(receivers):
+    receivers.channels = replace(receivers.channels, mail="wache@müller.example")
+    assert "250" in receivers.channels.send("mail", MESSAGE)
+    receivers.channels = replace(receivers.channels, mail="jörg@müller.example")
     with pytest.raises(SendError, match=r"takes no address such as jörg@"):
-        people.set.send("mail", MESSAGE)
-    people.offers = "SMTPUTF8"
-    assert "250" in people.set.send("mail", MESSAGE)
-    assert [one["envelope"][2] for one in people.got] == [
+        receivers.channels.send("mail", MESSAGE)
+    receivers.offers = "SMTPUTF8"
+    assert "250" in receivers.channels.send("mail", MESSAGE)
+    assert [delivery["envelope"][2] for delivery in receivers.got] == [
         "rcpt TO:<wache@xn--mller-kva.example>",
         "rcpt TO:<jörg@xn--mller-kva.example>",
     ]
-    assert "To: jörg@xn--mller-kva.example" in people.got[1]["raw"]
+    assert "To: jörg@xn--mller-kva.example" in receivers.got[1]["raw"]
 
 
 @pytest.mark.parametrize("mail", [0, 451, 550])
 @pytest.mark.parametrize("web", [0, 302, 404, 500])
-def test_what_is_not_taken_waits_and_comes_later_with_its_time(people, mail, web, capfd):
-    people.mail, people.web = mail, web
-    there = box(people)
-    there.enqueue_message(MESSAGE, ("mail", "url"))
-    assert (there.flush_channel("mail"), there.flush_channel("url")) == (False, False)
-    assert there.sent_marks == {}
-    people.mail, people.web = 250, 200
-    again = box(people)  # the program was restarted meanwhile
-    assert (again.flush_channel("mail"), again.flush_channel("url")) == (True, True)
-    got = arrived(people, 2)
-    assert "Tue, 14 Nov 2023 22:13:20 +0000" in got["mail"]["date"]
-    assert got["mail"]["text"].startswith("This message is of 2023-11-14")
-    assert got["url"]["body"]["at"] == NOW
-    said = capfd.readouterr().out
-    assert "secret" not in said
-    assert said.count("not sent by") == 2
+def test_undelivered_alert_survives_a_restart_and_is_sent_later_with_its_original_time(receivers, mail, web, capfd):
+    receivers.mail, receivers.web = mail, web
+    queue = build_outbox(receivers)
+    queue.enqueue_message(MESSAGE, ("mail", "url"))
+    assert (queue.flush_channel("mail"), queue.flush_channel("url")) == (False, False)
+    assert queue.sent_marks == {}
+    receivers.mail, receivers.web = 250, 200
+    restarted = build_outbox(receivers)  # the program was restarted meanwhile
+    assert (restarted.flush_channel("mail"), restarted.flush_channel("url")) == (True, True)
+    deliveries = wait_for_deliveries(receivers, 2)
+    assert "Tue, 14 Nov 2023 22:13:20 +0000" in deliveries["mail"]["date"]
+    assert deliveries["mail"]["text"].startswith("This message is of 2023-11-14")
+    assert deliveries["url"]["body"]["at"] == NOW
+    output = capfd.readouterr().out
+    assert "secret" not in output
+    assert output.count("not sent by") == 2
 
 
-def test_a_server_that_is_away_is_waited_for(people, capfd):
-    people.close()
-    there = box(people)
-    there.enqueue_message(MESSAGE, ("mail", "url"))
-    assert (there.flush_channel("mail"), there.flush_channel("url")) == (False, False)
-    said = capfd.readouterr().out
-    assert f"the mail server {people.set.relay} cannot be used: Connection refused: nodoha2" in said
-    assert "cannot be reached: Connection refused: nodoha2" in said
+def test_alert_stays_queued_while_the_mail_server_and_webhook_are_down(receivers, capfd):
+    receivers.close()
+    queue = build_outbox(receivers)
+    queue.enqueue_message(MESSAGE, ("mail", "url"))
+    assert (queue.flush_channel("mail"), queue.flush_channel("url")) == (False, False)
+    output = capfd.readouterr().out
+    assert f"the mail server {receivers.channels.relay} cannot be used: Connection refused: nodoha2" in output
+    assert "cannot be reached: Connection refused: nodoha2" in output
 
 
-def test_a_mail_server_that_hangs_delays_no_webhook(people):
-    people.mail = 0
-    there = box(people)
-    there.start(("mail", "url"))
-    begun = time.monotonic()
-    there.enqueue_message(MESSAGE, ("mail", "url"))
-    assert "url" in arrived(people, 1)
-    assert time.monotonic() - begun < scale_timeout(5)
-    people.mail = 250
-    assert "mail" in arrived(people, 2)
-    all_sent()
+def test_hung_mail_server_does_not_delay_the_webhook_alert(receivers):
+    receivers.mail = 0
+    queue = build_outbox(receivers)
+    queue.start(("mail", "url"))
+    started_at = time.monotonic()
+    queue.enqueue_message(MESSAGE, ("mail", "url"))
+    assert "url" in wait_for_deliveries(receivers, 1)
+    assert time.monotonic() - started_at < scale_timeout(5)
+    receivers.mail = 250
+    assert "mail" in wait_for_deliveries(receivers, 2)
+    wait_until_all_sent()
 
 
-def test_a_mail_server_may_take_its_time_and_gets_the_mail_once(people, monkeypatch):
-    """It has the mail, and looks for viruses: who asks again sends it twice."""
-    take = people.take_mail
+def test_slow_mail_server_receives_the_alert_only_once(receivers, monkeypatch):
+    """The server has the mail and scans it for viruses. A retry would send it twice."""
+    take_mail = receivers.take_mail
 
-    def slowly(*mail):
-        take(*mail)
+    def take_mail_slowly(*mail):
+        take_mail(*mail)
         time.sleep(1.5)
 
-    monkeypatch.setattr(people, "take_mail", slowly)
-    there = box(people)
-    there.enqueue_message(MESSAGE, ("mail",))
-    assert there.flush_channel("mail")
-    assert len(people.got) == 1
+    monkeypatch.setattr(receivers, "take_mail", take_mail_slowly)
+    queue = build_outbox(receivers)
+    queue.enqueue_message(MESSAGE, ("mail",))
+    assert queue.flush_channel("mail")
+    assert len(receivers.got) == 1
 
 
-def test_a_webhook_that_never_takes_a_message_gets_it_for_a_day_if_a_mail_has_arrived(people):
-    people.web = 400
-    there = box(people)
-    there.enqueue_message(replace(MESSAGE, at=time.time() - 90000), ("mail", "url"))
-    assert (there.flush_channel("mail"), there.flush_channel("url")) == (True, True)
-    there.enqueue_message(replace(MESSAGE, id="new", at=time.time(), marks={"a": (1, True)}), ("mail", "url"))
-    assert (there.flush_channel("mail"), there.flush_channel("url")) == (True, False)
+def test_alert_that_the_webhook_rejects_is_dropped_after_a_day_if_the_mail_arrived(receivers):
+    receivers.web = 400
+    queue = build_outbox(receivers)
+    queue.enqueue_message(replace(MESSAGE, at=time.time() - 90000), ("mail", "url"))
+    assert (queue.flush_channel("mail"), queue.flush_channel("url")) == (True, True)
+    queue.enqueue_message(replace(MESSAGE, id="new", at=time.time(), marks={"a": (1, True)}), ("mail", "url"))
+    assert (queue.flush_channel("mail"), queue.flush_channel("url")) == (True, False)
 
 
-def test_what_a_node_alone_could_not_say_is_not_told_once_the_others_spoke_of_it(people):
-    there = box(people)
-    there.enqueue_message(replace(MESSAGE, marks={"site": (1, True)}, alone=0), ("mail",))
-    assert there.get_expected_marks() == {"site": (1, True)}
-    there.record_sent_marks({"nodoha": (1, True)})
-    assert there.get_expected_marks() == {"nodoha": (1, True)}
+def test_alert_queued_without_quorum_is_superseded_once_peers_have_alerted_about_the_node(receivers):
+    queue = build_outbox(receivers)
+    queue.enqueue_message(replace(MESSAGE, marks={"site": (1, True)}, alone=0), ("mail",))
+    assert queue.get_expected_marks() == {"site": (1, True)}
+    queue.record_sent_marks({"nodoha": (1, True)})
+    assert queue.get_expected_marks() == {"nodoha": (1, True)}
 
 
-def test_a_rejected_message_neither_holds_up_nor_follows_the_next():
+def test_rejected_alert_neither_blocks_the_next_alert_nor_is_resent_after_it():
     sent = []
 
     def send(_channel, message):
@@ -171,121 +173,123 @@ def test_a_rejected_message_neither_holds_up_nor_follows_the_next():
             raise SendError("550 no", answered=True)
         return "well"
 
-    there = Outbox("nodoha", send, dict)
+    queue = Outbox("nodoha", send, dict)
     for name in ("a", "b"):
-        there.enqueue_message(replace(MESSAGE, id=name, marks={name: (1, True)}), ("mail",))
-    assert there.flush_channel("mail") is True
+        queue.enqueue_message(replace(MESSAGE, id=name, marks={name: (1, True)}), ("mail",))
+    assert queue.flush_channel("mail") is True
     assert sent == ["a", "b"]
 
 
-def test_what_another_node_has_told_is_not_sent_again(people):
-    people.mail = 451
-    there = box(people, {"nodoha2": (1, True)})
-    there.enqueue_message(MESSAGE, ("mail",))
-    assert there.flush_channel("mail") is True
-    assert people.got == []
+def test_alert_that_another_node_has_sent_is_not_sent_again(receivers):
+    receivers.mail = 451
+    queue = build_outbox(receivers, {"nodoha2": (1, True)})
+    queue.enqueue_message(MESSAGE, ("mail",))
+    assert queue.flush_channel("mail") is True
+    assert receivers.got == []
 
 
-def test_a_message_that_one_way_has_taken_still_goes_the_other(people):
-    """Both are tried at once: here the webhook takes it while the mail asks what the others have told."""
-    there = box(people)
-    hear = iter([lambda: there.flush_channel("url"), dict, dict])
-    there.read_peer_marks = lambda: next(hear)() and {}
-    there.enqueue_message(MESSAGE, ("mail", "url"))
-    assert there.flush_channel("mail") is True
-    assert {one["way"] for one in people.got} == {"mail", "url"}
+def test_alert_delivered_by_webhook_is_still_sent_by_mail(receivers):
+    """Both channels run at once. Here the webhook delivers while the mail sender queries the other nodes."""
+    queue = build_outbox(receivers)
+    peer_queries = iter([lambda: queue.flush_channel("url"), dict, dict])
+    queue.read_peer_marks = lambda: next(peer_queries)() and {}
+    queue.enqueue_message(MESSAGE, ("mail", "url"))
+    assert queue.flush_channel("mail") is True
+    assert {delivery["way"] for delivery in receivers.got} == {"mail", "url"}
 
 
-def test_what_was_written_without_a_majority_goes_where_the_others_told_of_this_node(people):
+def test_alert_queued_without_quorum_is_dropped_only_if_peers_alerted_about_this_node(receivers):
     alone = replace(MESSAGE, marks={"site": (1, True)}, alone=0)
-    there = box(people, {"nodoha": (1, True)})
-    there.enqueue_message(alone, ("mail",))
-    assert there.flush_channel("mail") is True
-    assert people.got == []
+    queue = build_outbox(receivers, {"nodoha": (1, True)})
+    queue.enqueue_message(alone, ("mail",))
+    assert queue.flush_channel("mail") is True
+    assert receivers.got == []
     outbox.OUTBOX_FILE.unlink()
-    there = box(people, {"nodoha2": (1, True)})
-    there.enqueue_message(alone, ("mail",))
-    assert there.flush_channel("mail") is True
-    assert len(people.got) == 1
+    queue = build_outbox(receivers, {"nodoha2": (1, True)})
+    queue.enqueue_message(alone, ("mail",))
+    assert queue.flush_channel("mail") is True
+    assert len(receivers.got) == 1
 
 
-def test_no_more_than_a_hundred_wait_and_the_newest_stay(people, monkeypatch, capfd):
+def test_full_alert_queue_drops_the_oldest_messages(receivers, monkeypatch, capfd):
     monkeypatch.setattr(outbox, "MAX_QUEUED_MESSAGES", 3)
-    there = box(people)
+    queue = build_outbox(receivers)
     for number in range(5):
-        there.enqueue_message(replace(MESSAGE, id=str(number), summary=f"number {number}", marks={}), ("mail",))
-    assert there.flush_channel("mail")
-    assert [one["subject"][-1] for one in people.got] == ["2", "3", "4"]
+        queue.enqueue_message(replace(MESSAGE, id=str(number), summary=f"number {number}", marks={}), ("mail",))
+    assert queue.flush_channel("mail")
+    assert [delivery["subject"][-1] for delivery in receivers.got] == ["2", "3", "4"]
     assert "number 0" in capfd.readouterr().out
 
 
-def test_what_waits_is_for_root_alone_and_a_full_disk_stops_nothing(people, tmp_path, monkeypatch, capfd):
-    there = box(people)
-    there.enqueue_message(MESSAGE, ("mail",))
+def test_alert_queue_file_is_root_only_and_a_write_failure_does_not_stop_delivery(
+    receivers, tmp_path, monkeypatch, capfd
+):
+    queue = build_outbox(receivers)
+    queue.enqueue_message(MESSAGE, ("mail",))
     assert outbox.OUTBOX_FILE.stat().st_mode & 0o777 == 0o600
     (tmp_path / "file").touch()
     monkeypatch.setattr(outbox, "OUTBOX_FILE", tmp_path / "file/alerts")
-    assert there.flush_channel("mail") is True
+    assert queue.flush_channel("mail") is True
     assert "not on disk" in capfd.readouterr().out
 
 
 @pytest.mark.parametrize(
     "text", ["", "[]", "{}", '{"told": 5, "waiting": []}', '{"told": {}, "waiting": [{"message": {}}]}']
 )
-def test_a_file_of_another_kind_is_nothing(people, text):
+def test_invalid_alert_queue_file_is_ignored(receivers, text):
     outbox.OUTBOX_FILE.parent.mkdir()
     outbox.OUTBOX_FILE.write_text(text)
-    assert box(people).sent_marks == {}
+    assert build_outbox(receivers).sent_marks == {}
 
 
-def test_a_sign_of_life_is_a_request(people):
-    assert people.set.send_heartbeat() == "answered 200 you asked for …"
-    assert people.got[0]["way"] == "alive"
+def test_monitoring_heartbeat_is_sent_as_an_http_request(receivers):
+    assert receivers.channels.send_heartbeat() == "answered 200 you asked for …"
+    assert receivers.got[0]["way"] == "alive"
 
 
-def test_the_test_message_says_what_was_answered(people, capsys):
-    channels.CHANNELS_FILE.write_text(json.dumps({"": "x", **vars(people.set)}))
-    people.web = 403
+def test_alert_delivery_check_reports_the_response_of_each_channel(receivers, capsys):
+    channels.CHANNELS_FILE.write_text(json.dumps({"": "x", **vars(receivers.channels)}))
+    receivers.web = 403
     delivery_check.main(delivery_check.Values("nodoha"))
     assert json.loads(capsys.readouterr().out) == {
         "mail": [True, "the mail server answered 250 taken"],
         "url": [False, "answered 403 Forbidden you asked for …"],
         "alive": [False, "answered 403 Forbidden you asked for …"],
     }
-    assert people.got[0]["subject"] == "[hacloud] test message from nodoha"
+    assert receivers.got[0]["subject"] == "[hacloud] test message from nodoha"
 
 
-@pytest.mark.parametrize(("text", "words"), [(None, "no mail address and no webhook"), ("[]", "deploy again")])
-def test_without_anybody_to_tell_the_test_says_so(text, words, capsys):
+@pytest.mark.parametrize(("text", "message"), [(None, "no mail address and no webhook"), ("[]", "deploy again")])
+def test_alert_delivery_check_fails_if_channels_are_unset_or_their_file_is_invalid(text, message, capsys):
     if text is not None:
         channels.CHANNELS_FILE.write_text(text)
-    with pytest.raises(SystemExit) as ending:
+    with pytest.raises(SystemExit) as exit_info:
         delivery_check.main(delivery_check.Values("nodoha"))
-    assert words in f"{capsys.readouterr().err}{ending.value}"
-    assert (ending.value.code == 3) == (text is None)
+    assert message in f"{capsys.readouterr().err}{exit_info.value}"
+    assert (exit_info.value.code == 3) == (text is None)
 
 
-def test_only_http_is_spoken():
+def test_webhook_url_must_use_http_or_https():
     with pytest.raises(SendError, match="must begin with http"):
         Channels(url="file:///etc/passwd").send("url", MESSAGE)
 
 
 @pytest.mark.parametrize(("channel", "code"), [("url", 429), ("url", 500), ("url", 503), ("mail", 451)])
-def test_a_temporary_failure_keeps_the_order(people, channel, code):
+def test_temporary_delivery_failure_preserves_the_order_of_alerts(receivers, channel, code):
     def send(channel, message):
-        people.mail, people.web = (code, code) if next(attempts) == 0 else (250, 200)
-        return people.set.send(channel, message)
+        receivers.mail, receivers.web = (code, code) if next(attempts) == 0 else (250, 200)
+        return receivers.channels.send(channel, message)
 
-    attempts, there = itertools.count(), Outbox("nodoha", send, dict)
+    attempts, queue = itertools.count(), Outbox("nodoha", send, dict)
     for name in ("down", "served again"):
-        there.enqueue_message(replace(MESSAGE, id=name[:4], at=time.time(), summary=name, marks={}), (channel,))
-    assert (there.flush_channel(channel), people.got) == (False, [])
-    assert there.flush_channel(channel)
-    assert ["down" in str(arrival) for arrival in people.got] == [True, False]
+        queue.enqueue_message(replace(MESSAGE, id=name[:4], at=time.time(), summary=name, marks={}), (channel,))
+    assert (queue.flush_channel(channel), receivers.got) == (False, [])
+    assert queue.flush_channel(channel)
+    assert ["down" in str(arrival) for arrival in receivers.got] == [True, False]
 
 
-def test_retry_after_is_obeyed(people, monkeypatch):
-    answer, times = people.answer, []
+def test_webhook_retry_honours_the_retry_after_header(receivers, monkeypatch):
+    answer, times = receivers.answer, []
 
     def throttle_once(request, body):
         times.append(time.monotonic())
@@ -295,21 +299,21 @@ def test_retry_after_is_obeyed(people, monkeypatch):
         request.send_header("Retry-After", "1")
         return request.end_headers()
 
-    monkeypatch.setattr(people, "answer", throttle_once)
-    there = box(people)
-    there.enqueue_message(MESSAGE, ("url",))
-    there.start(("url",))
-    all_sent()
+    monkeypatch.setattr(receivers, "answer", throttle_once)
+    queue = build_outbox(receivers)
+    queue.enqueue_message(MESSAGE, ("url",))
+    queue.start(("url",))
+    wait_until_all_sent()
     assert times[1] - times[0] >= 1
 
 
 @pytest.mark.parametrize("channel", ["url", "mail"])
-def test_a_channel_that_was_unset_gives_up_its_queue(people, channel):
-    there = Outbox("nodoha", replace(people.set, **{channel: ""}).send, dict)
-    there.enqueue_message(MESSAGE, (channel,))
-    assert (there.flush_channel(channel), there.get_expected_marks(), people.got) == (True, {}, [])
+def test_queued_alerts_are_dropped_when_their_channel_is_no_longer_configured(receivers, channel):
+    queue = Outbox("nodoha", replace(receivers.channels, **{channel: ""}).send, dict)
+    queue.enqueue_message(MESSAGE, (channel,))
+    assert (queue.flush_channel(channel), queue.get_expected_marks(), receivers.got) == (True, {}, [])
 
 
-def test_an_error_after_the_mail_was_accepted_does_not_send_it_again(people):
-    people.goodbye = b"421 closing\r\n"
-    assert "250" in people.set.send("mail", MESSAGE)
+def test_smtp_error_after_the_mail_was_accepted_still_counts_as_delivered(receivers):
+    receivers.goodbye = b"421 closing\r\n"
+    assert "250" in receivers.channels.send("mail", MESSAGE)

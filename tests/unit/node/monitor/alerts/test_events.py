@@ -1,4 +1,4 @@
-"""What is one event, and who speaks: a simulated cluster under faults of many kinds, the same ones each time."""
+"""Which faults make one alert, and which node sends it, on a simulated cluster with reproducible faults."""
 
 import random
 
@@ -6,254 +6,254 @@ import pytest
 
 from webha_node.monitor.alerts.events import SITE_TOPIC, is_already_sent, merge_marks
 
-from .simulated_cluster import NODES, World
+from .simulated_cluster import NODES, SimulatedCluster
 
 A, B, C = NODES
 
 
-def test_a_power_cut_is_one_message_and_its_end_another():
-    world = World().run(300)
-    world.down[B] = world.now
-    begun = world.now
-    world.run(300)
-    assert world.told() == [((B,), ())]
-    assert world.sent[0].at - begun <= 30
-    assert world.sent[0].node == A
-    del world.down[B]
-    world.wrong[B, "database"] = world.wrong[B, "volume"] = world.now  # it comes back, and joins
-    world.run(40)
-    world.wrong.clear()
-    world.run(300)
-    assert world.told() == [((B,), ()), ((), (B,))]
+def test_node_power_cut_sends_one_alert_and_one_recovery_message():
+    cluster = SimulatedCluster().run(300)
+    cluster.down[B] = cluster.now
+    started_at = cluster.now
+    cluster.run(300)
+    assert cluster.list_alerts() == [((B,), ())]
+    assert cluster.sent[0].at - started_at <= 30
+    assert cluster.sent[0].node == A
+    del cluster.down[B]
+    cluster.faults[B, "database"] = cluster.faults[B, "volume"] = cluster.now  # it boots and rejoins
+    cluster.run(40)
+    cluster.faults.clear()
+    cluster.run(300)
+    assert cluster.list_alerts() == [((B,), ()), ((), (B,))]
 
 
-def test_a_node_is_not_well_again_before_it_says_that_it_serves():
-    world = World().run(60)
-    world.down[B] = world.now
-    world.run(100)
-    del world.down[B]
-    world.silent = {B}  # its Corosync runs, and nothing else yet
-    world.run(100)
-    assert world.told() == [((B,), ())]
-    world.silent = set()
-    world.run(60)
-    assert world.told()[1:] == [((), (B,))]
+def test_recovery_message_waits_until_the_returned_node_reports_that_it_can_serve():
+    cluster = SimulatedCluster().run(60)
+    cluster.down[B] = cluster.now
+    cluster.run(100)
+    del cluster.down[B]
+    cluster.silent = {B}  # its Corosync runs, and nothing else yet
+    cluster.run(100)
+    assert cluster.list_alerts() == [((B,), ())]
+    cluster.silent = set()
+    cluster.run(60)
+    assert cluster.list_alerts()[1:] == [((), (B,))]
 
 
-def test_the_holders_power_cut_is_told_by_the_next_holder():
-    world = World().run(60)
-    world.down[A] = world.now
-    world.run(300)
-    assert world.told() == [((A,), ())]
-    assert world.sent[0].node == B
+def test_power_cut_of_the_active_node_is_alerted_by_the_new_active_node():
+    cluster = SimulatedCluster().run(60)
+    cluster.down[A] = cluster.now
+    cluster.run(300)
+    assert cluster.list_alerts() == [((A,), ())]
+    assert cluster.sent[0].node == B
 
 
-def test_without_a_majority_the_last_node_speaks_of_the_site():
-    world = World().run(60)
-    world.down |= {A: world.now, B: world.now}
-    world.run(300)
-    ((begin, _),) = world.told()
+def test_last_node_without_quorum_alerts_that_the_site_is_down():
+    cluster = SimulatedCluster().run(60)
+    cluster.down |= {A: cluster.now, B: cluster.now}
+    cluster.run(300)
+    ((begin, _),) = cluster.list_alerts()
     assert (begin[0], set(begin)) == (SITE_TOPIC, {SITE_TOPIC, A, B})
-    world.down.clear()
-    world.wrong |= {(one, "database"): world.now for one in NODES}
-    world.run(60)
-    world.wrong.clear()
-    world.run(300)
-    assert world.told()[1:] == [((), (A, B, SITE_TOPIC))]
+    cluster.down.clear()
+    cluster.faults |= {(node, "database"): cluster.now for node in NODES}
+    cluster.run(60)
+    cluster.faults.clear()
+    cluster.run(300)
+    assert cluster.list_alerts()[1:] == [((), (A, B, SITE_TOPIC))]
 
 
-def test_all_databases_stopped_is_one_message():
-    world = World().run(60)
-    world.wrong |= {(one, "database"): world.now for one in NODES}
-    world.run(600)
-    ((begin, _),) = world.told()
+def test_stopping_all_databases_sends_a_single_alert():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults |= {(node, "database"): cluster.now for node in NODES}
+    cluster.run(600)
+    ((begin, _),) = cluster.list_alerts()
     assert set(begin) == {SITE_TOPIC, *NODES}
 
 
-def test_a_stopped_database_is_one_message_whatever_follows_on_that_node():
-    world = World().run(60)
-    world.wrong[C, "database"] = world.now
-    world.run(60)
-    world.wrong |= {(C, "unit-failed"): world.now, (C, "disk-full"): world.now}
-    world.run(1200)
-    assert world.told() == [((C,), ())]
-    del world.wrong[C, "database"]
-    world.run(300)
-    assert world.told()[1] == ((), (C,))
-    assert set(world.told()[2][0]) == {f"unit-failed {C}", f"disk-full {C}"}  # now by themselves
+def test_further_faults_on_a_node_with_a_stopped_database_are_alerted_only_after_it_recovers():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[C, "database"] = cluster.now
+    cluster.run(60)
+    cluster.faults |= {(C, "unit-failed"): cluster.now, (C, "disk-full"): cluster.now}
+    cluster.run(1200)
+    assert cluster.list_alerts() == [((C,), ())]
+    del cluster.faults[C, "database"]
+    cluster.run(300)
+    assert cluster.list_alerts()[1] == ((), (C,))
+    assert set(cluster.list_alerts()[2][0]) == {f"unit-failed {C}", f"disk-full {C}"}  # now as alerts of their own
 
 
-def test_a_brick_that_each_node_misses_at_its_own_moment_is_one_matter():
-    world = World().run(60)
+def test_brick_loss_noticed_by_each_node_at_a_different_time_sends_one_alert():
+    cluster = SimulatedCluster().run(60)
     for node in NODES:
-        world.wrong[node, "brick-away"] = world.now
-        world.run(15)
-    world.run(300)
+        cluster.faults[node, "brick-away"] = cluster.now
+        cluster.run(15)
+    cluster.run(300)
     for node in NODES:
-        del world.wrong[node, "brick-away"]
-        world.run(15)
-    world.run(300)
-    assert world.told() == [(("brick-away",), ()), ((), ("brick-away",))]
+        del cluster.faults[node, "brick-away"]
+        cluster.run(15)
+    cluster.run(300)
+    assert cluster.list_alerts() == [(("brick-away",), ()), ((), ("brick-away",))]
 
 
-def test_what_passes_is_not_told():
-    world = World()
+def test_brief_faults_send_no_alert():
+    cluster = SimulatedCluster()
     for second in range(40):
-        where = NODES[second % 3]
-        world.wrong[where, ("database", "web-server", "volume")[second % 3]] = world.now
-        world.run(20)
-        world.wrong.clear()
-        world.run(20)
-    assert world.told() == []
+        node = NODES[second % 3]
+        cluster.faults[node, ("database", "web-server", "volume")[second % 3]] = cluster.now
+        cluster.run(20)
+        cluster.faults.clear()
+        cluster.run(20)
+    assert cluster.list_alerts() == []
 
 
-def test_where_the_holder_is_silent_the_next_node_speaks():
-    world = World(mute={A}).run(60)
-    world.wrong[C, "database"] = world.now
-    world.run(90)
-    assert [(one.node, one.news.begin) for one in world.sent] == [(B, (C,))]
+def test_next_node_sends_the_alert_if_the_monitor_on_the_active_node_is_down():
+    cluster = SimulatedCluster(mute={A}).run(60)
+    cluster.faults[C, "database"] = cluster.now
+    cluster.run(90)
+    assert [(alert.node, alert.update.begin) for alert in cluster.sent] == [(B, (C,))]
 
 
-def test_an_end_that_has_waited_for_another_is_told_by_one_node():
-    world = World().run(60)
-    world.wrong[B, "database"] = world.down[C] = world.now
-    world.run(100)
-    world.wrong.clear()
-    world.run(60)
-    world.down.clear()
-    world.run(300)
-    assert world.told() == [((C, B), ()), ((), (B, C))]
+def test_overlapping_recoveries_of_two_nodes_are_sent_as_one_message():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[B, "database"] = cluster.down[C] = cluster.now
+    cluster.run(100)
+    cluster.faults.clear()
+    cluster.run(60)
+    cluster.down.clear()
+    cluster.run(300)
+    assert cluster.list_alerts() == [((C, B), ()), ((), (B, C))]
 
 
-def test_what_was_given_more_time_beside_another_fault_is_told_by_one_node():
-    world = World().run(60)
-    world.down[C] = world.now
-    world.run(60)
-    world.wrong[B, "unit-failed"] = world.now
-    world.run(300)
-    world.down.clear()
-    world.run(300)
-    assert [one.node for one in world.sent if f"unit-failed {B}" in one.news.begin] == [A]
+def test_alert_postponed_during_another_fault_is_sent_by_only_one_node():
+    cluster = SimulatedCluster().run(60)
+    cluster.down[C] = cluster.now
+    cluster.run(60)
+    cluster.faults[B, "unit-failed"] = cluster.now
+    cluster.run(300)
+    cluster.down.clear()
+    cluster.run(300)
+    assert [alert.node for alert in cluster.sent if f"unit-failed {B}" in alert.update.begin] == [A]
 
 
-def test_what_the_holder_cannot_send_another_one_sends_and_it_is_sent_once():
-    world = World(cut_off={A}).run(60)
-    world.wrong[C, "database"] = world.now
-    world.run(300)
-    assert [(one.node, one.news.begin) for one in world.sent] == [(B, (C,))]
-    world.cut_off.clear()
-    world.run(300)
-    assert len(world.sent) == 1
+def test_alert_that_the_active_node_cannot_deliver_is_sent_once_by_another_node():
+    cluster = SimulatedCluster(cut_off={A}).run(60)
+    cluster.faults[C, "database"] = cluster.now
+    cluster.run(300)
+    assert [(alert.node, alert.update.begin) for alert in cluster.sent] == [(B, (C,))]
+    cluster.cut_off.clear()
+    cluster.run(300)
+    assert len(cluster.sent) == 1
 
 
-def test_a_mail_server_that_is_away_for_all_gets_each_message_once_later():
-    world = World(cut_off=set(NODES)).run(60)
-    world.wrong[C, "database"] = begun = world.now
-    world.run(600)
-    world.wrong.clear()
-    world.run(600)
-    assert world.sent == []
-    world.cut_off.clear()
-    world.run(60)
-    assert world.told() == [((C,), ()), ((), (C,))]
-    assert world.sent[0].at - begun < 60  # with the time at which it was so
+def test_alerts_queued_during_a_mail_outage_are_each_sent_once_afterwards():
+    cluster = SimulatedCluster(cut_off=set(NODES)).run(60)
+    cluster.faults[C, "database"] = started_at = cluster.now
+    cluster.run(600)
+    cluster.faults.clear()
+    cluster.run(600)
+    assert cluster.sent == []
+    cluster.cut_off.clear()
+    cluster.run(60)
+    assert cluster.list_alerts() == [((C,), ()), ((), (C,))]
+    assert cluster.sent[0].at - started_at < 60  # it carries the time of the fault
 
 
-def test_a_deploy_is_not_disturbed_and_what_stays_wrong_after_it_is_told():
-    world = World(work="a deploy run").run(60)
-    world.wrong[C, "database"] = world.now
-    world.run(600)
-    assert world.told() == []
-    world.work = ""
-    world.run(25)
-    assert world.told() == []
-    world.run(60)
-    assert world.told() == [((C,), ())]
+def test_alerts_are_suppressed_during_a_deploy_and_remaining_faults_are_alerted_afterwards():
+    cluster = SimulatedCluster(work="a deploy run").run(60)
+    cluster.faults[C, "database"] = cluster.now
+    cluster.run(600)
+    assert cluster.list_alerts() == []
+    cluster.work = ""
+    cluster.run(25)
+    assert cluster.list_alerts() == []
+    cluster.run(60)
+    assert cluster.list_alerts() == [((C,), ())]
 
 
-def test_a_node_that_comes_and_goes_is_not_told_each_time():
-    world = World().run(60)
+def test_flapping_node_does_not_send_an_alert_for_every_flap():
+    cluster = SimulatedCluster().run(60)
     for _ in range(20):
-        world.wrong[C, "database"] = world.now
-        world.run(90)
-        world.wrong.clear()
-        world.run(90)
-    assert 2 <= len(world.sent) <= 6
-    world.run(3600)
-    assert world.told()[-1] == ((), (C,))
+        cluster.faults[C, "database"] = cluster.now
+        cluster.run(90)
+        cluster.faults.clear()
+        cluster.run(90)
+    assert 2 <= len(cluster.sent) <= 6
+    cluster.run(3600)
+    assert cluster.list_alerts()[-1] == ((), (C,))
 
 
-def test_the_clock_of_another_node_makes_nothing_sooner_or_later():
-    for off in (-300, 3600):
-        world = World().run(60)
-        world.wrong[C, "database"] = world.now + off
-        world.run(15)
-        world.wrong.clear()
-        world.run(60)
-        assert world.told() == []
-        world.wrong[C, "database"] = world.now + off
-        world.run(60)
-        assert world.told() == [((C,), ())]
+def test_clock_skew_on_another_node_does_not_change_alert_timing():
+    for skew in (-300, 3600):
+        cluster = SimulatedCluster().run(60)
+        cluster.faults[C, "database"] = cluster.now + skew
+        cluster.run(15)
+        cluster.faults.clear()
+        cluster.run(60)
+        assert cluster.list_alerts() == []
+        cluster.faults[C, "database"] = cluster.now + skew
+        cluster.run(60)
+        assert cluster.list_alerts() == [((C,), ())]
 
 
-def test_what_a_lost_node_had_besides_is_not_over():
-    world = World().run(60)
-    world.wrong[B, "disk-full"] = world.now
-    world.run(120)
-    world.down[B] = world.now
-    world.run(600)
-    assert world.told() == [((f"disk-full {B}",), ()), ((B,), ())]
+def test_open_alerts_of_a_node_are_not_resolved_when_the_node_goes_down():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[B, "disk-full"] = cluster.now
+    cluster.run(120)
+    cluster.down[B] = cluster.now
+    cluster.run(600)
+    assert cluster.list_alerts() == [((f"disk-full {B}",), ()), ((B,), ())]
 
 
-def test_a_second_node_that_is_lost_later_is_an_event_of_its_own():
-    world = World().run(60)
-    world.wrong[C, "database"] = world.now
-    world.run(300)
-    world.down[B] = world.now
-    world.run(300)
-    assert [begin for begin, _ in world.told()] == [(C,), (B,)]
+def test_later_loss_of_a_second_node_gets_its_own_alert():
+    cluster = SimulatedCluster().run(60)
+    cluster.faults[C, "database"] = cluster.now
+    cluster.run(300)
+    cluster.down[B] = cluster.now
+    cluster.run(300)
+    assert [begin for begin, _ in cluster.list_alerts()] == [(C,), (B,)]
 
 
 CODES = ("database", "volume", "web-server", "disk-full", "unit-failed", "brick-away")
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_whatever_happens_long_troubles_are_told_and_all_ends_well(seed):
-    """Random faults, some at the same time, some without a mail server or with a silent watch."""
-    dice = random.Random(seed)  # noqa: S311 (the same ones each time)
-    world, faults = World().run(30), 0
-    for _ in range(dice.randint(1, 4)):
+def test_under_random_faults_lasting_outages_are_alerted_and_every_alert_is_resolved(seed):
+    """Random faults, some simultaneous, some without a mail server or with a stopped monitor."""
+    rng = random.Random(seed)  # noqa: S311 (reproducible test data)
+    cluster, faults = SimulatedCluster().run(30), 0
+    for _ in range(rng.randint(1, 4)):
         faults += 1
-        node = dice.choice(NODES)
-        world.mute = {dice.choice(NODES)} if dice.random() < 0.2 else set()
-        world.cut_off = {dice.choice(NODES)} if dice.random() < 0.3 else set()
-        if dice.random() < 0.4:
-            world.down[node] = world.now
+        node = rng.choice(NODES)
+        cluster.mute = {rng.choice(NODES)} if rng.random() < 0.2 else set()
+        cluster.cut_off = {rng.choice(NODES)} if rng.random() < 0.3 else set()
+        if rng.random() < 0.4:
+            cluster.down[node] = cluster.now
         else:
-            world.wrong[node, dice.choice(CODES)] = world.now
-        world.run(dice.choice((10, 30, 300, 900)))
-        if dice.random() < 0.7:
-            world.down.clear()
-            world.wrong.clear()
-            world.run(dice.choice((10, 300)))
-    lasting = [node for node, since in world.down.items() if world.now - since >= 300]
-    told = merge_marks(*(one.news.marks for one in world.sent))
-    assert all(told.get(node, (0, False))[1] or told.get(SITE_TOPIC, (0, False))[1] for node in lasting)
-    world.mute, world.cut_off = set(), set()
-    world.down.clear()
-    world.wrong.clear()
-    world.run(2400)
-    told = merge_marks(*(one.news.marks for one in world.sent))
-    assert [matter for matter, (_, is_open) in told.items() if is_open] == []
-    assert len(world.sent) <= 2 * faults + 1
-    assert all(known == told for known in world.known.values())
+            cluster.faults[node, rng.choice(CODES)] = cluster.now
+        cluster.run(rng.choice((10, 30, 300, 900)))
+        if rng.random() < 0.7:
+            cluster.down.clear()
+            cluster.faults.clear()
+            cluster.run(rng.choice((10, 300)))
+    lasting = [node for node, since in cluster.down.items() if cluster.now - since >= 300]
+    sent_marks = merge_marks(*(alert.update.marks for alert in cluster.sent))
+    assert all(sent_marks.get(node, (0, False))[1] or sent_marks.get(SITE_TOPIC, (0, False))[1] for node in lasting)
+    cluster.mute, cluster.cut_off = set(), set()
+    cluster.down.clear()
+    cluster.faults.clear()
+    cluster.run(2400)
+    sent_marks = merge_marks(*(alert.update.marks for alert in cluster.sent))
+    assert [topic for topic, (_, is_open) in sent_marks.items() if is_open] == []
+    assert len(cluster.sent) <= 2 * faults + 1
+    assert all(known == sent_marks for known in cluster.known_marks.values())
 
 
-def test_marks_are_merged_whatever_the_order_is():
-    dice = random.Random(1)  # noqa: S311 (as above)
+def test_records_of_sent_alerts_merge_to_the_same_result_in_any_order():
+    rng = random.Random(1)  # noqa: S311 (reproducible test data)
     for _ in range(200):
-        marks = [{dice.choice("abc"): (dice.randint(0, 3), dice.random() < 0.5)} for _ in range(4)]
-        once = merge_marks(*marks)
-        dice.shuffle(marks)
-        assert merge_marks(once, *marks) == merge_marks(*marks) == once
-        assert all(is_already_sent(one, once) for one in marks)
+        marks = [{rng.choice("abc"): (rng.randint(0, 3), rng.random() < 0.5)} for _ in range(4)]
+        merged = merge_marks(*marks)
+        rng.shuffle(marks)
+        assert merge_marks(merged, *marks) == merge_marks(*marks) == merged
+        assert all(is_already_sent(mark, merged) for mark in marks)

@@ -1,4 +1,4 @@
-"""One node's part: what it hears of Pacemaker, and the message that comes of a problem that lasts."""
+"""One node's notifier: the reports it reads from Pacemaker, and the alerts it sends for a lasting problem."""
 
 import json
 import os
@@ -16,19 +16,19 @@ from webha_node.monitor.state import Problem
 from webha_node.system import lock, maintenance, readiness
 
 NODES = {"nodoha": "10.0.0.134", "nodoha2": "10.0.0.135", "nodoha3": "10.0.0.136"}
-GONE = Problem("node-away", "cluster", "nodoha2 is not in the cluster", "crm_mon -1rf", "nodoha2", 1000.0)
-OWN = NodeReport(holds=True, ready=True)
+NODE_AWAY = Problem("node-away", "cluster", "nodoha2 is not in the cluster", "crm_mon -1rf", "nodoha2", 1000.0)
+OWN_REPORT = NodeReport(holds=True, ready=True)
 
 
 @pytest.fixture
-def people():
-    there = Receivers()
-    yield there
-    there.close()
+def receivers():
+    servers = Receivers()
+    yield servers
+    servers.close()
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch, people):
+def node(tmp_path, monkeypatch, receivers):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     for module, name, value in (
         (outbox, "OUTBOX_FILE", tmp_path / "kept/alerts"),
@@ -41,54 +41,54 @@ def node(tmp_path, monkeypatch, people):
     ):
         monkeypatch.setattr(module, name, value)
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said 2>/dev/null")
-    (tmp_path / "alerts.json").write_text(json.dumps({"cluster": "hacloud", "url": people.url}))
-    made = Notifier("nodoha", NODES, "10.0.0.250")
-    made.outbox.start(("url",))
-    return made
+    (tmp_path / "alerts.json").write_text(json.dumps({"cluster": "hacloud", "url": receivers.url}))
+    node_notifier = Notifier("nodoha", NODES, "10.0.0.250")
+    node_notifier.outbox.start(("url",))
+    return node_notifier
 
 
-def settled(people, number):
+def wait_for_summaries(receivers, count):
     end = time.monotonic() + 5
-    while len(people.got) < number and time.monotonic() < end:
+    while len(receivers.got) < count and time.monotonic() < end:
         time.sleep(0.02)
     time.sleep(0.1)
-    return [one["body"]["summary"] for one in people.got]
+    return [delivery["body"]["summary"] for delivery in receivers.got]
 
 
-def test_a_problem_that_lasts_is_told_once_and_so_is_its_end(node, people, tmp_path):
+def test_lasting_problem_sends_one_alert_and_one_recovery_message(node, receivers, tmp_path):
     for second in range(1000, 1060, 5):
-        node.publish_and_alert([GONE], OWN, quorate=True, now=float(second))
-        settled(people, second > 1020)
-    back = encode_report(NodeReport(ready=True))
-    (tmp_path / "said").write_text(f'name="webha-watch" host="nodoha2" value="{back}"\n')
+        node.publish_and_alert([NODE_AWAY], OWN_REPORT, quorate=True, now=float(second))
+        wait_for_summaries(receivers, second > 1020)
+    recovered_report = encode_report(NodeReport(ready=True))
+    (tmp_path / "said").write_text(f'name="webha-watch" host="nodoha2" value="{recovered_report}"\n')
     node.collect_reports(NODES)
     for second in range(1060, 1120, 5):
-        node.publish_and_alert([], OWN, quorate=True, now=float(second))
-    assert settled(people, 2) == ["nodoha2 is off or not reached", "nodoha2 is well again"]
+        node.publish_and_alert([], OWN_REPORT, quorate=True, now=float(second))
+    assert wait_for_summaries(receivers, 2) == ["nodoha2 is off or not reached", "nodoha2 is well again"]
 
 
-def test_what_another_node_has_told_is_known(node, people, tmp_path):
-    said = encode_report(NodeReport(marks={"nodoha2": (1, True)}))
-    (tmp_path / "said").write_text(f'name="webha-watch" host="nodoha3" value="{said}"\n')
+def test_notifier_skips_an_alert_that_a_peer_reports_as_already_sent(node, receivers, tmp_path):
+    report = encode_report(NodeReport(marks={"nodoha2": (1, True)}))
+    (tmp_path / "said").write_text(f'name="webha-watch" host="nodoha3" value="{report}"\n')
     assert set(node.collect_reports({"nodoha", "nodoha3"})) == {"nodoha3"}
     for second in range(1000, 1100, 5):
-        node.publish_and_alert([GONE], OWN, quorate=True, now=float(second))
-    assert settled(people, 0) == []
+        node.publish_and_alert([NODE_AWAY], OWN_REPORT, quorate=True, now=float(second))
+    assert wait_for_summaries(receivers, 0) == []
 
 
-def test_a_node_without_a_majority_is_silent_while_others_serve(node, people, monkeypatch):
-    alone = [GONE, Problem("no-quorum", "cluster", "alone", "help", "", 1000.0)]
+def test_node_without_quorum_sends_no_alert_while_other_nodes_serve_the_site(node, receivers, monkeypatch):
+    problems = [NODE_AWAY, Problem("no-quorum", "cluster", "alone", "help", "", 1000.0)]
     for second in range(1000, 1100, 5):
-        node.publish_and_alert(alone, NodeReport(), quorate=False, now=float(second))
-    assert settled(people, 0) == []
+        node.publish_and_alert(problems, NodeReport(), quorate=False, now=float(second))
+    assert wait_for_summaries(receivers, 0) == []
     monkeypatch.setattr(notifier, "probe_tcp_port", lambda *_: False)
     for second in range(1100, 1200, 5):
-        node.publish_and_alert(alone, NodeReport(), quorate=False, now=float(second))
-    assert settled(people, 1) == ["the site is not served; nodoha2 is off or not reached"]
+        node.publish_and_alert(problems, NodeReport(), quorate=False, now=float(second))
+    assert wait_for_summaries(receivers, 1) == ["the site is not served; nodoha2 is off or not reached"]
 
 
 @pytest.mark.parametrize(
-    ("databases", "second", "third", "speaks"),
+    ("databases", "second", "third", "alerts"),
     [
         pytest.param(3, None, True, False, id="the link to the holder is broken"),
         pytest.param(2, None, True, True, id="one is off, and the other's Apache has outlived its cluster"),
@@ -97,52 +97,58 @@ def test_a_node_without_a_majority_is_silent_while_others_serve(node, people, mo
         pytest.param(1, None, None, True, id="both are off"),
     ],
 )
-def test_a_node_that_does_not_reach_the_site_is_silent_only_where_the_others_live(
-    node, monkeypatch, *, databases, second, third, speaks
+def test_node_without_quorum_that_cannot_reach_the_site_alerts_unless_its_peers_look_healthy(
+    node, monkeypatch, *, databases, second, third, alerts
 ):
     answers = {NODES["nodoha2"]: second, NODES["nodoha3"]: third}
-    monkeypatch.setattr(notifier, "probe_tcp_port", lambda there, *_: answers.get(there))
+    monkeypatch.setattr(notifier, "probe_tcp_port", lambda address, *_: answers.get(address))
     readiness.write_report(readiness.ReadinessReport(750, {}, {"wsrep_cluster_size": str(databases)}))
     for now in range(1000, 1050, 5):
         node.publish_and_alert(
-            [GONE, Problem("no-quorum", "cluster", "alone", "help")], NodeReport(), quorate=False, now=float(now)
+            [NODE_AWAY, Problem("no-quorum", "cluster", "alone", "help")], NodeReport(), quorate=False, now=float(now)
         )
-    assert bool(node.outbox.get_expected_marks()) is speaks
+    assert bool(node.outbox.get_expected_marks()) is alerts
 
 
-@pytest.mark.parametrize(("marks", "arrive"), [({"nodoha": (1, True)}, 0), ({}, 1)])
-def test_what_was_written_alone_waits_for_the_others_word_when_the_network_returns(
-    node, people, tmp_path, monkeypatch, *, marks, arrive
+@pytest.mark.parametrize(("marks", "deliveries"), [({"nodoha": (1, True)}, 0), ({}, 1)])
+def test_alert_queued_without_quorum_waits_for_peer_reports_when_the_network_returns(
+    node, receivers, tmp_path, monkeypatch, *, marks, deliveries
 ):
-    """It returns at the worst moment: while the node connects to the webhook."""
-    alone, knock, back = Notifier("nodoha", NODES, node.vip), channels.Channels.check_connection, []
-    monkeypatch.setattr(notifier, "probe_tcp_port", lambda *_: bool(back))
-    monkeypatch.setattr(channels.Channels, "check_connection", lambda *given: back.append(knock(*given)))
+    """The network returns at the worst moment: while the node connects to the webhook."""
+    isolated, check_connection, connections = (
+        Notifier("nodoha", NODES, node.vip),
+        channels.Channels.check_connection,
+        [],
+    )
+    monkeypatch.setattr(notifier, "probe_tcp_port", lambda *_: bool(connections))
+    monkeypatch.setattr(
+        channels.Channels, "check_connection", lambda *args: connections.append(check_connection(*args))
+    )
     for now in range(1000, 1050, 5):
-        alone.publish_and_alert(
-            [GONE, Problem("no-quorum", "cluster", "alone", "help")], NodeReport(), quorate=False, now=float(now)
+        isolated.publish_and_alert(
+            [NODE_AWAY, Problem("no-quorum", "cluster", "alone", "help")], NodeReport(), quorate=False, now=float(now)
         )
-    assert not alone.outbox.flush_channel("url")
-    assert people.got == []
+    assert not isolated.outbox.flush_channel("url")
+    assert receivers.got == []
     (tmp_path / "said").write_text(
         f'name="webha-watch" host="nodoha3" value="{encode_report(NodeReport(marks=marks))}"\n'
     )
-    alone.collect_reports(NODES)
-    alone.publish_and_alert([], NodeReport(), quorate=True, now=1050.0)
-    assert alone.outbox.flush_channel("url")
-    assert len(people.got) == arrive
+    isolated.collect_reports(NODES)
+    isolated.publish_and_alert([], NodeReport(), quorate=True, now=1050.0)
+    assert isolated.outbox.flush_channel("url")
+    assert len(receivers.got) == deliveries
 
 
-def test_without_anybody_to_tell_nothing_waits(node, tmp_path):
+def test_no_alert_is_queued_if_no_channel_is_configured(node, tmp_path):
     (tmp_path / "alerts.json").write_text("{}")
     for second in range(1000, 1100, 5):
-        node.publish_and_alert([GONE], OWN, quorate=True, now=float(second))
+        node.publish_and_alert([NODE_AWAY], OWN_REPORT, quorate=True, now=float(second))
     assert node.outbox.get_expected_marks() == {}
 
 
-def test_a_damaged_list_of_addresses_leaves_the_one_before(node, people, tmp_path, capfd):
-    node.publish_and_alert([], OWN, quorate=True, now=1000.0)
+def test_corrupt_alert_channel_file_keeps_the_previous_channels(node, receivers, tmp_path, capfd):
+    node.publish_and_alert([], OWN_REPORT, quorate=True, now=1000.0)
     (tmp_path / "alerts.json").write_text("[]")
-    node.publish_and_alert([], OWN, quorate=True, now=1005.0)
-    assert node.channels.url == people.url
+    node.publish_and_alert([], OWN_REPORT, quorate=True, now=1005.0)
+    assert node.channels.url == receivers.url
     assert "deploy again" in capfd.readouterr().out

@@ -1,4 +1,4 @@
-"""What the nodes tell each other by Pacemaker's attribute, and why nobody is called."""
+"""The reports that nodes exchange through a Pacemaker attribute, and the reasons for silencing alerts."""
 
 import json
 import os
@@ -26,34 +26,34 @@ REPORT = NodeReport(
 )
 
 
-def test_a_report_survives_the_way_whatever_is_in_it():
+def test_node_report_round_trips_through_the_pacemaker_attribute_with_special_characters():
     value = encode_report(REPORT)
     assert not set(value) & set("\"'<>& \n")
     assert decode_report(value) == REPORT
 
 
-def test_a_node_that_was_not_deployed_to_yet_is_heard_without_failovers():
-    told = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
-    del told["failovers"]
-    assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(told).encode())).decode()) == replace(
+def test_node_report_from_an_older_release_parses_without_failover_history():
+    fields = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
+    del fields["failovers"]
+    assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(fields).encode())).decode()) == replace(
         REPORT, failovers=()
     )
 
 
 @pytest.mark.parametrize("value", ["", "x", "1000", "eJw=", "ñ", encode_report(REPORT)[:-9]])
-def test_anything_else_is_no_report(value):
+def test_invalid_node_report_attribute_decodes_to_none(value):
     assert decode_report(value) is None
 
 
 @pytest.fixture
 def clock(monkeypatch):
     """Seconds since the machine's start."""
-    there = [1000.0]
-    monkeypatch.setattr(time, "monotonic", lambda: there[0])
-    return there
+    now = [1000.0]
+    monkeypatch.setattr(time, "monotonic", lambda: now[0])
+    return now
 
 
-def test_the_attribute_is_written_when_it_changes_and_every_minute(tmp_path, monkeypatch, clock):
+def test_node_report_is_published_on_change_and_every_minute(tmp_path, monkeypatch, clock):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f'echo "$*" >> {tmp_path}/asked; [ ! -e {tmp_path}/down ]')
     peers = ReportExchange()
@@ -69,11 +69,11 @@ def test_the_attribute_is_written_when_it_changes_and_every_minute(tmp_path, mon
     assert len((tmp_path / "asked").read_text().splitlines()) == 4
 
 
-def test_who_hangs_is_not_heard_for_ever(tmp_path, monkeypatch, clock):
-    """Pacemaker keeps what it said; a node of before that is told again counts as it is."""
+def test_report_of_a_hung_monitor_expires_unless_it_has_no_heartbeat_counter(tmp_path, monkeypatch, clock):
+    """Pacemaker keeps the last value. A report from an older release has no counter and never expires."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
 
-    def say(**beats):
+    def publish_beats(**beats):
         rows = (
             f'name="webha-watch" host="{name}" value="{encode_report(NodeReport(beat=beat))}"'
             for name, beat in beats.items()
@@ -83,15 +83,15 @@ def test_who_hangs_is_not_heard_for_ever(tmp_path, monkeypatch, clock):
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
     peers = ReportExchange()
     for minute in range(1, 6):
-        say(a=minute, b=1, c=0)
-        heard = peers.read_reports().keys()
+        publish_beats(a=minute, b=1, c=0)
+        reporting_nodes = peers.read_reports().keys()
         clock[0] += 60
-    assert heard == {"a", "c"}
-    say(a=6, b=2, c=0)
+    assert reporting_nodes == {"a", "c"}
+    publish_beats(a=6, b=2, c=0)
     assert peers.read_reports().keys() == {"a", "b", "c"}
 
 
-def test_the_others_are_heard(tmp_path, monkeypatch):
+def test_valid_peer_reports_are_read_from_pacemaker_and_invalid_ones_skipped(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     lines = [
         f'name="webha-watch" host="{name}" value="{value}"'
@@ -103,13 +103,13 @@ def test_the_others_are_heard(tmp_path, monkeypatch):
 
 
 @pytest.fixture(autouse=True)
-def calm(tmp_path, monkeypatch):
+def _no_silence_reason(tmp_path, monkeypatch):
     monkeypatch.setattr(lock, "LOCK_PATH", tmp_path / "lock")
     monkeypatch.setattr(maintenance, "CIB_PATH", tmp_path / "cib.xml")
     monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 1e6)
 
 
-def test_a_run_silences_for_an_hour_at_most():
+def test_cluster_lock_silences_alerts_for_at_most_an_hour():
     assert silence.get_silence_reason() == ""
     lock.LOCK_PATH.touch()
     assert silence.get_silence_reason() == "a run"
@@ -117,7 +117,7 @@ def test_a_run_silences_for_an_hour_at_most():
     assert silence.get_silence_reason() == ""
 
 
-def test_a_node_that_has_just_started_calls_nobody(monkeypatch):
+def test_alerts_are_silenced_on_a_freshly_booted_node(monkeypatch):
     monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 20.0)
     assert silence.get_silence_reason() == "this node has just started"
 
@@ -127,7 +127,7 @@ CIB = """<cib><configuration><crm_config><cluster_property_set id="a"><nvpair id
 </instance_attributes></node><node id="2" uname="nodoha2"/></nodes></configuration></cib>"""  # noqa: E501
 
 
-def test_planned_work_is_read_from_pacemakers_configuration():
+def test_standby_nodes_and_maintenance_mode_for_silencing_alerts_are_read_from_the_cib():
     assert maintenance.read_out_of_service_nodes() == {}
     maintenance.CIB_PATH.write_text(CIB.format(mode="false"))
     assert (silence.get_silence_reason(), maintenance.read_out_of_service_nodes().keys()) == ("", {"nodoha"})

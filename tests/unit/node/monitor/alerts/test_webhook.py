@@ -19,14 +19,14 @@ TEAMS = "https://a.environment.api.powerplatform.com:443/powerautomate/automatio
     ("url", "key", "limit"), [(DISCORD, "content", 2000), (f"{DISCORD}/slack", "text", 2000), (GOOGLE, "text", 4096)]
 )
 @pytest.mark.parametrize("line", ["a problem", "🔥" * 40])
-def test_a_long_message_keeps_its_headline_and_fits(url, key, limit, line):
+def test_long_webhook_message_is_truncated_to_the_service_limit_and_keeps_its_headline(url, key, limit, line):
     text = build_payload_for_url(url, replace(MESSAGE, text=f"{line}\n" * 500), 1000)[key]
     assert len(text.encode("utf-16-le")) <= 2 * limit
     assert text.startswith("[hacloud] the site is not served")
     assert text.endswith(f"{line}\n… More: pyinfra inventory.py tasks/status.py")
 
 
-def test_each_service_gets_its_own_form():
+def test_webhook_payload_matches_the_format_of_each_chat_service():
     assert set(build_payload_for_url(GOOGLE, MESSAGE, 1000)) == {"text"}
     assert build_payload_for_url(DISCORD, MESSAGE, 1000)["allowed_mentions"] == {"parse": []}
     assert "Second line." in build_payload_for_url("https://push.test/message?token=t", MESSAGE, 1000)["message"]
@@ -38,12 +38,12 @@ def test_each_service_gets_its_own_form():
 @pytest.mark.parametrize(
     "markup", ["<!channel>", "@all", "a_@here", "<@U1>", "<users/all>", "<https://a.test|b>", "[b](https://a.test)"]
 )
-def test_markup_in_a_file_name_is_disarmed(markup):
+def test_chat_markup_in_a_file_name_is_neutralized_in_the_webhook_text(markup):
     text = build_payload_for_url("https://chat.test/hook", replace(MESSAGE, text=f"files/{markup}.txt"), 1000)["text"]
     assert markup not in text
     assert markup in re.sub("\u200b", "", text)
 
 
-def test_commands_can_still_be_copied():
+def test_shell_commands_are_unchanged_by_webhook_markup_escaping():
     command = "ssh root@nodoha 'mariadb < dump.sql'; systemctl status getty@tty1"
     assert disarm_markup(command) == command

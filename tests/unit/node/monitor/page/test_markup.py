@@ -14,17 +14,15 @@ from webha_node.monitor.state import Failover
 
 NODES = ("nodoha", "nodoha2", "nodoha3")
 NOW = 1_800_000_000.0
-VOID = {"meta", "br", "hr", "img", "input", "link"}
-WHOLE = StatusPage(
+VOID_TAGS = {"meta", "br", "hr", "img", "input", "link"}
+HEALTHY_PAGE = StatusPage(
     "hacloud", NOW, "nodoha", NODES, ("vip", "galera", "backup"), served=True, holder="nodoha", survives=True
 )
-EVIL = '<script>alert(1)</script> & "x" \' </p>'
+HOSTILE_TEXT = '<script>alert(1)</script> & "x" \' </p>'
 
 
-class Reader(HTMLParser):
-    """Takes a page apart: what is open, every element with its attributes, and the text that a person gets in one
-    language.
-    """
+class PageReader(HTMLParser):
+    """Parse a page into its unclosed tags, its elements with their attributes, and its text in each language."""
 
     def __init__(self, page: StatusPage) -> None:
         super().__init__()
@@ -37,7 +35,7 @@ class Reader(HTMLParser):
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         self.elements.append((tag, dict(attrs)))
-        if tag not in VOID:
+        if tag not in VOID_TAGS:
             self.open.append((tag, dict(attrs)))
 
     def handle_endtag(self, tag: str) -> None:
@@ -49,31 +47,31 @@ class Reader(HTMLParser):
                 self.texts[str(attributes["id"])] += data
 
 
-def trouble(layer, text, nodes=(), help_="", code="", *, since=0.0, unknown=False):
+def build_problem(layer, text, nodes=(), help_="", code="", *, since=0.0, unknown=False):
     return PageProblem(code, layer, text, help_, since=since, nodes=nodes, unknown=unknown)
 
 
-def page(**changes: object) -> StatusPage:
-    return StatusPage(**{**vars(WHOLE), **changes})  # type: ignore[arg-type]
+def build_page(**changes: object) -> StatusPage:
+    return StatusPage(**{**vars(HEALTHY_PAGE), **changes})  # type: ignore[arg-type]
 
 
-def test_each_word_has_the_same_places_to_fill_in_in_both_languages() -> None:
+def test_status_page_strings_have_the_same_placeholders_in_english_and_spanish() -> None:
     for key, text in STRINGS_BY_LANGUAGE["en"].items():
         assert text
         assert STRINGS_BY_LANGUAGE["es"][key].count("{}") == text.count("{}")
 
 
-def test_every_problem_that_the_watch_knows_has_its_words() -> None:
+def test_every_monitor_problem_code_has_a_status_page_text() -> None:
     source = Path(webha_node.monitor.problems.__file__).read_text()
     codes = set(re.findall(r'Problem\(\s*"([a-z-]+)"', source)) | {
         code for _, code, _ in webha_node.monitor.problems._READINESS_PROBLEMS.values()
     }
     assert len(codes) > 15
-    assert {f"code {one}" for one in codes} <= STRINGS_BY_LANGUAGE["en"].keys()
+    assert {f"code {problem_code}" for problem_code in codes} <= STRINGS_BY_LANGUAGE["en"].keys()
 
 
-def test_the_page_is_well_formed_and_loads_and_runs_nothing() -> None:
-    reader = Reader(page(troubles=(trouble("galera", "gone", ("nodoha2",), "journalctl"),)))
+def test_status_page_is_well_formed_html_without_scripts_or_external_resources() -> None:
+    reader = PageReader(build_page(troubles=(build_problem("galera", "gone", ("nodoha2",), "journalctl"),)))
     assert reader.open == []
     ids = [attributes["id"] for _, attributes in reader.elements if "id" in attributes]
     assert len(ids) == len(set(ids))
@@ -83,49 +81,51 @@ def test_the_page_is_well_formed_and_loads_and_runs_nothing() -> None:
     assert "@import" not in reader.source
 
 
-def test_each_problem_is_in_it_in_both_languages_with_its_command() -> None:
-    troubles = (
-        trouble(
+def test_status_page_shows_each_problem_and_its_command_in_both_languages() -> None:
+    problems = (
+        build_problem(
             "galera", "mariadbd does not answer", ("nodoha2",), "journalctl -u mariadb", "database", since=NOW - 60
         ),
-        trouble("backup", "the last restore point is 50 hours old", (), "pyinfra inventory.py tasks/backup.py"),
+        build_problem("backup", "the last restore point is 50 hours old", (), "pyinfra inventory.py tasks/backup.py"),
     )
-    reader = Reader(page(troubles=troubles))
+    reader = PageReader(build_page(troubles=problems))
     for language, text in reader.texts.items():
-        for one in troubles:
-            assert one.text in text
-            assert one.help in text
+        for problem in problems:
+            assert problem.text in text
+            assert problem.help in text
         assert STRINGS_BY_LANGUAGE[language]["code database"] in text
         assert STRINGS_BY_LANGUAGE[language]["no problems"] not in text
 
 
-def test_what_a_node_says_stays_text() -> None:
-    shown = page(
-        cluster=EVIL,
-        holder=EVIL,
-        nodes=(EVIL, "b"),
-        troubles=(trouble("galera", EVIL, (EVIL,), EVIL, EVIL),),
-        failovers=(Failover(NOW, EVIL, EVIL, EVIL, EVIL),),
-        work=((EVIL, EVIL),),
-        details={"galera": EVIL},
+def test_status_page_escapes_html_in_text_from_nodes() -> None:
+    hostile_page = build_page(
+        cluster=HOSTILE_TEXT,
+        holder=HOSTILE_TEXT,
+        nodes=(HOSTILE_TEXT, "b"),
+        troubles=(build_problem("galera", HOSTILE_TEXT, (HOSTILE_TEXT,), HOSTILE_TEXT, HOSTILE_TEXT),),
+        failovers=(Failover(NOW, HOSTILE_TEXT, HOSTILE_TEXT, HOSTILE_TEXT, HOSTILE_TEXT),),
+        work=((HOSTILE_TEXT, HOSTILE_TEXT),),
+        details={"galera": HOSTILE_TEXT},
     )
-    reader = Reader(shown)
+    reader = PageReader(hostile_page)
     assert "<script" not in reader.source
-    assert all(text.count(EVIL) >= 10 for text in reader.texts.values())
+    assert all(text.count(HOSTILE_TEXT) >= 10 for text in reader.texts.values())
 
 
-def test_the_headline_says_whether_the_site_is_served_and_by_whom() -> None:
-    for served, words in (
+def test_status_page_headline_says_whether_and_by_which_node_the_site_is_served() -> None:
+    for served, headline in (
         (True, "✓ The site is served by nodoha"),
         (False, "✕ The site is not served"),
         (None, "? It is not known whether the site is served"),
     ):
-        assert words in Reader(page(served=served)).texts["en"]
+        assert headline in PageReader(build_page(served=served)).texts["en"]
 
 
-def test_a_node_that_is_not_reached_is_said_once_and_not_for_each_layer() -> None:
-    lost = tuple(trouble(layer, "the node was not reached", ("nodoha3",), unknown=True) for layer in WHOLE.layers)
-    assert Reader(page(troubles=lost)).texts["en"].count("the node was not reached") == 1
+def test_status_page_lists_an_unreachable_node_once_and_not_per_layer() -> None:
+    lost = tuple(
+        build_problem(layer, "the node was not reached", ("nodoha3",), unknown=True) for layer in HEALTHY_PAGE.layers
+    )
+    assert PageReader(build_page(troubles=lost)).texts["en"].count("the node was not reached") == 1
 
 
 @pytest.mark.parametrize(
@@ -134,13 +134,16 @@ def test_a_node_that_is_not_reached_is_said_once_and_not_for_each_layer() -> Non
         ({}, (STATE_OK, STATE_OK, STATE_OK)),
         ({"silent": frozenset({"nodoha3"})}, (STATE_OK, STATE_OK, STATE_UNKNOWN)),
         ({"unclear": frozenset({"galera"})}, (STATE_UNKNOWN, STATE_UNKNOWN, STATE_UNKNOWN)),
-        ({"troubles": (trouble("galera", "x", ("nodoha2",)),)}, (STATE_OK, STATE_PROBLEM, STATE_OK)),
-        ({"troubles": (trouble("galera", "x", ("nodoha2",), unknown=True),)}, (STATE_OK, STATE_UNKNOWN, STATE_OK)),
-        ({"troubles": (trouble("galera", "x"),)}, (STATE_PROBLEM, STATE_PROBLEM, STATE_PROBLEM)),
-        ({"troubles": (trouble("vip", "x", ("nodoha2",)),)}, (STATE_OK, STATE_OK, STATE_OK)),
+        ({"troubles": (build_problem("galera", "x", ("nodoha2",)),)}, (STATE_OK, STATE_PROBLEM, STATE_OK)),
+        (
+            {"troubles": (build_problem("galera", "x", ("nodoha2",), unknown=True),)},
+            (STATE_OK, STATE_UNKNOWN, STATE_OK),
+        ),
+        ({"troubles": (build_problem("galera", "x"),)}, (STATE_PROBLEM, STATE_PROBLEM, STATE_PROBLEM)),
+        ({"troubles": (build_problem("vip", "x", ("nodoha2",)),)}, (STATE_OK, STATE_OK, STATE_OK)),
     ],
 )
-def test_a_layer_is_well_on_a_node_only_where_nothing_speaks_against_it(
+def test_status_page_shows_a_layer_as_ok_only_if_it_is_known_and_has_no_problem(
     changes: dict[str, object], cells: tuple[str, ...]
 ) -> None:
-    assert tuple(page(**changes).get_layer_state("galera", node) for node in NODES) == cells
+    assert tuple(build_page(**changes).get_layer_state("galera", node) for node in NODES) == cells

@@ -1,4 +1,4 @@
-"""The looks at a node, on this machine: real folders, a real server with a certificate, commands that hang."""
+"""The monitor's checks, run on this machine with real directories and a real TLS server."""
 
 import os
 import socket
@@ -17,49 +17,49 @@ from webha_node.system.readiness import ReadinessReport
 MOUNTS = "localhost:/fs_ha /var/www/html/drupal fuse.glusterfs rw 0 0\n/dev/sda1 / ext4 rw 0 0\n"
 
 
-def test_a_look_that_fails_is_unknown_and_says_why(capsys):
-    def broken():
+def test_failing_monitor_check_has_no_result_and_logs_the_error_once(capsys):
+    def fail():
         raise OSError("no such thing")
 
-    look = checks.PeriodicCheck(broken, 5)
-    assert look.get_latest_result() is None
-    look.run_once()
-    assert look.get_latest_result() is None
-    look.run_once()
+    check = checks.PeriodicCheck(fail, 5)
+    assert check.get_latest_result() is None
+    check.run_once()
+    assert check.get_latest_result() is None
+    check.run_once()
     assert capsys.readouterr().out == "unknown for now: no such thing\n"
 
 
-def test_what_was_seen_too_long_ago_is_unknown(monkeypatch):
-    look = checks.PeriodicCheck(lambda: 7, 10)
-    look.run_once()
-    assert look.get_latest_result() == 7
+def test_stale_monitor_check_result_becomes_unknown(monkeypatch):
+    check = checks.PeriodicCheck(lambda: 7, 10)
+    check.run_once()
+    assert check.get_latest_result() == 7
     now = time.monotonic()
     monkeypatch.setattr(checks.time, "monotonic", lambda: now + 46)
-    assert look.get_latest_result() is None
+    assert check.get_latest_result() is None
 
 
-def test_each_file_system_is_named_once_by_the_first_folder(tmp_path):
+def test_free_space_is_reported_once_per_file_system_under_its_first_path(tmp_path):
     (tmp_path / "a").mkdir()
-    found = checks.measure_free_space([str(tmp_path), str(tmp_path / "a"), str(tmp_path / "none")])
+    free_space = checks.measure_free_space([str(tmp_path), str(tmp_path / "a"), str(tmp_path / "none")])
     disk = os.statvfs(tmp_path)
-    assert list(found) == [str(tmp_path)]
-    assert found[str(tmp_path)] == pytest.approx(
+    assert list(free_space) == [str(tmp_path)]
+    assert free_space[str(tmp_path)] == pytest.approx(
         disk.f_bavail / (disk.f_blocks - disk.f_bfree + disk.f_bavail), abs=0.01
     )
 
 
-def test_a_folder_that_the_unit_hides_is_no_disk(tmp_path):
+def test_free_space_check_skips_a_directory_hidden_by_the_systemd_sandbox(tmp_path):
     (tmp_path / "hidden").mkdir(mode=0)
     assert list(checks.measure_free_space([str(tmp_path / "hidden"), str(tmp_path)])) == [str(tmp_path)]
 
 
-def test_the_docroot_is_mounted_only_where_it_is_glusterfs():
+def test_docroot_counts_as_mounted_only_if_it_is_a_glusterfs_mount_point():
     assert checks.is_gluster_mounted("/var/www/html/drupal", MOUNTS)
     assert not checks.is_gluster_mounted("/var/www/html", MOUNTS)
     assert not checks.is_gluster_mounted("/", MOUNTS)
 
 
-def test_the_docroots_client_says_which_bricks_it_reaches(tmp_path):
+def test_connected_bricks_are_counted_from_the_gluster_clients_meta_directory(tmp_path):
     private = tmp_path / ".meta/graphs/active/fs_ha-replicate-0/private"
     assert checks.count_connected_bricks(str(tmp_path)) is None
     private.parent.mkdir(parents=True)
@@ -67,7 +67,7 @@ def test_the_docroots_client_says_which_bricks_it_reaches(tmp_path):
     assert checks.count_connected_bricks(str(tmp_path)) == (2, 3)
 
 
-def test_files_to_heal_are_the_names_in_the_bricks_index(tmp_path):
+def test_pending_heals_are_counted_from_the_bricks_xattrop_index(tmp_path):
     index = tmp_path / ".glusterfs/indices/xattrop"
     assert checks.count_pending_heals(str(tmp_path)) is None
     index.mkdir(parents=True)
@@ -76,12 +76,12 @@ def test_files_to_heal_are_the_names_in_the_bricks_index(tmp_path):
     assert checks.count_pending_heals(str(tmp_path)) == 2
 
 
-def test_a_folder_that_is_no_mount_has_no_restore_points(tmp_path):
+def test_reading_the_backup_record_fails_if_the_volume_is_not_mounted(tmp_path):
     with pytest.raises(OSError, match="is not mounted"):
         checks.read_backup_record(str(tmp_path))
 
 
-def test_failed_units_are_named(tmp_path, monkeypatch):
+def test_monitor_lists_failed_systemd_units_or_unknown_if_systemctl_fails(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(
         tmp_path, "systemctl", "echo 'a.service loaded failed failed A thing'; echo 'b.mount loaded failed failed B'"
@@ -91,7 +91,7 @@ def test_failed_units_are_named(tmp_path, monkeypatch):
     assert checks.list_failed_units() is None
 
 
-def test_the_certificate_is_the_one_that_the_server_shows(tmp_path):
+def test_certificate_expiry_is_read_from_the_certificate_that_the_server_presents(tmp_path):
     subprocess.run(
         [
             *("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"),
@@ -106,27 +106,27 @@ def test_the_certificate_is_the_one_that_the_server_shows(tmp_path):
 
         def serve():
             plain, _ = server.accept()
-            with context.wrap_socket(plain, server_side=True) as one:
-                one.recv(1)
+            with context.wrap_socket(plain, server_side=True) as connection:
+                connection.recv(1)
 
         threading.Thread(target=serve, daemon=True).start()
-        ends = checks.fetch_certificate_expiry("a", server.getsockname()[1])
-    assert ends == pytest.approx(time.time() + 10 * 86400, abs=120)
+        expires_at = checks.fetch_certificate_expiry("a", server.getsockname()[1])
+    assert expires_at == pytest.approx(time.time() + 10 * 86400, abs=120)
 
 
-def test_what_readiness_noted_is_read_until_it_is_old(tmp_path, monkeypatch):
+def test_readiness_report_is_readable_until_it_is_30_seconds_old(tmp_path, monkeypatch):
     monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "run/ready.json")
     assert readiness.read_report() is None
-    told = ReadinessReport(750, {"database": "gone"}, {"wsrep_cluster_size": "3"})
-    readiness.write_report(told)
-    assert readiness.read_report() == told
+    report = ReadinessReport(750, {"database": "gone"}, {"wsrep_cluster_size": "3"})
+    readiness.write_report(report)
+    assert readiness.read_report() == report
     now = time.monotonic()
     monkeypatch.setattr(readiness.time, "monotonic", lambda: now + 31)
     assert readiness.read_report() is None
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"at": "x"}', '{"at": 0}', '{"at": 1e99, "score": null}'])
-def test_a_note_of_another_kind_is_none(tmp_path, monkeypatch, text):
+def test_invalid_readiness_report_file_is_ignored(tmp_path, monkeypatch, text):
     monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "ready.json")
     readiness.REPORT_PATH.write_text(text)
     assert readiness.read_report() is None
@@ -136,7 +136,7 @@ REPLY = "echo 'Unicast reply from 10.0.0.250 [02:00:0A:00:00:{}]  0.543ms'; "
 
 
 @pytest.mark.parametrize(
-    ("device", "arping", "found"),
+    ("device", "arping", "addresses"),
     [
         ("eth0", REPLY.format("86") * 2, ("02:00:0a:00:00:86",)),
         ("eth0", REPLY.format("F0") + REPLY.format("86"), ("02:00:0a:00:00:86", "02:00:0a:00:00:f0")),
@@ -145,8 +145,8 @@ REPLY = "echo 'Unicast reply from 10.0.0.250 [02:00:0A:00:00:{}]  0.543ms'; "
         ("lo", "exit 2", ()),
     ],
 )
-def test_who_answers_for_the_virtual_ip(tmp_path, monkeypatch, device, arping, found):
+def test_mac_addresses_answering_for_the_vip_are_parsed_from_arping(tmp_path, monkeypatch, device, arping, addresses):
     fake_program(tmp_path, "ip", f"echo '10.0.0.250 dev {device} src 10.0.0.135 uid 0'")
     fake_program(tmp_path, "arping", arping)
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert checks.find_vip_mac_addresses("10.0.0.250") == found
+    assert checks.find_vip_mac_addresses("10.0.0.250") == addresses

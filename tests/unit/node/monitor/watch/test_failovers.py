@@ -1,4 +1,4 @@
-"""Who took the virtual IP from whom, as three nodes remember it together."""
+"""The history of VIP failovers, which the nodes keep together."""
 
 import json
 from collections.abc import Callable
@@ -13,22 +13,22 @@ from webha_node.monitor.watch.failovers import FailoverHistory, merge_failovers
 
 AWAY = Problem("node-away", "cluster", "a is not in the cluster", "ping a", "a")
 DATABASE = Problem("database", "galera", "database: gone", "journalctl")
-Start = Callable[[str], FailoverHistory]
+HistoryFactory = Callable[[str], FailoverHistory]
 
 
 @pytest.fixture
-def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Start:
-    """A node's watch, as after a boot: each node has a disk of its own."""
+def create_history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> HistoryFactory:
+    """Return a function that creates a node's history as after a boot. Each node has its own file."""
 
-    def begin(name: str) -> FailoverHistory:
+    def create(name: str) -> FailoverHistory:
         monkeypatch.setattr(failovers, "HISTORY_PATH", tmp_path / name / "failovers")
         return FailoverHistory(name)
 
-    return begin
+    return create
 
 
-def see(
-    one: FailoverHistory,
+def update_history(
+    history: FailoverHistory,
     holds: bool,
     now: float,
     *,
@@ -36,59 +36,63 @@ def see(
     problems: tuple[Problem, ...] = (),
     planned: tuple[str, ...] = (),
 ) -> list[tuple[str, str, str]]:
-    found = one.update_history(reports or {}, problems, planned, holds=holds, now=now)
-    return [(each.former, each.to, each.code) for each in found]
+    entries = history.update_history(reports or {}, problems, planned, holds=holds, now=now)
+    return [(entry.former, entry.to, entry.code) for entry in entries]
 
 
-def test_the_first_holder_took_it_from_nobody(start: Start) -> None:
-    assert see(start("a"), True, 1.0) == []
+def test_first_node_to_hold_the_vip_records_no_failover(create_history: HistoryFactory) -> None:
+    assert update_history(create_history("a"), True, 1.0) == []
 
 
-def test_the_new_holder_says_from_whom_and_why_as_soon_as_it_is_known(start: Start) -> None:
-    b = start("b")
-    assert see(b, False, 1.0, reports={"a": NodeReport(holds=True)}) == []
-    assert see(b, True, 6.0) == [("a", "b", "")]
-    assert see(b, True, 11.0, problems=(AWAY,)) == [("a", "b", "node-away")]
-    assert see(b, True, 16.0) == [("a", "b", "node-away")]
+def test_new_active_node_records_the_failover_and_adds_the_cause_once_known(create_history: HistoryFactory) -> None:
+    history_b = create_history("b")
+    assert update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)}) == []
+    assert update_history(history_b, True, 6.0) == [("a", "b", "")]
+    assert update_history(history_b, True, 11.0, problems=(AWAY,)) == [("a", "b", "node-away")]
+    assert update_history(history_b, True, 16.0) == [("a", "b", "node-away")]
 
 
-def test_what_comes_a_minute_later_is_not_the_cause(start: Start) -> None:
-    b = start("b")
-    see(b, False, 1.0, reports={"a": NodeReport(holds=True)})
-    see(b, True, 6.0)
-    assert see(b, True, 70.0, problems=(AWAY,)) == [("a", "b", "")]
+def test_problem_that_appears_a_minute_after_a_failover_is_not_recorded_as_its_cause(
+    create_history: HistoryFactory,
+) -> None:
+    history_b = create_history("b")
+    update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)})
+    update_history(history_b, True, 6.0)
+    assert update_history(history_b, True, 70.0, problems=(AWAY,)) == [("a", "b", "")]
 
 
 @pytest.mark.parametrize(
     ("reports", "planned", "code"),
     [({"a": NodeReport((DATABASE,))}, (), "database"), ({"a": NodeReport((DATABASE,))}, ("a",), "planned")],
 )
-def test_the_cause_is_what_the_former_holder_says_of_itself(
-    start: Start, reports: dict[str, NodeReport], planned: tuple[str, ...], code: str
+def test_failover_cause_is_the_previous_active_nodes_problem_or_planned_work(
+    create_history: HistoryFactory, reports: dict[str, NodeReport], planned: tuple[str, ...], code: str
 ) -> None:
-    b = start("b")
-    see(b, False, 1.0, reports={"a": NodeReport(holds=True)})
-    assert see(b, True, 6.0, reports=reports, planned=planned) == [("a", "b", code)]
+    history_b = create_history("b")
+    update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)})
+    assert update_history(history_b, True, 6.0, reports=reports, planned=planned) == [("a", "b", code)]
 
 
-def test_the_others_learn_it_and_keep_it_over_a_boot(start: Start) -> None:
-    told = Failover(5.0, "b", "a", "node-away", "a is not in the cluster")
-    c = start("c")
-    assert see(c, False, 10.0, reports={"b": NodeReport(holds=True, failovers=(told,))}) == [("a", "b", "node-away")]
-    assert FailoverHistory("c").entries == (told,)
-    # It was off while the address went to c: whoever holds it after a boot knows from whom it came.
-    assert see(FailoverHistory("c"), True, 99.0) == [("a", "b", "node-away"), ("b", "c", "")]
+def test_failover_history_spreads_to_other_nodes_and_survives_a_reboot(create_history: HistoryFactory) -> None:
+    failover = Failover(5.0, "b", "a", "node-away", "a is not in the cluster")
+    history_c = create_history("c")
+    assert update_history(history_c, False, 10.0, reports={"b": NodeReport(holds=True, failovers=(failover,))}) == [
+        ("a", "b", "node-away")
+    ]
+    assert FailoverHistory("c").entries == (failover,)
+    # c has just booted with the VIP, and its saved history names the previous active node.
+    assert update_history(FailoverHistory("c"), True, 99.0) == [("a", "b", "node-away"), ("b", "c", "")]
 
 
-def test_an_address_that_stays_where_it_was_is_no_failover(start: Start) -> None:
-    b = start("b")
-    see(b, False, 1.0, reports={"a": NodeReport(holds=True)})
-    see(b, True, 6.0)
-    see(b, False, 11.0)  # no majority for a while
-    assert len(see(b, True, 16.0)) == 1
+def test_vip_returning_to_the_same_node_is_not_a_failover(create_history: HistoryFactory) -> None:
+    history_b = create_history("b")
+    update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)})
+    update_history(history_b, True, 6.0)
+    update_history(history_b, False, 11.0)  # no majority for a while
+    assert len(update_history(history_b, True, 16.0)) == 1
 
 
-def test_of_two_copies_the_one_that_knows_why_counts_and_few_are_kept() -> None:
+def test_merged_failover_history_prefers_entries_with_a_cause_and_keeps_only_the_newest() -> None:
     known, unknown = Failover(5.0, "b", "a", "node-away"), Failover(5.0, "b", "a")
     assert merge_failovers([known], [unknown]) == merge_failovers([unknown], [known]) == (known,)
     many = [Failover(float(at), "b", "a") for at in range(9)]
@@ -96,11 +100,11 @@ def test_of_two_copies_the_one_that_knows_why_counts_and_few_are_kept() -> None:
 
 
 @pytest.mark.parametrize("text", ["{", "5", '[{"x": 1}]', "[5]"])
-def test_a_file_of_another_kind_is_passed_over(start: Start, text: str) -> None:
-    start("a")
+def test_invalid_failover_history_file_is_ignored_and_overwritten(create_history: HistoryFactory, text: str) -> None:
+    create_history("a")
     failovers.HISTORY_PATH.parent.mkdir()
     failovers.HISTORY_PATH.write_text(text)
-    one = FailoverHistory("a")
-    assert one.entries == ()
-    see(one, False, 1.0, reports={"b": NodeReport(failovers=(Failover(1.0, "b", "a"),))})
+    history = FailoverHistory("a")
+    assert history.entries == ()
+    update_history(history, False, 1.0, reports={"b": NodeReport(failovers=(Failover(1.0, "b", "a"),))})
     assert len(json.loads(failovers.HISTORY_PATH.read_text())) == 1

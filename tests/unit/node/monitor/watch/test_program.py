@@ -1,4 +1,4 @@
-"""One file after the other: what a look makes of what it sees."""
+"""How the monitor turns its checks' results into a snapshot, problems and a status page."""
 
 import json
 import os
@@ -24,7 +24,7 @@ VALUES = Values(
 
 
 @pytest.fixture
-def watch(tmp_path, monkeypatch):
+def monitor(tmp_path, monkeypatch):
     monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "ready.json")
     monkeypatch.setattr(state, "STATE_PATH", tmp_path / "state.json")
     monkeypatch.setattr(failovers, "HISTORY_PATH", tmp_path / "failovers")
@@ -36,25 +36,27 @@ def watch(tmp_path, monkeypatch):
     return NodeMonitor(VALUES)
 
 
-def see(watch, **what):
-    for name, value in what.items():
-        look = getattr(watch, name)
-        look.probe = lambda value=value: value
-        look.run_once()
+def set_results(monitor, **results):
+    for name, value in results.items():
+        check = getattr(monitor, name)
+        check.probe = lambda value=value: value
+        check.run_once()
 
 
-def test_before_anything_was_seen_nothing_is_claimed(watch):
-    facts = watch.collect_snapshot(1000.0)
-    assert (facts.seen.ready, facts.seen.quorum, facts.seen.galera_size, facts.seen.files_to_heal) == (None,) * 4
-    assert [one.code for one in watch.update_problems(facts, 1000.0)] == ["readiness"]
+def test_monitor_reports_unknown_values_before_its_first_checks(monitor):
+    snapshot = monitor.collect_snapshot(1000.0)
+    assert (snapshot.seen.ready, snapshot.seen.quorum, snapshot.seen.galera_size, snapshot.seen.files_to_heal) == (
+        None,
+    ) * 4
+    assert [problem.code for problem in monitor.update_problems(snapshot, 1000.0)] == ["readiness"]
 
 
-def test_what_the_looks_found_is_put_together(watch):
+def test_monitor_snapshot_combines_the_results_of_all_checks(monitor):
     readiness.write_report(
         ReadinessReport(1000, {}, {"wsrep_cluster_size": "3", "wsrep_local_state_comment": "Synced"})
     )
-    see(
-        watch,
+    set_results(
+        monitor,
         members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}),
         bricks=(2, 3),
         heal=4,
@@ -62,16 +64,16 @@ def test_what_the_looks_found_is_put_together(watch):
         restore_points={"last": {"when": 400.0}, "drill": {"at": 100.0, "why": ""}},
         certificate_expiry=5000.0,
     )
-    found = json.loads(state.serialize_state("nodoha", 1000.0, [], watch.collect_snapshot(1000.0).seen))["values"]
-    assert found["nodes_online"] == 2
-    assert found["ready"] is found["quorum"] is True
-    assert (found["galera_state"], found["galera_size"], found["bricks_up"], found["files_to_heal"]) == (
+    values = json.loads(state.serialize_state("nodoha", 1000.0, [], monitor.collect_snapshot(1000.0).seen))["values"]
+    assert values["nodes_online"] == 2
+    assert values["ready"] is values["quorum"] is True
+    assert (values["galera_state"], values["galera_size"], values["bricks_up"], values["files_to_heal"]) == (
         "Synced",
         3,
         2,
         4,
     )
-    assert (found["restore_point_age"], found["drill_age"], found["certificate_expires"]) == (600.0, 900.0, 5000.0)
+    assert (values["restore_point_age"], values["drill_age"], values["certificate_expires"]) == (600.0, 900.0, 5000.0)
 
 
 @pytest.mark.parametrize(
@@ -81,38 +83,42 @@ def test_what_the_looks_found_is_put_together(watch):
         ({"nodoha2": (True, False), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), False),
         ({"nodoha2": (False, True), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), False),
         ({"nodoha2": (True, None), "nodoha3": (False, True)}, ReadinessReport(1000, {}, {}), None),
-        ({"nodoha2": (False, True)}, ReadinessReport(1000, {}, {}), None),  # nodoha3 says nothing, and may serve
+        (
+            {"nodoha2": (False, True)},
+            ReadinessReport(1000, {}, {}),
+            None,
+        ),  # nodoha3 sends no report, and may be serving
     ],
 )
-def test_the_site_is_served_where_the_addresss_holder_serves(watch, monkeypatch, others, own, served):
+def test_site_counts_as_served_only_if_the_active_node_is_ready(monitor, monkeypatch, others, own, served):
     monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: False)
     reports = {name: NodeReport(holds=holds, ready=ready) for name, (holds, ready) in others.items()}
-    monkeypatch.setattr(watch.notifier, "collect_reports", lambda _members: reports)
+    monkeypatch.setattr(monitor.notifier, "collect_reports", lambda _members: reports)
     readiness.write_report(own)
-    see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
-    assert watch.collect_snapshot(1000.0).served is served
+    set_results(monitor, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
+    assert monitor.collect_snapshot(1000.0).served is served
 
 
-def test_a_drill_that_failed_is_no_proof(watch):
-    see(watch, restore_points={"drill": {"at": 100.0, "why": "5 files differ"}})
-    assert watch.collect_snapshot(1000.0).seen.drill_age is None
+def test_failed_restore_drill_does_not_count_as_a_recent_drill(monitor):
+    set_results(monitor, restore_points={"drill": {"at": 100.0, "why": "5 files differ"}})
+    assert monitor.collect_snapshot(1000.0).seen.drill_age is None
 
 
-def test_a_problem_keeps_its_beginning_and_its_words(watch):
+def test_ongoing_problem_keeps_its_start_time_and_text_until_it_is_resolved(monitor):
     readiness.write_report(ReadinessReport(1000, {}, {}))
-    see(watch, heal=4)
-    (first,) = watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)
-    see(watch, heal=9)
-    assert watch.update_problems(watch.collect_snapshot(1060.0), 1060.0) == [first]
+    set_results(monitor, heal=4)
+    (first,) = monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0)
+    set_results(monitor, heal=9)
+    assert monitor.update_problems(monitor.collect_snapshot(1060.0), 1060.0) == [first]
     assert first.since == 1000.0
-    see(watch, heal=0)
-    assert watch.update_problems(watch.collect_snapshot(1120.0), 1120.0) == []
-    see(watch, heal=9)
-    assert watch.update_problems(watch.collect_snapshot(1180.0), 1180.0)[0].since == 1180.0
+    set_results(monitor, heal=0)
+    assert monitor.update_problems(monitor.collect_snapshot(1120.0), 1120.0) == []
+    set_results(monitor, heal=9)
+    assert monitor.update_problems(monitor.collect_snapshot(1180.0), 1180.0)[0].since == 1180.0
 
 
 @pytest.mark.parametrize(
-    ("look", "bad", "good", "code"),
+    ("check", "bad", "good", "code"),
     [
         ("disks", {"/": 0.01}, {"/": 0.5}, "disk-full"),
         ("units", ("x.service",), (), "unit-failed"),
@@ -122,45 +128,43 @@ def test_a_problem_keeps_its_beginning_and_its_words(watch):
         ("restore_points", {"failed": {"why": "no room"}}, {"last": {"when": 1000.0}}, "backup-failed"),
     ],
 )
-def test_what_cannot_be_seen_any_more_is_not_over(watch, look, bad, good, code):
+def test_problem_stays_open_while_its_check_has_no_result(monitor, check, bad, good, code):
     readiness.write_report(ReadinessReport(1000, {}, {}))
-    for seen, codes in ((bad, [code]), (None, [code]), (good, [])):
-        see(watch, **{look: seen})
-        assert [one.code for one in watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)] == codes
+    for result, codes in ((bad, [code]), (None, [code]), (good, [])):
+        set_results(monitor, **{check: result})
+        assert [problem.code for problem in monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0)] == codes
 
 
-def test_a_certificate_that_is_not_wanted_any_more_is_no_problem(watch):
+def test_certificate_problem_clears_when_https_is_disabled(monitor):
     readiness.write_report(ReadinessReport(1000, {}, {}))
-    see(watch, certificate_expiry=2000.0)
-    assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0)
-    watch.values = replace(VALUES, https=0)
-    see(watch, certificate_expiry=None)
-    assert watch.update_problems(watch.collect_snapshot(1000.0), 1000.0) == []
+    set_results(monitor, certificate_expiry=2000.0)
+    assert monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0)
+    monitor.values = replace(VALUES, https=0)
+    set_results(monitor, certificate_expiry=None)
+    assert monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0) == []
 
 
-def test_the_part_of_time_that_writes_stood_still_is_that_since_the_last_look(watch, monkeypatch):
+def test_galera_flow_control_pause_is_measured_since_the_previous_check(monitor, monkeypatch):
     clock = iter((10.0, 20.0, 30.0, 40.0))
     monkeypatch.setattr(program.time, "monotonic", lambda: next(clock))
-    assert watch._measure_flow_control_pause("5000000000") is None
-    assert watch._measure_flow_control_pause("7500000000") == 0.25
-    assert watch._measure_flow_control_pause("0") is None  # MariaDB was restarted
-    assert watch._measure_flow_control_pause("") is None
-    assert watch._measure_flow_control_pause("10") is None
+    assert monitor._measure_flow_control_pause("5000000000") is None
+    assert monitor._measure_flow_control_pause("7500000000") == 0.25
+    assert monitor._measure_flow_control_pause("0") is None  # MariaDB was restarted
+    assert monitor._measure_flow_control_pause("") is None
+    assert monitor._measure_flow_control_pause("10") is None
 
 
-def look(watch, now):
-    facts = watch.collect_snapshot(now)
-    watch.report_status(facts, watch.update_problems(facts, now), now)
+def run_round(monitor, now):
+    snapshot = monitor.collect_snapshot(now)
+    monitor.report_status(snapshot, monitor.update_problems(snapshot, now), now)
 
 
-@pytest.mark.parametrize("wanted", [0, 1])
-def test_a_node_that_takes_the_address_over_says_so_on_its_page_where_one_is_wanted(
-    watch, tmp_path, monkeypatch, wanted
-):
-    watch.values = replace(VALUES, page=wanted)
+@pytest.mark.parametrize("page_enabled", [0, 1])
+def test_vip_takeover_is_recorded_and_shown_on_the_status_page_if_enabled(monitor, tmp_path, monkeypatch, page_enabled):
+    monitor.values = replace(VALUES, page=page_enabled)
     readiness.write_report(ReadinessReport(1000, {}, {}))
     monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: False)
-    see(watch, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
+    set_results(monitor, members=MembershipView(True, "nodoha", dict.fromkeys(NODES, NODE_STATE_MEMBER)))
     (tmp_path / "said").write_text(
         "".join(
             f'name="webha-watch" host="{name}" '
@@ -168,13 +172,15 @@ def test_a_node_that_takes_the_address_over_says_so_on_its_page_where_one_is_wan
             for name in ("nodoha2", "nodoha3")
         )
     )
-    look(watch, 1000.0)
+    run_round(monitor, 1000.0)
     monkeypatch.setattr(program.vip, "is_vip_local", lambda _vip: True)
-    see(watch, members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}))
-    look(watch, 1005.0)
-    assert [(one.former, one.to, one.code) for one in watch.failovers.entries] == [("nodoha2", "nodoha", "node-away")]
-    assert live.STATUS_PAGE_PATH.exists() == bool(wanted)
-    if wanted:
+    set_results(monitor, members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}))
+    run_round(monitor, 1005.0)
+    assert [(entry.former, entry.to, entry.code) for entry in monitor.failovers.entries] == [
+        ("nodoha2", "nodoha", "node-away")
+    ]
+    assert live.STATUS_PAGE_PATH.exists() == bool(page_enabled)
+    if page_enabled:
         assert "The site is served by nodoha<" in live.STATUS_PAGE_PATH.read_text()
         assert "from nodoha2 to nodoha, off or not reached" in live.STATUS_PAGE_PATH.read_text()
         assert live.STATUS_PAGE_PATH.stat().st_mode & 0o777 == 0o644
