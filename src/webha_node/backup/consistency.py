@@ -64,7 +64,7 @@ def _snapshot_with_local_pause(take_snapshot: Callable[[], None]) -> str:
     return (
         ""
         if elapsed < MAX_PAUSE_SECONDS
-        else f"it took {elapsed:.1f} s, but pages wait for {MAX_PAUSE_SECONDS:.0f} s at most"
+        else f"the snapshot took {elapsed:.1f} s, but requests are paused for at most {MAX_PAUSE_SECONDS:.0f} s"
     )
 
 
@@ -92,7 +92,7 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
         if answer == "busy":
             return "a request to the site did not finish in time"
         if answer is None:
-            return "the holder of the virtual IP did not answer"
+            return "the active node did not answer when asked to pause the site"
         started_at = time.monotonic()
         take_snapshot()
         elapsed = time.monotonic() - started_at
@@ -102,8 +102,8 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
             ""
             if answer == "intime"
             else (
-                f"it took longer than the {MAX_PAUSE_SECONDS:.0f} s that pages wait at most, "
-                f"{elapsed:.1f} s of them here"
+                f"the snapshot took longer than the {MAX_PAUSE_SECONDS:.0f} s for which requests may be paused, "
+                f"{elapsed:.1f} s of it on this node"
             )
         )
     finally:

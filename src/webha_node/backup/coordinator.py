@@ -112,7 +112,10 @@ def run_on_one_node(
                 with suppress(OSError):  # the volume may hang briefly; the request is then repeated with a new ID
                     consistency.answer_pause_requests(folder, answered_ids, values.is_active_node)
             time.sleep(_REQUEST_POLL_SECONDS)
-    raise BackupError(f"another node has been making a restore point for {STANDBY_TIMEOUT_SECONDS / 3600:.0f} hours")
+    raise BackupError(
+        f"another node has been making a restore point for {STANDBY_TIMEOUT_SECONDS / 3600:.0f} hours: "
+        "see journalctl -u webha-backup on the other nodes"
+    )
 
 
 def prepare_control_dir(values: Values, timeout: float = 0.0) -> Path:
@@ -122,7 +125,7 @@ def prepare_control_dir(values: Values, timeout: float = 0.0) -> Path:
     """
     folder = values.control_dir
     if not wait_until(folder.parent.is_mount, timeout, 1):
-        raise BackupError(f"{folder.parent} is not mounted here")
+        raise BackupError(f"the volume {folder.parent} is not mounted here: see journalctl -u webha-docroot")
     folder.mkdir(mode=0o700, exist_ok=True)
     return folder
 
@@ -208,7 +211,8 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
     if not repository.is_initialized():
         raise BackupError(
             f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no repository: is the disk or share "
-            "mounted? For a new one set another backup_target, or run tasks/backup.py if there never was one"
+            "mounted? To start a new repository, set another backup_target. If no backup was ever made, "
+            "run tasks/backup.py"
         )
     repository.remove_stale_locks()
     snapshot_times: list[float] = []
@@ -230,7 +234,10 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
                 break
             staging_area.discard_dump()
     else:
-        raise BackupError("the site's release kept changing while its files were copied")
+        raise BackupError(
+            "the site's release kept changing while its files were copied: "
+            "run tasks/backup.py again when the update has finished"
+        )
     unverified_flags = [
         flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
     ]

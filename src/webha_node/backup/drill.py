@@ -122,7 +122,7 @@ def _find_database_problems(folder: Path, backup_record: BackupRecord, root: Pat
         for table in tables:
             check_lines = server.run_query(f"CHECK TABLE {sql.quote_identifier(table)}").strip().splitlines()
             if not check_lines or not check_lines[-1].endswith("\tOK"):
-                yield f"CHECK TABLE {table}: {check_lines[-1] if check_lines else 'nothing was said'}"
+                yield f"CHECK TABLE {table}: {check_lines[-1] if check_lines else 'no output'}"
         yield from _find_missing_file_problems(server, folder / record.FILES_DIR_NAME, tables, backup_record, root)
 
 

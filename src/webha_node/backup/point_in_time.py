@@ -104,7 +104,9 @@ def roll_dump_forward(backup_record: BackupRecord, folder: Path, logs: list[Path
 
 
 def _decode_binlogs(command: tuple[str, ...], path: Path) -> BinlogSummary:
-    scratch_database.write_command_output(path, "cannot read the binary logs", "env", "TZ=UTC", *command)
+    scratch_database.write_command_output(
+        path, "cannot read the binary logs (choose another restore point, or omit 'until')", "env", "TZ=UTC", *command
+    )
     with path.open("rb") as lines:
         return transactions.summarize_binlog(lines)
 

@@ -131,7 +131,7 @@ def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_lim
             "can it be reached?"
         ) from error
     except OSError as error:
-        raise BackupError(f"cannot run restic: {error}") from error
+        raise BackupError(f"cannot run restic ({error}): deploy again to install it") from error
     if result.returncode != 0:
         output = result.stderr + result.stdout
         # restic exits before it has read ssh's error message

@@ -77,7 +77,7 @@ def restore_from_repository(values: Values, request: Restore) -> None:
     until_timestamp = point_in_time.parse_timestamp(request.until) if request.until else math.inf
     if request.until and (request.path or request.part in ("files", "settings")):
         raise BackupRefusedError(
-            "until works for the database only: files have no logs, and come back as they are in a restore point"
+            "until works for the database only: files can only be restored as they are in a restore point"
         )
     with hold_backup_lock(values):
         repository.remove_stale_locks()
@@ -209,7 +209,9 @@ def _restore_path(source: Path, target: Path) -> None:
     if not os.path.lexists(source):
         raise BackupRefusedError(f"{target} is not in that restore point")
     if os.path.realpath(target.parent) != str(target.parent) or target.is_symlink():
-        raise BackupRefusedError(f"{target}: its path has a symbolic link, which may lead anywhere: remove it first")
+        raise BackupRefusedError(
+            f"{target}: its path has a symbolic link, which a restore does not follow: remove the link first"
+        )
     target.parent.mkdir(parents=True, exist_ok=True)
     trailing_slash = "/" if source.is_dir() and not source.is_symlink() else ""
     _rsync(f"{source}{trailing_slash}", f"{target}{trailing_slash}")

@@ -134,7 +134,7 @@ def _encode_mail_address(address: str) -> str:
     try:
         return f"{name}@{domain.encode('idna').decode()}"
     except UnicodeError as error:
-        raise SendError(f"{address} has no domain that can exist: {error}", answered=True) from None
+        raise SendError(f"{address} has an invalid domain: {error}", answered=True) from None
 
 
 def _send_mail(mail: EmailMessage, relay: Relay) -> str:
@@ -144,7 +144,8 @@ def _send_mail(mail: EmailMessage, relay: Relay) -> str:
             is_ascii = (sender + recipient).isascii()
             if not is_ascii and not server.has_extn("smtputf8"):
                 raise SendError(
-                    f"the mail server takes no address such as {recipient}: use one of plain letters", answered=True
+                    f"the mail server takes no address such as {recipient}: use an address with only ASCII characters",
+                    answered=True,
                 )
             code, reply = server.mail(sender, () if is_ascii else ("SMTPUTF8",))  # RFC 6531
             if code < MIN_SMTP_ERROR_CODE:

@@ -67,7 +67,7 @@ class Notifier:
             self.channels.check_connection(channel)
             # The first try may hit the kernel's cached ARP failure
             if self._is_site_served_by_others() or self._is_site_served_by_others():
-                raise SendError("others serve, and may have told it", answered=False)
+                raise SendError("other nodes serve the site, and may have sent this alert already", answered=False)
         return self.channels.send(channel, message)  # uses the current configuration
 
     def _read_peer_marks(self) -> AlertMarks:
@@ -162,6 +162,6 @@ class Notifier:
                     error_logged = False
                 except SendError as error:
                     if not error_logged:
-                        print(f"no sign of life was sent: alert_alive_url {error}", flush=True)
+                        print(f"the heartbeat was not sent: alert_alive_url {error}", flush=True)
                     error_logged = True
             time.sleep(HEARTBEAT_INTERVAL_SECONDS / 6)  # so that a failover leaves only a short gap

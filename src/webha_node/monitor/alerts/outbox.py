@@ -64,7 +64,10 @@ class Outbox:
         with self._lock:
             self._queue.append(QueuedMessage(message, tuple(channels)))
             for dropped in self._queue[:-MAX_QUEUED_MESSAGES]:
-                print(f"dropped, as {MAX_QUEUED_MESSAGES} newer ones wait: {dropped.message.summary}", flush=True)
+                print(
+                    f"dropped, because {MAX_QUEUED_MESSAGES} newer alerts are queued: {dropped.message.summary}",
+                    flush=True,
+                )
             self._queue = self._queue[-MAX_QUEUED_MESSAGES:]
             self._save_state()
         for wakeup in self._wakeups.values():
@@ -122,7 +125,9 @@ class Outbox:
         print(f"sent by {channel} ({response}): {queued.message.summary}", flush=True)
         with self._lock:
             for older in [entry for entry in self._queue if entry.message.id in older_ids and channel in entry.to]:
-                print(f"given up by {channel}, as a newer one has arrived: {older.message.summary}", flush=True)
+                print(
+                    f"dropped for {channel}, because a newer alert was delivered: {older.message.summary}", flush=True
+                )
                 self._dequeue_message(older.message.id, channel)
             self._dequeue_message(message_id, channel, is_delivered=True)
             self.record_sent_marks(queued.message.marks)
@@ -167,7 +172,7 @@ class Outbox:
             content = {"told": self.sent_marks, "waiting": [asdict(queued) for queued in self._queue]}
             files.write_atomically(OUTBOX_FILE, json.dumps(content), 0o600)
         except OSError as error:
-            print(f"what waits to be sent is not on disk: {error}", flush=True)
+            print(f"the alert queue is not on disk, so a restart would lose it: {error}", flush=True)
 
 
 def _load_state() -> tuple[AlertMarks, list[QueuedMessage]]:
