@@ -3,7 +3,7 @@
 import json
 import runpy
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
@@ -137,11 +137,15 @@ def prepare(
 ) -> Plan:
     """Load a deploy file of the folder ``root`` for every host, as pyinfra does before anything is changed."""
     plan = Plan()
-    render = webha.ground.render.render
+    environment = webha.ground.render._environment
 
-    def record_render(template: str, **values: Any) -> str:
-        plan.rendered.append((ctx_host.get().name, template, values, render(template, **values)))
-        return plan.rendered[-1][3]
+    def record_render(template: str, values: dict[str, Any]) -> str:
+        content = environment.get_template(template).render(values)
+        plan.rendered.append((ctx_host.get().name, template, values, content))
+        return content
+
+    # The environment is replaced, because a patch of render() would miss the modules that import it by name.
+    recorder = SimpleNamespace(get_template=lambda name: SimpleNamespace(render=partial(record_render, name)))
 
     def record_file(path: str, content: str | bytes) -> File:
         if path == NODE_VALUES_FILE:
@@ -162,7 +166,7 @@ def prepare(
             TemporaryDirectory() as secrets,
             patch.object(webha.secrets.keys, "SECRETS_DIR", Path(secrets)),
             patch.object(pyinfra, "is_cli", new=True),
-            patch.object(webha.ground.render, "render", record_render),
+            patch.object(webha.ground.render, "_environment", recorder),
             patch.object(webha.programs.values, "File", record_file),
             patch.dict(webha.run.survey._collected_answers, clear=True),
             patch.object(
