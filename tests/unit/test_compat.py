@@ -7,7 +7,7 @@ from importlib import import_module
 
 import pytest
 
-from webha.compat import FORMER_NAMES, do_nothing
+from webha.compat import _DEPRECATED_SINCE, FORMER_NAMES, do_nothing
 
 MODULES = {name for name in FORMER_NAMES if any(other.startswith(f"{name}.") for other in FORMER_NAMES)}
 
@@ -21,7 +21,8 @@ def resolve_name(dotted):
 def test_deprecated_api_name_resolves_to_its_replacement_with_a_warning(former):
     replacement = resolve_name(FORMER_NAMES[former])
     advice = "remove the call" if replacement is do_nothing else f"use {FORMER_NAMES[former]}"
-    with pytest.warns(DeprecationWarning, match=re.escape(f"{former} is deprecated since 0.4.0: {advice}")):
+    version = _DEPRECATED_SINCE.get(former, "0.4.0")
+    with pytest.warns(DeprecationWarning, match=re.escape(f"{former} is deprecated since {version}: {advice}")):
         assert resolve_name(former) is replacement
 
 

@@ -11,6 +11,7 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.settings import failover
 from webha.settings.failover import Timers
 from webha.settings.schema import (
+    SECRET_SETTINGS,
     TASK_OPTION_NAMES,
     VALIDATORS,
     Settings,
@@ -192,11 +193,12 @@ ANYTHING |= st.lists(ANYTHING, max_size=2) | st.dictionaries(st.text(max_size=3)
 def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_never_crashes(key, value):
     """No value causes a traceback, and the message names the key and the allowed values."""
     problems = find_invalid_value_problems({key: value})
+    shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
     assert (
         problems == []
         if VALIDATORS[key].fits(value)
         else problems[0].startswith(
-            (f"{key} is {value!r}: allowed is {VALIDATORS[key].allowed}", f"{key} holds a number of more")
+            (f"{key} is {shown}: allowed is {VALIDATORS[key].allowed}", f"{key} holds a number of more")
         )
     )
 
