@@ -154,12 +154,14 @@ def test_self_isolated_node_is_reset_before_pacemaker_counts_it_as_fenced(cluste
         eventually(list_fencing_results, 300, "the end of the first attempt")
 
 
-def test_a_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> None:
+@pytest.mark.usefixtures("cluster")
+def test_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> None:
     with expect_reset_before_fencing_ends():
         on(VM, "systemctl kill --kill-whom=main -s KILL corosync")
         eventually(list_fencing_results, 300, "the end of the first attempt")
 
 
+@pytest.mark.usefixtures("cluster")
 def test_documented_way_to_stop_pacemaker_and_corosync_triggers_no_watchdog_reset() -> None:
     section = (ROOT / "docs/operations.md").read_text().partition("### Stop Pacemaker and Corosync")[2]
     begin, *stops, start, end = re.findall(r"NODE\$ ([^#\n]+)", section.split("```")[1])

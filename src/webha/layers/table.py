@@ -1,4 +1,4 @@
-"""The steps and layers, in the order of deploy.py. See "Adding a layer" in docs/development.md."""
+"""The steps and layers, in the order of deploy.py. The development guide explains how to add one."""
 
 from webha.alerts import manifest as alerts
 from webha.apache import manifest as apache

@@ -43,7 +43,7 @@ def test_deploy_reports_low_memory_low_disk_space_and_an_occupied_port_in_one_re
     answers = {"nodoha2": [answer("machine", listeners=listener)]}
     output = refused("deploy.py", answers, minimum_ram_mb=999999999, minimum_disk_mb=999999999)
     assert "nodoha2: has" in output
-    assert "MySQL ran out of memory" in output
+    assert "MariaDB may run out of memory" in output
     assert "of free disk" in output
     assert "nodoha2: port 4567 (Galera) is in use by python3" in output
 

@@ -12,7 +12,6 @@ from .nodes import answer, refused
 MISMATCH_MESSAGE = "nodoha runs Debian 13, nodoha2 runs Debian 12, nodoha3 runs Debian 13: "
 DEBIAN_12 = "@@webha-begin distribution\ndebian 12 bookworm\n\n@@webha-end distribution 0"
 UPGRADE = "@@webha-begin upgrade\n{}\n\n@@webha-end upgrade 0"
-PASSED = "has 1983 MB of memory"  # a refusal that a test provokes to end the run
 
 
 def build_answers(upgrade=""):

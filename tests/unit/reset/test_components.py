@@ -76,7 +76,7 @@ def list_reset_operations(*names):
 
 def test_galera_recovery_service_is_removed_by_a_reset_of_the_cluster_layer_before_mariadb():
     assert "Reset cluster: Galera recovery service" in list_reset_operations("cluster")
-    assert not [operation for operation in list_reset_operations("galera") if "keeper" in operation]
+    assert not [operation for operation in list_reset_operations("galera") if "recovery service" in operation]
     full_reset = list_reset_operations()
     assert full_reset.index("Reset cluster: Galera recovery service") < full_reset.index("Reset galera: MariaDB")
 

@@ -248,7 +248,7 @@ def prefix_with_each_node(message):
             "totem.token changed",
         ),
         (replace(PEER, running_key="another"), "corosync was started with another key"),
-        (replace(PEER, running_configuration=None), "cannot tell which configuration Corosync was started with"),
+        (replace(PEER, running_configuration=None), "cannot tell which configuration Corosync was started with: run tasks/cluster.py"),
     ],
 )
 def test_status_names_a_node_with_pacemaker_down_or_corosync_on_an_outdated_configuration(state, message):

@@ -56,7 +56,7 @@ def test_status_reports_a_failing_https_page_unless_https_is_off(page, message):
 
 
 def test_status_reports_an_unreadable_missing_mismatched_or_expiring_certificate():
-    assert found(with_(A, certificate=None)) == {"apache": [f"{A}: unknown, cannot read the site's certificate"]}
+    assert found(with_(A, certificate=None)) == {"apache": [f"{A}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"]}
     problems = found(with_(B, certificate=OLD, served=OLD))["apache"]
     assert problems[0] == f"{B}: the site's certificates are not the other nodes': run tasks/apache.py"
     assert problems[1].startswith("the certificate 'www.example.org' expires in 23 days")

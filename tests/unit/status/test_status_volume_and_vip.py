@@ -126,7 +126,7 @@ def test_virtual_ip_location_is_unknown_if_only_an_unreachable_node_could_have_i
 
 def test_virtual_ip_location_is_unknown_if_no_node_answered_the_check():
     lines = found(with_(held=None))["vip"]
-    assert [line for line in lines if line.startswith("nobody")] == []
+    assert [line for line in lines if line.startswith("no node has")] == []
     assert any("unknown" in line for line in lines)
 
 

@@ -13,7 +13,7 @@ chown -R systemd-network:systemd-network /run/systemd/netif
 ip link set lo up
 ip link add eth0 type veth peer name eth1
 ip link set eth1 up
-for index in /sys/class/net/*/ifindex; do echo I:1 > /run/udev/data/n$(cat $index); done # as udev says that it is done
+for index in /sys/class/net/*/ifindex; do echo I:1 > "/run/udev/data/n$(cat "$index")"; done # as udev says that it is done
 printf '[Match]\nName=eth0\n[Network]\nLinkLocalAddressing=no\nAddress=10.0.0.133/24\n' > /run/systemd/network/10-netplan-eth0.network
 networkd() {
   env -u NOTIFY_SOCKET -u container /lib/systemd/systemd-networkd > /run/log 2>&1 &

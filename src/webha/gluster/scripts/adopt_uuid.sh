@@ -16,7 +16,7 @@ mkdir -p "${REPLACING_MARKER%/*}" "$3"
 : > "$REPLACING_MARKER"
 umask 077
 mkdir -p "$PEERS_DIR"
-rm -f "$PEERS_DIR"/*
+rm -f "${PEERS_DIR:?}"/*
 while read -r uuid name; do
   printf 'uuid=%s\nstate=3\nhostname1=%s\n' "$uuid" "$name" > "$PEERS_DIR/$uuid"
 done
