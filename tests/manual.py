@@ -127,20 +127,20 @@ class Reader:
         (self.site / "web/sites/default/files/a.txt").write_text("an upload")
 
 
-def clones(reader: Reader) -> None:
+def follow_readme(reader: Reader) -> None:
     """Follow the README up to the first deploy. These steps need no node."""
     reader.types("README.md", "Try it on one machine", reader.home, only="git clone")
     reader.types("README.md", "Your machines", reader.clone, only=f"(?!{NEEDS_NODES})")
 
 
-def installs(reader: Reader) -> None:
+def follow_install_page(reader: Reader) -> None:
     page = "docs/install.md"
     reader.types(page, "2. Deploy", reader.folder)
     reader.types(page, "Run one step", reader.folder)
     reader.types(page, "Upgrade this package", reader.clone)
 
 
-def brings_a_site(reader: Reader, puts_settings_aside: Callable[[], object]) -> None:
+def follow_sites_page(reader: Reader, puts_settings_aside: Callable[[], object]) -> None:
     """Follow docs/sites.md on a deployed cluster, starting with the section "You deployed first".
 
     ``puts_settings_aside`` does what the page requires before an imported site is erased.

@@ -9,9 +9,9 @@ import time
 from pathlib import Path
 
 from tests.attack.catalogue import ATTACKS
-from tests.attack.stranger import present
+from tests.attack.stranger import connect_intruder
 from tests.faults.report import print_result
-from tests.lab.nodes import ROOT, converge, on, whole
+from tests.lab.nodes import ROOT, converge, on, wait_for_healthy_cluster
 
 SETTINGS = {
     "default": {},
@@ -31,9 +31,9 @@ BEGIN, END = "<!-- attacks -->", "<!-- /attacks -->"
 def run_attacks(settings: dict[str, str]) -> dict[str, str]:
     """Deploy with the settings and run all attacks. Return what each gained, or "" if it was refused."""
     converge("deploy.py", *(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
-    whole(300)
+    wait_for_healthy_cluster(300)
     gains = {}
-    with present():
+    with connect_intruder():
         for description, attack in ATTACKS.items():
             begin = time.monotonic()
             gains[description] = attack()

@@ -10,7 +10,7 @@ from tests.attack.stranger import (
     build_forged_certificate_script,
     run_as_intruder,
     run_with_node_programs,
-    scanned,
+    scan_ports,
 )
 from tests.attack.wire import count_arrivals, record_frames, replay_frames, search_traffic
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, on
@@ -34,7 +34,7 @@ print(*taken)
 
 def scan_tcp_ports() -> str:
     """Connect to every TCP port of a node and of the virtual IP. SSH and the site at the virtual IP do not count."""
-    node, vip = scanned(NODE, VIP, last=65535).values()
+    node, vip = scan_ports(NODE, VIP, last=65535).values()
     return " ".join(map(str, sorted((node | vip) - ({22, 80, 443} if not node - {22} else {22}))))
 
 

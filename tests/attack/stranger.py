@@ -72,7 +72,7 @@ def build_forged_certificate_script() -> str:
 
 
 @contextmanager
-def present() -> Iterator[None]:
+def connect_intruder() -> Iterator[None]:
     """Connect the intruder during the block."""
     visitor.connect_guest(STRANGER)
     try:
@@ -86,7 +86,7 @@ def run_as_intruder(*command: str, seconds: float = TIMEOUT) -> str:
     return _run(["ip", "netns", "exec", STRANGER.namespace, *command], seconds)
 
 
-def scanned(*addresses: str, last: int = 25000) -> dict[str, set[int]]:
+def scan_ports(*addresses: str, last: int = 25000) -> dict[str, set[int]]:
     """Return each address's open ports from 1 to ``last``. Only bricks listen above 25000."""
     output = run_as_intruder("python3", "-c", _SCAN, "1", str(last), *addresses, seconds=240)
     return {address: set(ports) for address, ports in json.loads(output).items()}

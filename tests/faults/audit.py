@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from tests.faults import reach
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, get_active_address, resources_problem
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, find_resource_problem, get_active_address
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 FOLDER = f"{DOCROOT}/.webha-faults"  # whatever application the site is
@@ -118,7 +118,7 @@ def _find_node_problems(output: Mapping[str, str], nodes: int) -> list[str]:
 
 
 def _find_cluster_problems(output: Mapping[str, str]) -> list[str]:
-    problem = resources_problem(output.get("crm", ""))
+    problem = find_resource_problem(output.get("crm", ""))
     problems = [f"Pacemaker: {problem}"] if problem else []
     for key, subject in (("heal", "files wait for healing"), ("split", "files are in split-brain")):
         counts = [line.rsplit(":", 1)[-1].strip() for line in output.get(key, "").splitlines()]

@@ -16,7 +16,7 @@ from tests.faults.acts import NotDoneError
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
 from tests.faults.site import Site, detect_application
-from tests.faults.trial import repair, run, run_audit
+from tests.faults.trial import repair, run_audit, run_fault
 
 Run = dict[str, Any]
 
@@ -68,7 +68,7 @@ def save_result(file: Path, result: dict[str, Any]) -> None:
 def run_fault_with_repair(fault: Fault, site: Site, failover: str) -> Run:
     """Run the fault. If the cluster does not recover, repair it and record that."""
     try:
-        result = run(fault, site, failover, observe_return=True)
+        result = run_fault(fault, site, failover, observe_return=True)
     except (NotDoneError, LabError, OSError, subprocess.SubprocessError) as error:
         result = {"fault": fault.name, "failover": failover, "outcome": f"not begun: {error}"}
     if result["outcome"] != "whole":

@@ -35,7 +35,7 @@ from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site, detect_application
 from tests.faults.turns import run_benchmark
 from tests.faults.watch import enter_network_namespace
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, whole
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, wait_for_healthy_cluster
 
 BROWSER_TIMEOUT_SECONDS = 30.0
 PAUSE_STEP_SECONDS = 0.25
@@ -65,7 +65,7 @@ def read_incidents() -> set[str]:
 
 def find_nodes() -> tuple[str, str]:
     """Return the active node and a passive one."""
-    whole(300)
+    wait_for_healthy_cluster(300)
     active = scenarios.find_active_node()
     if active is None:
         raise LabError("no single node has the virtual IP")
@@ -98,7 +98,7 @@ def measure_gaps(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name in arguments.faults:
         for _ in range(arguments.times):
-            run = trial.run(
+            run = trial.run_fault(
                 replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)), site, reach.detect_failover_profile()
             )
             found.setdefault(name, []).append({key: run[key] for key in keys})
@@ -176,7 +176,7 @@ def measure_visitors(site: Site, arguments: argparse.Namespace) -> dict[str, Any
         found.setdefault(role, []).append(run | slowest)
         print(role, found[role][-1], file=sys.stderr, flush=True)
         run_lab_command("boot", name)
-    whole(300)
+    wait_for_healthy_cluster(300)
     return found
 
 
@@ -189,7 +189,7 @@ def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[st
         run_lab_command("isolate", passive)
         time.sleep(15)
         run_lab_command("rejoin", passive)
-        seconds.append(round(whole(300)))
+        seconds.append(round(wait_for_healthy_cluster(300)))
         restarts += list_clients() != before
         print(f"healthy after {seconds[-1]} s; {restarts} restarts so far", file=sys.stderr, flush=True)
     return {"returns": arguments.times, "with_a_restart_on_a_healthy_node": restarts, "healthy_after_s": seconds}

@@ -18,7 +18,7 @@ from lab.layout import SUITES, LabError
 from lab.network import build_hub_command
 from tests.faults.report import describe_machine, print_result
 from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
-from tests.lab.nodes import DOCROOT, VIP, eventually, lab, on, page
+from tests.lab.nodes import DOCROOT, VIP, lab, on, page, wait_until
 
 BY_HAND = "by hand"
 SCRIPT = ROOT / "lab" / "yardsticks" / "by_hand.sh"
@@ -73,7 +73,7 @@ class Contest:
             lab("reset", timeout=900)
             self.slowness.append(measure_slowdown())
             seconds = run()
-            eventually(lambda: "<title>" in page(), 30, f"a page at http://{VIP}/ after {name}")
+            wait_until(lambda: "<title>" in page(), 30, f"a page at http://{VIP}/ after {name}")
             index_path = on("nodoha", f"readlink -f {DOCROOT}/index.php")
             self.code[name] = "volume" if index_path.startswith(DOCROOT) else "each node's own disk"
             return seconds

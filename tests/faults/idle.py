@@ -19,7 +19,7 @@ from lab.saves import SECRETS_DIR
 from tests.faults.again import converge
 from tests.faults.report import describe_machine, print_result
 from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
-from tests.lab.nodes import lab, whole
+from tests.lab.nodes import lab, wait_for_healthy_cluster
 
 SETTLE_SECONDS = 20
 
@@ -32,7 +32,7 @@ def read_cpu_seconds() -> list[float]:
 
 def measure_idle_percent(checkout_dir: Path, seconds: int) -> float:
     converge(checkout_dir)
-    whole()
+    wait_for_healthy_cluster()
     time.sleep(SETTLE_SECONDS)
     before = read_cpu_seconds()
     time.sleep(seconds)

@@ -33,7 +33,7 @@ def compute_longest_gap(requests: Iterable[Request], start: float, stop: float) 
     return max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
-def summary(requests: list[Request], start: float, stop: float) -> dict[str, Any]:
+def summarize_requests(requests: list[Request], start: float, stop: float) -> dict[str, Any]:
     """Return the outage, error and latency figures between ``start`` (the fault) and ``stop``."""
     reads = [request for request in requests if request.kind == "read"]
     writes = [request for request in requests if request.kind == "write"]

@@ -15,10 +15,20 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from tests.faults.points import STAGE, TARGET, WITH
+from tests.faults.points import STAGE, TARGET, TARGET_OPTIONS
 from tests.faults.report import describe_machine, print_result
-from tests.faults.saving import FOLDER, clear, prepare, saving
-from tests.lab.nodes import ADDRESSES, DOCROOT, Run, everywhere, holder, lab, on, pyinfra, whole
+from tests.faults.saving import FOLDER, clear, prepare, run_saving_client
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    Run,
+    everywhere,
+    find_active_node,
+    lab,
+    on,
+    pyinfra,
+    wait_for_healthy_cluster,
+)
 from tests.lab.restorepoints import status
 
 BALLAST = f"{DOCROOT}/sites/default/files/ballast"
@@ -28,7 +38,7 @@ CONFIRM = ("--data", "confirm=hacloud")
 
 def run_backup(*options: str) -> Run:
     """Run a backup, which may fail."""
-    return pyinfra("tasks/backup.py", *WITH, *options, "-y")
+    return pyinfra("tasks/backup.py", *TARGET_OPTIONS, *options, "-y")
 
 
 def extract_message(run: Run) -> str:
@@ -77,15 +87,15 @@ def remove_target() -> Iterator[None]:
 
 def force_state_transfer() -> Iterator[None]:
     """Make a node receive a full state transfer during the backup."""
-    node = next(name for name in ADDRESSES if name != holder())
+    node = next(name for name in ADDRESSES if name != find_active_node())
     on(node, "systemctl stop mariadb; rm -rf /var/lib/mysql/*; systemctl start --no-block mariadb")
     yield
-    whole(300)
+    wait_for_healthy_cluster(300)
 
 
 def cause_pending_heals() -> Iterator[None]:
     """Make a node return with pending heals during the backup."""
-    serving = holder()
+    serving = find_active_node()
     node = next(name for name in ADDRESSES if name != serving)
     lab("cut", node)
     time.sleep(15)
@@ -93,7 +103,7 @@ def cause_pending_heals() -> Iterator[None]:
     lab("boot", node)
     time.sleep(20)
     yield
-    whole(400)
+    wait_for_healthy_cluster(400)
 
 
 SIMPLE: dict[str, Callable[[], Iterator[None]]] = {
@@ -154,7 +164,7 @@ def cut_power_during_backup() -> dict[str, Any]:
     result = {"node": node, "said": message}
     problems = status()["problems"]
     lab("boot", node)
-    whole(400)
+    wait_for_healthy_cluster(400)
     return {**result, "status": problems, "again": extract_message(run_backup())}
 
 
@@ -169,8 +179,17 @@ def cut_power_during_restore() -> dict[str, Any]:
         f"cd {DOCROOT} && find . -type f ! -path './.webha-*' ! -path '*/saving/*' -print0 | sort -z | xargs -0 "
         "sha256sum | sha256sum"
     )
-    before, node = on("nodoha", files, timeout=600), holder()
-    arguments = ("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={made[1]}", "--data", "before=False", "-y")
+    before, node = on("nodoha", files, timeout=600), find_active_node()
+    arguments = (
+        "tasks/restore.py",
+        *TARGET_OPTIONS,
+        *CONFIRM,
+        "--data",
+        f"point={made[1]}",
+        "--data",
+        "before=False",
+        "-y",
+    )
     with ThreadPoolExecutor(1) as pool:
         on("nodoha", f"rm -rf {BALLAST}/* {DOCROOT}/core; mariadb drupal -e 'DROP TABLE users'")
         run = pool.submit(pyinfra, *arguments)
@@ -181,9 +200,9 @@ def cut_power_during_restore() -> dict[str, Any]:
         lab("cut", node)
         ended = run.result()
     lab("boot", node)
-    whole(400)
+    wait_for_healthy_cluster(400)
     again = pyinfra(*arguments, "--data", "takeover=True")
-    whole(400)
+    wait_for_healthy_cluster(400)
     return {
         "node": node,
         "said": extract_message(ended),
@@ -197,7 +216,7 @@ def cut_power_during_restore() -> dict[str, Any]:
 def back_up_during_deploy() -> dict[str, Any]:
     """Start a backup during a deploy."""
     with ThreadPoolExecutor(1) as pool:
-        deploy = pool.submit(pyinfra, "deploy.py", *WITH, "-y")
+        deploy = pool.submit(pyinfra, "deploy.py", *TARGET_OPTIONS, "-y")
         time.sleep(8)
         message = extract_message(run_backup())
         code = deploy.result().code
@@ -214,7 +233,7 @@ def back_up_after_future_point() -> dict[str, Any]:
         ),
     )
     made = extract_message(run_backup())
-    drill = pyinfra("tasks/drill.py", *WITH, "-y")
+    drill = pyinfra("tasks/drill.py", *TARGET_OPTIONS, "-y")
     match = re.search(r"the restore point ([0-9a-f]{8,}) works|(?:refused|failed): (.*)", drill.text)
     on(
         "nodoha",
@@ -242,10 +261,10 @@ MISHAPS: dict[str, Callable[[], dict[str, Any]]] = {
 }
 
 
-def tried(name: str) -> dict[str, Any]:
+def run_mishap(name: str) -> dict[str, Any]:
     """Run a fault, and return its messages and the number of acknowledged writes that were lost."""
     client: dict[str, Any] = {}
-    with saving(client):
+    with run_saving_client(client):
         result = MISHAPS[name]()
     rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
     files = {filename.removesuffix(".txt") for filename in on("nodoha", f"ls {FOLDER}").split()}
@@ -266,7 +285,7 @@ def main() -> None:
     try:
         run_backup()
         for name in arguments.names or MISHAPS:
-            result["mishaps"][name] = tried(name)
+            result["mishaps"][name] = run_mishap(name)
             print(name, result["mishaps"][name], flush=True)
     finally:
         on("nodoha", f"rm -rf {BALLAST}", check=False)

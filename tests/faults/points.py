@@ -20,11 +20,11 @@ from typing import Any
 from lab import limits
 from lab.layout import NODES
 from tests.faults.report import describe_machine, print_result
-from tests.faults.saving import FOLDER, clear, prepare, saving
-from tests.lab.nodes import DOCROOT, Run, converge, everywhere, holder, lab, on
+from tests.faults.saving import FOLDER, clear, prepare, run_saving_client
+from tests.lab.nodes import DOCROOT, Run, converge, everywhere, find_active_node, lab, on
 
 TARGET = "/srv/share/points"
-WITH = ("--data", f"backup_target={TARGET}")
+TARGET_OPTIONS = ("--data", f"backup_target={TARGET}")
 STAGE = "/var/lib/webha/backup/point"
 MANY = f"{DOCROOT}/sites/default/files/many"
 WINDOW = 5  # seconds
@@ -81,7 +81,7 @@ def parse_point(run: Run) -> dict[str, Any]:
     }
 
 
-def inside(point_id: str) -> tuple[set[str], set[str]]:
+def read_point_contents(point_id: str) -> tuple[set[str], set[str]]:
     """Return the names in a restore point's rows and those of its files. An incomplete file's name ends in ":torn"."""
     output = on(
         "nodoha",
@@ -116,7 +116,7 @@ def separate_cpus() -> Iterator[None]:
     first, *rest = sorted(ALL_CPUS)
     try:
         for node in NODES:
-            limits.pin_to_cpus(node, [first] if node.name == holder() else rest)
+            limits.pin_to_cpus(node, [first] if node.name == find_active_node() else rest)
         os.sched_setaffinity(0, [first])
         yield
     finally:
@@ -128,7 +128,7 @@ def separate_cpus() -> Iterator[None]:
 def back_up_on_other_cpus() -> dict[str, Any]:
     """Run a backup on the CPUs that this thread does not use, if it is pinned."""
     os.sched_setaffinity(0, ALL_CPUS - os.sched_getaffinity(0) or ALL_CPUS)
-    return parse_point(converge("tasks/backup.py", *WITH))
+    return parse_point(converge("tasks/backup.py", *TARGET_OPTIONS))
 
 
 def measure_pages_during_backup(clients: int, rounds: int) -> dict[str, Any]:
@@ -167,12 +167,12 @@ def restore_on_bare_nodes(point_id: str, expected: tuple[set[str], set[str]]) ->
     before = on("nodoha", hashes, timeout=900), on("nodoha", rows, timeout=300)
     lab("reset")
     begin = time.monotonic()
-    converge("tasks/restore.py", *WITH, "--data", f"point={point_id}")
+    converge("tasks/restore.py", *TARGET_OPTIONS, "--data", f"point={point_id}")
     seconds = round(time.monotonic() - begin)
     after = on("nodoha", hashes, timeout=900), on("nodoha", rows, timeout=300)
     names = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
     files = {name.removesuffix(".txt") for name in on("nodoha", f"ls {FOLDER}").split()}
-    second_run = converge("deploy.py", *WITH)
+    second_run = converge("deploy.py", *TARGET_OPTIONS)
     return {
         "seconds": seconds,
         "as it was": before == after and (names, files) == expected,
@@ -199,17 +199,17 @@ def main() -> None:
     prepare()
     try:
         fill_site(arguments.files, arguments.megabytes)
-        result["first"] = parse_point(converge("tasks/backup.py", *WITH))
-        result["again"] = parse_point(converge("tasks/backup.py", *WITH))
+        result["first"] = parse_point(converge("tasks/backup.py", *TARGET_OPTIONS))
+        result["again"] = parse_point(converge("tasks/backup.py", *TARGET_OPTIONS))
         with separate_cpus() if arguments.apart else nullcontext():
             result["pages"] = [
                 {"apart": arguments.apart, **measure_pages_during_backup(clients, arguments.rounds)}
                 for clients in arguments.pages
             ]
         before, client = len(list_page_waits()), dict[str, Any]()
-        with saving(client):
-            reports = [parse_point(converge("tasks/backup.py", *WITH)) for _ in range(arguments.times)]
-        contents = [inside(report["point"]) for report in reports]
+        with run_saving_client(client):
+            reports = [parse_point(converge("tasks/backup.py", *TARGET_OPTIONS)) for _ in range(arguments.times)]
+        contents = [read_point_contents(report["point"]) for report in reports]
         if not all(rows and files for rows, files in contents):
             raise SystemExit("a point has nothing of what was saved")
         saved_rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())

@@ -25,7 +25,19 @@ from tests.faults.course import run_faults
 from tests.faults.pages import Way, log_in, pages
 from tests.faults.report import describe_machine, print_result
 from tests.faults.spoiled import build_failing_release
-from tests.lab.nodes import DOCROOT, ROOT, VIP, converge, everywhere, lab, on, page, pyinfra, start, whole
+from tests.lab.nodes import (
+    DOCROOT,
+    ROOT,
+    VIP,
+    converge,
+    everywhere,
+    lab,
+    on,
+    page,
+    pyinfra,
+    start,
+    wait_for_healthy_cluster,
+)
 
 ARTICLES = 200
 CONTENT = Path(__file__).with_name("content.php")
@@ -87,7 +99,7 @@ def install_old_release(code: str, old: Path) -> dict[str, Any]:
     converge("tasks/reset.py", *CONFIRM, "--data", "layer=vip,drupal")
     time_task(result, "install_s", "tasks/drupal.py", "--data", f"site_code={code}", "--data", f"drupal_archive={old}")
     converge("tasks/vip.py", "--data", "failover=fast")
-    whole(300)
+    wait_for_healthy_cluster(300)
     active_node = find_vip_node()
     lab("ssh", active_node, f"cat > /var/tmp/content.php <<'END'\n{CONTENT.read_text()}\nEND")
     on(active_node, f"runuser -u www-data -- php /var/tmp/content.php {DOCROOT} {VIP} {ARTICLES}", timeout=1200)
@@ -166,7 +178,7 @@ def cut_power_during_update(code: str, new: Path) -> list[dict[str, Any]]:
     results = []
     arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={new}")
     for phase in PHASES:
-        whole(300)
+        wait_for_healthy_cluster(300)
         active_node = find_vip_node()
         record: dict[str, Any] = {"phase": phase, "node": active_node}
         with watch_releases(record):
@@ -180,7 +192,7 @@ def cut_power_during_update(code: str, new: Path) -> list[dict[str, Any]]:
             lab("cut", active_node)
             run.communicate(timeout=600)
             lab("boot", active_node)
-            took = whole(400)
+            took = wait_for_healthy_cluster(400)
             begin = time.monotonic()
             converge(*arguments, "--data", "takeover=True")
             record |= {

@@ -15,7 +15,7 @@ from pathlib import Path
 from subprocess import PIPE, Popen
 from typing import Any
 
-from tests.lab.nodes import DOCROOT, ROOT, VIP, eventually, everywhere, on
+from tests.lab.nodes import DOCROOT, ROOT, VIP, everywhere, on, wait_until
 from webha_node.site import webroot
 
 PAGE = "webha-saving.php"
@@ -70,12 +70,12 @@ def _request(path: str) -> tuple[int, str]:
 
 
 @contextmanager
-def saving(result: dict[str, Any]) -> Iterator[None]:
+def run_saving_client(result: dict[str, Any]) -> Iterator[None]:
     """Run the client in the lab's network during the block, and store its report in ``result``."""
     served = (
         f"test -e {webroot.get_document_root()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
     )
-    eventually(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
+    wait_until(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
     command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving"]
     with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as process:
         time.sleep(3)

@@ -8,7 +8,7 @@ from lab.layout import VIP, LabError, run_command
 from tests.faults import reach
 from tests.faults.acts import NotDoneError, Scene, boot, run_lab_command, shut_down, turn_on, wait
 from tests.faults.reach import BY_NAME, query_node
-from tests.lab.nodes import ADDRESSES, get_active_address, pyinfra, start, unhealthy
+from tests.lab.nodes import ADDRESSES, find_health_problem, get_active_address, pyinfra, start
 
 SLOW_CPU_SHARE = 0.03  # of a core
 _STOP = (
@@ -164,7 +164,7 @@ def power_cut_during_deploy(scene: Scene) -> None:
 def boot_and_deploy_again(scene: Scene) -> None:
     """Boot the node. Once the cluster is healthy, the same deploy must succeed."""
     boot(scene)
-    wait(lambda: unhealthy() == "", 240, "whole before the second run", 1)
+    wait(lambda: find_health_problem() == "", 240, "whole before the second run", 1)
     second_run = pyinfra("deploy.py", "-y", *scene.deploy)
     if second_run.code != 0:
         raise NotDoneError(f"the second run failed: {second_run.text[-500:]}")
@@ -229,7 +229,7 @@ def shrink_disk(scene: Scene) -> None:
     run_lab_command("cut", scene.node)
     disk.limit_disk_size(BY_NAME[scene.node], 3300)
     boot(scene)
-    wait(lambda: unhealthy() == "", 240, "whole with a small disk", 1)
+    wait(lambda: find_health_problem() == "", 240, "whole with a small disk", 1)
     for state in ("on", "off"):
         for name in scene.others:
             query_node(name, f"crm_standby -v {state}")

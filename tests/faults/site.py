@@ -12,7 +12,7 @@ from lab import visitor
 from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
 from tests.faults.reach import query_node
-from tests.lab.nodes import DOCROOT, VIP, eventually, everywhere, on
+from tests.lab.nodes import DOCROOT, VIP, everywhere, on, wait_until
 from webha_node.site.webroot import get_document_root
 
 HERE = Path(__file__).parent
@@ -66,7 +66,7 @@ cat > {DOCROOT}/webha-probe.php <<'PAGE'
 PAGE
 """,  # noqa: E501
         )
-        eventually(
+        wait_until(
             lambda: set(everywhere(_SERVED).values()) == {"yes"},
             60,
             "served by every node, as what is put into the docroot is",

@@ -19,7 +19,7 @@ from lab.layout import LabError
 from tests.faults.report import describe_machine, print_result
 from tests.faults.scenarios import find_active_node
 from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, eventually, lab, on
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, lab, on, wait_until
 
 VOLUME, DISK = "volume", "node's own disk"
 LOCAL = "/var/lib/webha-bench"
@@ -69,7 +69,7 @@ def serve_local_copy(node: str) -> Iterator[str]:
             f'[ "$(curl -sf http://{VIP}{ALIAS}/{file} | sha256sum)" = "$(sha256sum < {DOCROOT}/{file})" ] && '
             "echo same || :"
         )
-        eventually(
+        wait_until(
             lambda: on(node, same) == "same", 30, f"{file} from the disk of {node} at http://{VIP}{ALIAS}/{file}"
         )
         yield file

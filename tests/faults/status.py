@@ -14,7 +14,7 @@ from lab.layout import NODES
 from lab.network import build_hub_command
 from tests.faults.report import describe_machine, print_result
 from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
-from tests.lab.nodes import whole
+from tests.lab.nodes import wait_for_healthy_cluster
 
 FREE = "free"
 QUARTER = 0.25
@@ -22,7 +22,7 @@ QUARTER = 0.25
 
 def time_status(share: float | None = None) -> float:
     """Time the status while each node has this share of a CPU. Raise LabError if it reports a problem."""
-    whole()
+    wait_for_healthy_cluster()
     try:
         for node in NODES:
             limits.limit_cpu(node, share)

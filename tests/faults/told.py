@@ -19,13 +19,13 @@ from tests.faults.acts import NotDoneError, Scene, do_nothing, wait
 from tests.faults.catalogue import FAULTS
 from tests.faults.course import run_fault_with_repair, save_result
 from tests.faults.site import RATE, Site
-from tests.lab.alert_recipients import People, all_speak, settings
+from tests.lab.alert_recipients import AlertRecipients, settings, wait_until_nodes_can_alert
 from tests.lab.nodes import ADDRESSES, converge, everywhere
-from tests.lab.prometheus import ON, PORTS, UNITS, Prometheus
+from tests.lab.prometheus import METRICS_OPTIONS, PORTS, UNITS, Prometheus
 from webha_node.monitor.alerts import peers
 
 RECEIVER_ADDRESS = visitor.VISITOR.address.partition("/")[0]  # dropping all of a node's packets also cuts these off
-DEPLOY = (*settings(RECEIVER_ADDRESS), *ON, "--data", "status_page=true")
+DEPLOY = (*settings(RECEIVER_ADDRESS), *METRICS_OPTIONS, "--data", "status_page=true")
 ALL_OFF = ("power-cut-all", "shutdown-all")  # no node can send an alert, so the heartbeat stops
 OFF = 90.0  # seconds
 # The catalogue repairs these faults, but they need no administrator.
@@ -56,13 +56,15 @@ CLEAR_HISTORY = (
 CPU = f"for unit in webha-watch {UNITS}; do systemctl show -p CPUUsageNSec --value $unit; done"
 
 
-def measure_healthy_period(minutes: float, site: Site, people: People, prometheus: Prometheus) -> dict[str, Any]:
+def measure_healthy_period(
+    minutes: float, site: Site, people: AlertRecipients, prometheus: Prometheus
+) -> dict[str, Any]:
     """Return the false alerts and the monitoring's CPU use, while a client and Prometheus query a healthy cluster."""
     since, before = _clear_alert_history(), _read_cpu_seconds()
     with site.client() as requests:
         time.sleep(minutes * 60)
     seconds, after = time.time() - since, _read_cpu_seconds()
-    result = measure.summary(requests, requests[0].begin, requests[-1].begin)
+    result = measure.summarize_requests(requests, requests[0].begin, requests[-1].begin)
     return {
         "minutes": round(seconds / 60, 1),
         "requests": result["requests"],
@@ -75,7 +77,7 @@ def measure_healthy_period(minutes: float, site: Site, people: People, prometheu
     }
 
 
-def run_fault_with_alerts(name: str, site: Site, people: People, prometheus: Prometheus) -> dict[str, Any]:
+def run_fault_with_alerts(name: str, site: Site, people: AlertRecipients, prometheus: Prometheus) -> dict[str, Any]:
     """Run the fault, and return the alerts that it caused."""
     original, since = FAULTS[name], time.time()
 
@@ -138,13 +140,13 @@ def has_expected_alerts(name: str, result: dict[str, Any]) -> bool:
 
 def _clear_alert_history() -> float:
     """Clear the cluster's alert history, and return the current Unix time."""
-    all_speak()
+    wait_until_nodes_can_alert()
     for step in CLEAR_HISTORY:
         everywhere(step)
     return time.time()
 
 
-def _wait_for_last_alert(people: People, since: float) -> None:
+def _wait_for_last_alert(people: AlertRecipients, since: float) -> None:
     """Wait until no more alerts arrive, including those of a node that has just booted."""
     received = None
     while received != people.got("url", since):
@@ -152,7 +154,7 @@ def _wait_for_last_alert(people: People, since: float) -> None:
             wait(lambda: _is_all_clear(people, since), ALL_CLEAR, "the all-clear", 1)
         received = people.got("url", since)
         time.sleep(AFTER)
-        all_speak()
+        wait_until_nodes_can_alert()
 
 
 def _read_cpu_seconds() -> dict[str, float]:
@@ -161,13 +163,13 @@ def _read_cpu_seconds() -> dict[str, float]:
     return {name: sum(map(int, lines.split())) / 1e9 for name, lines in outputs.items()}
 
 
-def _find_longest_silence(people: People, since: float) -> int:
+def _find_longest_silence(people: AlertRecipients, since: float) -> int:
     """Return the longest time without a heartbeat, in seconds."""
     moments = since, *(message["at"] for message in people.got("alive", since)), time.time()
     return round(max(after - before for before, after in pairwise(moments)))
 
 
-def _is_all_clear(people: People, since: float) -> bool:
+def _is_all_clear(people: AlertRecipients, since: float) -> bool:
     """Return whether no alert is open."""
     return [message["body"]["kind"] for message in people.got("url", since)][-1:] != ["problem"]
 
@@ -200,7 +202,7 @@ def main() -> int:
     with ExitStack() as end:
         visitor.connect_guest()
         end.callback(visitor.remove_guest)
-        people = People(folder / "got", visitor.VISITOR_NAMESPACE, RECEIVER_ADDRESS)
+        people = AlertRecipients(folder / "got", visitor.VISITOR_NAMESPACE, RECEIVER_ADDRESS)
         site, prometheus = Site(arguments.rate), Prometheus(folder)
         for step in (people.leave, prometheus.leave, site.clear):
             end.callback(step)

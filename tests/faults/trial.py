@@ -16,7 +16,7 @@ from tests.faults.catalogue import Fault
 from tests.faults.scenarios import find_active_node
 from tests.faults.site import Site, get_application_options
 from tests.faults.watch import Recorder, record_nodes
-from tests.lab.nodes import ADDRESSES, pyinfra, unhealthy
+from tests.lab.nodes import ADDRESSES, find_health_problem, pyinfra
 
 SETTLE = 5.0
 RECOVERY_TIMEOUT = 240.0
@@ -37,13 +37,13 @@ class Moments:
     said: list[str] = field(default_factory=list)
 
 
-def run(fault: Fault, site: Site, failover: str, *, observe_return: bool = False) -> dict[str, Any]:
+def run_fault(fault: Fault, site: Site, failover: str, *, observe_return: bool = False) -> dict[str, Any]:
     """Put the cluster through ``fault`` once and return the measurements. Raises NotDoneError if it cannot begin.
 
     With ``observe_return``, a fault that has ``measures_return`` runs until two minutes after the node's return.
     """
     fault = replace(fault, measures_return=fault.measures_return and observe_return)
-    wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole before the fault", 1)
+    wait(lambda: find_health_problem() == "", RECOVERY_TIMEOUT, "whole before the fault", 1)
     active = find_active_node()
     if active is None:
         raise NotDoneError("nobody, or more than one node, holds the virtual IP")
@@ -53,7 +53,7 @@ def run(fault: Fault, site: Site, failover: str, *, observe_return: bool = False
     scene = Scene(node, tuple(others), deploy)
     if fault.prepare is not do_nothing:
         fault.prepare(scene)
-        wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole when it was prepared", 1)
+        wait(lambda: find_health_problem() == "", RECOVERY_TIMEOUT, "whole when it was prepared", 1)
     moments = Moments()
     with record_nodes() as recorders, site.client() as requests:
         time.sleep(SETTLE)
@@ -85,11 +85,11 @@ def _inject_and_repair(fault: Fault, scene: Scene, moments: Moments) -> None:
         if fault.mend is not do_nothing:
             moments.mended = time.monotonic()
         fault.mend(scene)
-        wait(lambda: unhealthy() == "", RECOVERY_TIMEOUT, "whole", 0.5)
+        wait(lambda: find_health_problem() == "", RECOVERY_TIMEOUT, "whole", 0.5)
         wait(_is_healed, fault.healing, "no file waits for healing", 0.5)
         moments.whole = time.monotonic()
     except (NotDoneError, LabError, OSError, subprocess.SubprocessError) as error:
-        moments.why = f"{error}: {unhealthy()}"[:600]
+        moments.why = f"{error}: {find_health_problem()}"[:600]
 
 
 def check_status_reports_fault(expected: str, code: int, text: str) -> list[str]:
@@ -109,7 +109,7 @@ def _build_result(
         "node": scene.node,
         "began": round(time.time() - time.monotonic() + moments.struck, 1),  # seconds of the epoch
         "outcome": "whole" if moments.whole is not None else f"not whole: {moments.why}",
-        **measure.summary(requests, moments.struck, moments.stopped),
+        **measure.summarize_requests(requests, moments.struck, moments.stopped),
         "return_error_percent": (
             measure.compute_error_percent(requests, moments.mended, moments.mended + RETURN_WINDOW)
             if fault.measures_return
@@ -185,12 +185,12 @@ def repair(failover: str) -> str:
         reach.try_lab_command("up", seconds=600)
     deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
     pyinfra("deploy.py", "-y", *deploy, *get_application_options())
-    return "" if _wait_until_healthy() else unhealthy()
+    return "" if _wait_until_healthy() else find_health_problem()
 
 
 def _wait_until_healthy() -> bool:
     try:
-        wait(lambda: unhealthy() == "", 120, "whole", 1)
+        wait(lambda: find_health_problem() == "", 120, "whole", 1)
     except NotDoneError:
         return False
     return True

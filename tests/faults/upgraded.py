@@ -23,12 +23,12 @@ from tests.faults import measure
 from tests.faults.again import time_unchanged_deploy
 from tests.faults.course import save_result
 from tests.faults.first import get_release_archive
-from tests.faults.points import TARGET, WITH
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site
 from tests.faults.static import build_ab_runner, get_session_cookie
 from tests.faults.turns import measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
-from tests.lab.nodes import ADDRESSES, DOCROOT, holder, lab, on, whole
+from tests.lab.nodes import ADDRESSES, DOCROOT, find_active_node, lab, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM
 
 LOCAL = ("--data", "site_code=local")
@@ -52,7 +52,7 @@ def take_secrets(other: Path) -> None:
 
 def measure_page_rates(times: int) -> dict[str, Any]:
     """Return the median page rates for anonymous and logged-in visitors, after a warm-up round."""
-    server, cookie = holder(), get_session_cookie()
+    server, cookie = find_active_node(), get_session_cookie()
     if cookie is None:
         return {}  # the stand-in's pages say nothing of Drupal's
     build_runner = partial(build_ab_runner, next(name for name in ADDRESSES if name != server), "/", SECONDS, CLIENTS)
@@ -71,8 +71,8 @@ def run_with_client(site: Site, *arguments: str) -> dict[str, Any]:
     """Run a task of this checkout while a client reads and writes, and return the client's figures."""
     with site.client() as requests:
         seconds, _ = time_pyinfra_run(*arguments, "-y")
-    whole()
-    figures = measure.summary(requests, requests[0].begin, requests[-1].begin)
+    wait_for_healthy_cluster()
+    figures = measure.summarize_requests(requests, requests[0].begin, requests[-1].begin)
     return {
         "seconds": seconds,
         "code_on": find_code_location(),
@@ -84,8 +84,8 @@ def restore_old_point(point: str) -> dict[str, Any]:
     """Damage an upload and a table, and restore the older checkout's point. Raise LabError unless both are restored."""
     before = find_code_location()
     on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
-    seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *WITH, *CONFIRM, "--data", f"point={point}")
-    whole()
+    seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point}")
+    wait_for_healthy_cluster()
     output = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
     if output.split() != ["before", "1"]:
         raise LabError(f"after the restore an upload and a table are {output.split()}, not as in the point")
@@ -100,7 +100,7 @@ def measure_older_checkout(other: Path, times: int) -> dict[str, Any]:
     }
     on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}; echo before > {MARK}")
     on("nodoha", "mariadb drupal -e 'CREATE OR REPLACE TABLE upgraded (id INT PRIMARY KEY) SELECT 1 AS id'")
-    time_pyinfra_run("tasks/backup.py", "-y", *WITH, checkout=other)
+    time_pyinfra_run("tasks/backup.py", "-y", *TARGET_OPTIONS, checkout=other)
     take_secrets(other)  # the repository's password is new
     return result | {"point": on("nodoha", f"ls {TARGET}/snapshots")[:8]}
 
@@ -127,7 +127,7 @@ def main() -> None:
         lab("up", timeout=1800)
         lab("reset", timeout=900)
         time_pyinfra_run("deploy.py", "-y", checkout=other)
-    whole()
+    wait_for_healthy_cluster()
     take_secrets(other)
     stages: dict[str, Callable[[], dict[str, Any]]] = {
         "older": lambda: measure_older_checkout(other, arguments.times),

@@ -22,7 +22,7 @@ from tests.faults import reach
 from tests.faults.acts import NotDoneError, wait
 from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.course import has_passed, run_faults
-from tests.lab.nodes import unhealthy
+from tests.lab.nodes import find_health_problem
 
 _DEFAULT = [name for name in VARIANTS if name not in (PLAIN, PACKAGED)]
 _RESET = ("tasks/reset.py", "-y", "--data", "confirm=hacloud")
@@ -81,7 +81,7 @@ def _inject_faults(variant: Variant, _suite: str, failover: str, folder: Path, r
 
 
 def _reset(variant: Variant, _suite: str, failover: str, _folder: Path, record: Result) -> None:
-    wait(lambda: unhealthy() == "", 240, "whole before the reset", 1)
+    wait(lambda: find_health_problem() == "", 240, "whole before the reset", 1)
     run_manual_steps(variant.farewell)
     record["reset_s"], _ = time_pyinfra_run(*_RESET)
     run_manual_steps(variant.by_hand)

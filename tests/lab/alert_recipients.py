@@ -26,7 +26,7 @@ ALERT_OPTIONS = settings(GATEWAY)
 BOOT_SILENCE_SECONDS = 125  # seconds after a boot during which a node sends no alerts
 
 
-class People:
+class AlertRecipients:
     """A mail server and a webhook that append each message to ``file``.
 
     By default they listen on the gateway, which no simulated packet loss affects.
@@ -57,7 +57,7 @@ class People:
         self.process.wait()
 
 
-def all_speak() -> None:
+def wait_until_nodes_can_alert() -> None:
     """Wait until every node has been up long enough to send alerts."""
     time.sleep(
         max(0.0, BOOT_SILENCE_SECONDS - min(float(uptime) for uptime in everywhere("ps -o etimes= -p 1").values()))

@@ -141,7 +141,7 @@ def get_active_address() -> str:
     return {topology.PUBLIC: topology.PUBLIC_VIP, topology.ROUTED: MARKER_ADDRESS}.get(topology.get_topology(), VIP)
 
 
-def holder() -> str:
+def find_active_node() -> str:
     """Return the node that has the virtual IP. Raises StopIteration if there is none."""
     return next(
         name
@@ -177,7 +177,7 @@ def get_testinfra_host(name: str) -> Host:
     return testinfra.get_host(f"ssh://root@{ADDRESSES[name]}", ssh_config=str(config), controlpersist=0)
 
 
-def eventually(condition: Callable[[], bool], seconds: float, description: str, pause: float = 1) -> float:
+def wait_until(condition: Callable[[], bool], seconds: float, description: str, pause: float = 1) -> float:
     """Wait until ``condition`` holds; return how long that took."""
     start_time = time.monotonic()
     while not condition():
@@ -202,7 +202,7 @@ _STATE_COMMAND = (
 )
 
 
-def resources_problem(xml: str) -> str:
+def find_resource_problem(xml: str) -> str:
     """Return the problem that ``crm_mon --output-as=xml`` shows, or an empty string.
 
     The web server may be a primitive that runs with the virtual IP, or a clone on every node.
@@ -237,7 +237,7 @@ def resources_problem(xml: str) -> str:
     return ""
 
 
-def unhealthy() -> str:
+def find_health_problem() -> str:
     """Return the reason why the cluster is not healthy, or an empty string."""
     try:
         with ThreadPoolExecutor(len(ADDRESSES)) as pool:
@@ -245,7 +245,7 @@ def unhealthy() -> str:
         for name, state in zip(ADDRESSES, states, strict=True):
             if sorted(state.split()) != ["3", "Primary", "Synced", "fuse.glusterfs", "readable"]:
                 return f"{name}: {state.split()}"
-        problem = resources_problem(on("nodoha", "crm_mon -1 --output-as=xml", check=False, timeout=30))
+        problem = find_resource_problem(on("nodoha", "crm_mon -1 --output-as=xml", check=False, timeout=30))
         return problem or ("" if "<title>" in page() else "no page at the VIP")
     except subprocess.TimeoutExpired as error:
         return f"no answer within {error.timeout:.0f} s: {error.cmd[-1]}"
@@ -262,10 +262,10 @@ def find_gluster_problem() -> str:
     )
 
 
-def whole(seconds: float = 120) -> float:
+def wait_for_healthy_cluster(seconds: float = 120) -> float:
     """Wait until the cluster is healthy and Gluster has no pending heals, and return how long that took."""
     start_time = time.monotonic()
-    while problem := unhealthy() or find_gluster_problem():
+    while problem := find_health_problem() or find_gluster_problem():
         assert time.monotonic() - start_time < scale_timeout(seconds), (
             f"after {scale_timeout(seconds)} s still not whole: {problem}"
         )

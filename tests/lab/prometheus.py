@@ -8,11 +8,11 @@ from typing import Any
 
 from lab import network
 from lab.layout import GATEWAY
-from tests.lab.nodes import eventually, lab
+from tests.lab.nodes import lab, wait_until
 from webha.ground.package_data import MONITORING_DIR
 
 ADDRESS = "127.0.0.1:9090"
-ON = ("--data", "metrics=true", "--data", f'metrics_sources=["{GATEWAY}"]')
+METRICS_OPTIONS = ("--data", "metrics=true", "--data", f'metrics_sources=["{GATEWAY}"]')
 PORTS = (9100, 9104, 9117, 9664)
 UNITS = "prometheus-node-exporter prometheus-mysqld-exporter prometheus-apache-exporter ha_cluster_exporter"
 
@@ -32,8 +32,8 @@ class Prometheus:
     def wait_for(self, exporters: int) -> None:
         """Wait until Prometheus has scraped that many exporters."""
         ready = ("run", "curl", "-sf", f"http://{ADDRESS}/-/ready")
-        eventually(lambda: lab(*ready, check=False) != "", 60, "Prometheus is ready")
-        eventually(lambda: len(self.query("up == 1")) == exporters, 90, "Prometheus has read every exporter")
+        wait_until(lambda: lab(*ready, check=False) != "", 60, "Prometheus is ready")
+        wait_until(lambda: len(self.query("up == 1")) == exporters, 90, "Prometheus has read every exporter")
 
     def query(self, expression: str) -> list[dict[str, Any]]:
         output = lab("run", "curl", "-sSf", "--data-urlencode", f"query={expression}", f"http://{ADDRESS}/api/v1/query")

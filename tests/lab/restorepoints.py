@@ -6,14 +6,14 @@ import shlex
 from collections.abc import Iterator
 from typing import Any
 
-from tests.faults.points import TARGET, WITH
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.faults.saving import clear, prepare
 from tests.lab.nodes import DOCROOT, ROOT, Run, converge, lab, on
 
 DRUPAL_SQL = "mariadb -N -B drupal -e"
 CONFIRM = ("--data", "confirm=hacloud")
 # Backup options that also enable binary logs, which the saved cluster does not have.
-BINLOG_OPTIONS = (*WITH, "--data", "galera_binlog=True", "--data", "backup_log_minutes=1")
+BINLOG_OPTIONS = (*TARGET_OPTIONS, "--data", "galera_binlog=True", "--data", "backup_log_minutes=1")
 
 
 def prepare_backup_target() -> None:
@@ -31,7 +31,7 @@ def provide_backup_target() -> Iterator[None]:
     converge("tasks/backups.py", "tasks/watch.py")  # turn backups and their monitoring off for the other tests
 
 
-def status(data: tuple[str, ...] = WITH) -> dict[str, Any]:
+def status(data: tuple[str, ...] = TARGET_OPTIONS) -> dict[str, Any]:
     output = lab(
         "run",
         "sh",

@@ -64,12 +64,12 @@ class Machines:
         elif self.save in saves.list_saves():
             shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)  # earlier tests may have changed them
             nodes.lab("load", self.save)
-            nodes.whole()
+            nodes.wait_for_healthy_cluster()
         else:
             self.ensure_state(BARE)
             self.install_pacemaker_on_one_node()
             nodes.converge("deploy.py")
-            nodes.whole()
+            nodes.wait_for_healthy_cluster()
             self.save_cluster()
         self.state = BARE if desired == BARE else DEPLOYED
 
@@ -99,5 +99,5 @@ class Machines:
         """
         nodes.on("nodoha", "crm_attribute --type crm_config --name dc-deadtime --update 5s")
         nodes.lab("save", self.save)
-        nodes.whole()
+        nodes.wait_for_healthy_cluster()
         self.state = DEPLOYED

@@ -73,7 +73,7 @@ def fetch_chain(ca: Path, node: str, name: str = NAMES[0]) -> str:
 def wait_for_new_chain(ca: Path, old: str, seconds: float, skipped: str = "") -> str:
     """Wait until all nodes but ``skipped`` serve one valid chain other than ``old``, and return it."""
     names = [name for name in nodes.ADDRESSES if name != skipped]
-    nodes.eventually(
+    nodes.wait_until(
         lambda: any(fetch_chain(ca, name) not in ("", old) for name in names), seconds, "a new certificate"
     )
 
@@ -81,7 +81,7 @@ def wait_for_new_chain(ca: Path, old: str, seconds: float, skipped: str = "") ->
         chains = {fetch_chain(ca, node, name) for node in names for name in NAMES}
         return len(chains) == 1 and not chains & {"", old}
 
-    print(f"all nodes served it after {nodes.eventually(is_same_everywhere, 60, 'all nodes serve it'):.0f} s")
+    print(f"all nodes served it after {nodes.wait_until(is_same_everywhere, 60, 'all nodes serve it'):.0f} s")
     return fetch_chain(ca, names[0])
 
 
@@ -102,7 +102,7 @@ def drop_packets(rule: str) -> Iterator[None]:
 
 def test_no_acme_certificate_is_ordered_before_dns_resolves_and_status_explains_why(ca: Path) -> None:
     report = "cat /run/webha/acme.json"
-    nodes.eventually(lambda: "waiting for DNS" in nodes.on(nodes.holder(), report), 60, "the report")
+    nodes.wait_until(lambda: "waiting for DNS" in nodes.on(nodes.find_active_node(), report), 60, "the report")
     status = nodes.pyinfra("tasks/status.py", *DATA)
     assert status.code == 0, status.text
     assert "self-signed certificate for now: waiting for DNS: www.example.org has no address" in status.text
@@ -139,9 +139,9 @@ def test_acme_rotation_replaces_the_certificate_on_all_nodes(ca: Path) -> None:
 
 
 def test_remaining_nodes_renew_the_certificate_after_a_power_cut_during_an_acme_order(ca: Path) -> None:
-    active, old, orders = nodes.holder(), fetch_chain(ca, "nodoha"), count_orders(ca)
+    active, old, orders = nodes.find_active_node(), fetch_chain(ca, "nodoha"), count_orders(ca)
     with drop_packets("tcp dport 80"):  # the CA's validation hangs, so the order stays open
-        nodes.eventually(lambda: count_orders(ca) > orders, 150, "an order begins", 0.1)
+        nodes.wait_until(lambda: count_orders(ca) > orders, 150, "an order begins", 0.1)
         nodes.lab("cut", active)
     wait_for_new_chain(ca, old, 150, skipped=active)
     assert count_orders(ca) == orders + 2
@@ -152,15 +152,17 @@ def test_remaining_nodes_renew_the_certificate_after_a_power_cut_during_an_acme_
 def test_unreachable_acme_ca_is_reported_before_the_certificate_expires(ca: Path) -> None:
     old, state = fetch_chain(ca, "nodoha"), "cat /run/webha-watch/state.json"
     with drop_packets(f"tcp sport {acme.DIRECTORY_PORT}"):
-        nodes.eventually(lambda: "was not renewed: the CA at" in nodes.on(nodes.holder(), state), 150, "the problem")
+        nodes.wait_until(
+            lambda: "was not renewed: the CA at" in nodes.on(nodes.find_active_node(), state), 150, "the problem"
+        )
         assert fetch_chain(ca, "nodoha") == old
     wait_for_new_chain(ca, old, 90)
-    nodes.eventually(lambda: '"acme"' not in nodes.on(nodes.holder(), state), 60, "the problem is gone")
+    nodes.wait_until(lambda: '"acme"' not in nodes.on(nodes.find_active_node(), state), 60, "the problem is gone")
 
 
 @pytest.mark.usefixtures("ca")
 def test_second_acme_deploy_changes_nothing_and_turning_acme_off_removes_its_files() -> None:
-    nodes.whole()
+    nodes.wait_for_healthy_cluster()
     assert nodes.converge("tasks/apache.py", *DATA).converged
     nodes.converge("tasks/apache.py")
     assert set(

@@ -14,13 +14,13 @@ from tests.lab.nodes import (
     DOCROOT,
     VIP,
     converge,
-    eventually,
     everywhere,
     expect_refusal,
     lab,
     on,
     pyinfra,
-    whole,
+    wait_for_healthy_cluster,
+    wait_until,
 )
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
@@ -85,8 +85,8 @@ def temporary_change(name: str, change: str, undo: str) -> Iterator[None]:
 )
 def test_firewall_follows_a_changed_ssh_port(change: str, undo: str) -> None:
     with temporary_change("nodoha2", change, undo):
-        eventually(lambda: can_connect_by_ssh("nodoha2", 2222), 10, "the firewall lets in at port 2222")
-    eventually(lambda: can_connect_by_ssh("nodoha2", 22), 10, "the firewall lets in at port 22 again")
+        wait_until(lambda: can_connect_by_ssh("nodoha2", 2222), 10, "the firewall lets in at port 2222")
+    wait_until(lambda: can_connect_by_ssh("nodoha2", 22), 10, "the firewall lets in at port 22 again")
 
 
 @pytest.mark.spoils
@@ -95,7 +95,7 @@ def test_deleted_log_directories_are_recreated_after_a_power_cut_or_daemon_crash
     lab("cut", "nodoha3")
     lab("boot", "nodoha3")
     on("nodoha2", f"rm -rf {LOGS}; pkill -KILL corosync; pkill -KILL -x apache2; umount -l {DOCROOT}")
-    whole(180)
+    wait_for_healthy_cluster(180)
     assert {name: output.count("/var/log") for name, output in everywhere(f"ls -d {LOGS}").items()} == dict.fromkeys(ADDRESSES, 5)  # fmt: skip  # noqa: E501
 
 
@@ -124,7 +124,7 @@ def test_htaccess_deny_rules_and_custom_apache_rules_are_enforced(tmp_path: Path
         response = lab("run", "curl", "-s", "-m", "20", "-w", " %{http_code} %{redirect_url}", f"http://{VIP}/{path}")
         return response.partition("</html>")[2].strip() or " ".join(response.split())
 
-    eventually(lambda: fetch("tools/a.html") == "x 200", 30, "the new folders are served")
+    wait_until(lambda: fetch("tools/a.html") == "x 200", 30, "the new folders are served")
     assert fetch("staff/a.html") == "403"
     assert fetch("tools/a.php") == "403"
     rules = tmp_path / "site.conf"
@@ -156,7 +156,7 @@ def test_status_reports_a_table_without_a_primary_key_and_its_slow_update() -> N
     on("nodoha", "mariadb drupal -e 'UPDATE old_log SET b=MD5(b)'")
     assert '"UPDATE old_log SET …", so the table needs a primary key' in read_problems("galera")
     on("nodoha", f"mariadb -e '{line[line.index('USE') :]}'", timeout=600)
-    eventually(lambda: "old_log" not in read_problems("drupal"), 120, "every node has the key")
+    wait_until(lambda: "old_log" not in read_problems("drupal"), 120, "every node has the key")
 
 
 @pytest.mark.spoils
@@ -177,8 +177,8 @@ def test_status_reports_blocked_keepalived_traffic_until_the_firewall_allows_vrr
         counts = everywhere("ip -4 -o address show | grep -c ' 10.0.0.77/' || :")
         return [name for name, output in counts.items() if output == "1"]
 
-    eventually(lambda: len(list_address_owners()) == 2, 30, "both take the address")
+    wait_until(lambda: len(list_address_owners()) == 2, 30, "both take the address")
     assert "keepalived waits for vrrp, which the firewall blocks" in read_problems("firewall")
     converge("tasks/firewall.py", "--data", 'firewall_open=["vrrp from 10.0.0.0/24"]')
-    eventually(lambda: list_address_owners() == ["nodoha2"], 30, "one of them has the address")
+    wait_until(lambda: list_address_owners() == ["nodoha2"], 30, "one of them has the address")
     assert read_problems("firewall") == ""

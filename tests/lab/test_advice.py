@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import TARGET, WITH
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.nodes import DOCROOT
 
@@ -153,7 +153,7 @@ def follow_advice(problem: str, node: str, finished_tasks: set[str], *options: s
 
 def wait_until_status_is_healthy(file: Path, *options: str) -> None:
     try:
-        nodes.eventually(lambda: not list_problems(file, *options), 60, "the status is healthy")
+        nodes.wait_until(lambda: not list_problems(file, *options), 60, "the status is healthy")
     finally:
         assert list_problems(file, *options) == []
 
@@ -199,8 +199,8 @@ def test_command_suggested_by_status_brings_a_node_back_from_maintenance(tmp_pat
 def test_commands_suggested_by_status_lead_from_an_empty_backup_target_to_a_tested_backup(tmp_path: Path) -> None:
     file, finished_tasks = tmp_path / "report.json", set[str]()
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
-    while diagnosis := read_report(file, *WITH)["diagnosis"]:
+    while diagnosis := read_report(file, *TARGET_OPTIONS)["diagnosis"]:
         before = len(finished_tasks)
-        follow_advice(diagnosis["step"], "nodoha", finished_tasks, *WITH)
+        follow_advice(diagnosis["step"], "nodoha", finished_tasks, *TARGET_OPTIONS)
         assert len(finished_tasks) > before, f"the advice did not help: {diagnosis}"
     assert "tasks/backup.py" in finished_tasks

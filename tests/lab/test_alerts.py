@@ -7,9 +7,19 @@ import pytest
 
 from lab import disk
 from lab.layout import GATEWAY, NODES
-from tests.lab.alert_recipients import ALERT_OPTIONS, BOOT_SILENCE_SECONDS, People, all_speak
+from tests.lab.alert_recipients import ALERT_OPTIONS, BOOT_SILENCE_SECONDS, AlertRecipients, wait_until_nodes_can_alert
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, expect_refusal, holder, lab, on, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    converge,
+    everywhere,
+    expect_refusal,
+    find_active_node,
+    lab,
+    on,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 
@@ -17,16 +27,16 @@ ONE_PERCENT = 0.01
 
 
 @pytest.fixture(scope="module")
-def recipients(tmp_path_factory: pytest.TempPathFactory) -> Iterator[People]:
-    receivers = People(tmp_path_factory.mktemp("people") / "got")
+def recipients(tmp_path_factory: pytest.TempPathFactory) -> Iterator[AlertRecipients]:
+    receivers = AlertRecipients(tmp_path_factory.mktemp("people") / "got")
     converge("tasks/watch.py", "tasks/vip.py", *ALERT_OPTIONS)
-    all_speak()
+    wait_until_nodes_can_alert()
     yield receivers
     receivers.leave()
 
 
 def assert_fault_is_alerted(
-    recipients: People, description: str, cause: Callable[[], object], repair: Callable[[], object]
+    recipients: AlertRecipients, description: str, cause: Callable[[], object], repair: Callable[[], object]
 ) -> str:
     """Cause and repair a fault, assert one alert and one recovery message, and return the alert's text."""
     since = time.time()
@@ -36,7 +46,7 @@ def assert_fault_is_alerted(
     repair_time = time.time()
     repair()
     recovery_delay = recipients.told("over", repair_time, 240, f"{description} is over")
-    whole(240)
+    wait_for_healthy_cluster(240)
     time.sleep(10)
     kinds = [message["body"]["kind"] for message in recipients.got("url", since)]
     assert kinds == ["problem", "over"], [message["body"]["summary"] for message in recipients.got("url", since)]
@@ -48,7 +58,7 @@ def assert_fault_is_alerted(
     return str(recipients.got("url", since)[0]["body"]["text"])
 
 
-def test_alert_task_sends_a_test_alert_from_every_node_and_prints_the_response(recipients: People) -> None:
+def test_alert_task_sends_a_test_alert_from_every_node_and_prints_the_response(recipients: AlertRecipients) -> None:
     since = time.time()
     output = converge("tasks/alert.py", *ALERT_OPTIONS).text
     assert {message["body"]["node"] for message in recipients.got("url", since)} == set(ADDRESSES)
@@ -61,7 +71,7 @@ def test_alert_task_sends_a_test_alert_from_every_node_and_prints_the_response(r
     converge("tasks/watch.py", *ALERT_OPTIONS)
 
 
-def test_cluster_under_load_sends_no_alert_and_monitoring_uses_under_1_percent_cpu(recipients: People) -> None:
+def test_cluster_under_load_sends_no_alert_and_monitoring_uses_under_1_percent_cpu(recipients: AlertRecipients) -> None:
     since, read_cpu_usage = time.time(), "systemctl show -p CPUUsageNSec --value webha-watch"
     before = everywhere(read_cpu_usage)
     with Client():
@@ -74,25 +84,25 @@ def test_cluster_under_load_sends_no_alert_and_monitoring_uses_under_1_percent_c
     assert max(cpu_shares.values()) < ONE_PERCENT
 
 
-def test_power_cut_of_a_passive_node_sends_one_alert_and_one_recovery_message(recipients: People) -> None:
-    name = next(node for node in ADDRESSES if node != holder())
+def test_power_cut_of_a_passive_node_sends_one_alert_and_one_recovery_message(recipients: AlertRecipients) -> None:
+    name = next(node for node in ADDRESSES if node != find_active_node())
     text = assert_fault_is_alerted(recipients, "power cut", lambda: lab("cut", name), lambda: lab("boot", name))
     assert f"{name} is off or not reached" in text
     assert "One more failure ends it." in text
 
 
-def test_alert_for_a_power_cut_of_the_active_node_names_the_new_active_node(recipients: People) -> None:
-    name = holder()
+def test_alert_for_a_power_cut_of_the_active_node_names_the_new_active_node(recipients: AlertRecipients) -> None:
+    name = find_active_node()
     text = assert_fault_is_alerted(
         recipients, "power cut of the holder", lambda: lab("cut", name), lambda: lab("boot", name)
     )
     assert f"{name} is off or not reached" in text
-    assert f"The site is served by {holder()}" in text
+    assert f"The site is served by {find_active_node()}" in text
 
 
-def test_a_stopped_database_sends_an_alert(recipients: People) -> None:
-    all_speak()  # an earlier test may have just rebooted the node
-    name = next(node for node in ADDRESSES if node != holder())
+def test_a_stopped_database_sends_an_alert(recipients: AlertRecipients) -> None:
+    wait_until_nodes_can_alert()  # an earlier test may have just rebooted the node
+    name = next(node for node in ADDRESSES if node != find_active_node())
     assert_fault_is_alerted(
         recipients,
         "stopped database",
@@ -101,13 +111,13 @@ def test_a_stopped_database_sends_an_alert(recipients: People) -> None:
     )
 
 
-def test_a_full_disk_sends_an_alert(recipients: People) -> None:
+def test_a_full_disk_sends_an_alert(recipients: AlertRecipients) -> None:
     """The alert must not depend on how MariaDB reacts to the full disk."""
-    name = next(node for node in ADDRESSES if node != holder())
+    name = next(node for node in ADDRESSES if node != find_active_node())
     lab("cut", name)
     disk.limit_disk_size(next(node for node in NODES if node.name == name), 1500)
     lab("boot", name)
-    whole(240)
+    wait_for_healthy_cluster(240)
     time.sleep(BOOT_SILENCE_SECONDS)
     assert_fault_is_alerted(
         recipients,
@@ -117,7 +127,7 @@ def test_a_full_disk_sends_an_alert(recipients: People) -> None:
     )
 
 
-def test_last_running_node_sends_an_alert_although_it_has_no_quorum(recipients: People) -> None:
+def test_last_running_node_sends_an_alert_although_it_has_no_quorum(recipients: AlertRecipients) -> None:
     last, *others = ADDRESSES
     text = assert_fault_is_alerted(
         recipients,
@@ -129,7 +139,7 @@ def test_last_running_node_sends_an_alert_although_it_has_no_quorum(recipients: 
     assert f"\n{last}, " in text
 
 
-def test_monitoring_heartbeats_stop_while_all_nodes_are_off_and_resume_after_boot(recipients: People) -> None:
+def test_monitoring_heartbeats_stop_while_all_nodes_are_off_and_resume_after_boot(recipients: AlertRecipients) -> None:
     for name in ADDRESSES:
         lab("cut", name)
     since = time.time() + 1
@@ -137,5 +147,5 @@ def test_monitoring_heartbeats_stop_while_all_nodes_are_off_and_resume_after_boo
     assert recipients.got("alive", since) == []
     for name in ADDRESSES:
         lab("boot", name)
-    whole(300)
-    eventually(lambda: recipients.got("alive", since) != [], 90, "a sign of life")
+    wait_for_healthy_cluster(300)
+    wait_until(lambda: recipients.got("alive", since) != [], 90, "a sign of life")

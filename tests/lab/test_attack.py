@@ -7,7 +7,7 @@ import pytest
 
 from tests.attack import web
 from tests.attack.catalogue import ATTACKS
-from tests.attack.stranger import present
+from tests.attack.stranger import connect_intruder
 from tests.lab.nodes import converge
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.usefixtures("stranger")]
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.usefixtures("stranger")
 
 @pytest.fixture(scope="module")
 def stranger() -> Iterator[None]:
-    with present():
+    with connect_intruder():
         yield
 
 

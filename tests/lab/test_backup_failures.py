@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.faults.mishaps import BALLAST, MISHAPS, tried
-from tests.faults.points import TARGET, WITH
+from tests.faults.mishaps import BALLAST, MISHAPS, run_mishap
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.lab.nodes import converge, on
 from tests.lab.restorepoints import provide_backup_target
 
@@ -32,7 +32,7 @@ _backup_target = pytest.fixture(scope="module")(provide_backup_target)
 
 @pytest.fixture(scope="module", autouse=True)
 def _restore_point(_backup_target: None) -> Iterator[None]:
-    converge("tasks/backup.py", *WITH)
+    converge("tasks/backup.py", *TARGET_OPTIONS)
     yield
     on("nodoha", f"rm -rf {BALLAST}")
 
@@ -54,7 +54,7 @@ def has_recovered(name: str, result: dict[str, Any]) -> bool:
 
 @pytest.mark.parametrize("name", MISHAPS)
 def test_fault_during_backup_or_restore_loses_no_data_and_the_next_attempt_succeeds(name: str) -> None:
-    result = tried(name)
+    result = run_mishap(name)
     assert re.search(EXPECTED_OUTPUT[name], result["said"]), result
     assert has_recovered(name, result), result
     assert result["lost"] == 0, result

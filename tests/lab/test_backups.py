@@ -5,9 +5,19 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import TARGET, WITH, inside
-from tests.faults.saving import FOLDER, saving
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, everywhere, expect_refusal, on, page, whole
+from tests.faults.points import TARGET, TARGET_OPTIONS, read_point_contents
+from tests.faults.saving import FOLDER, run_saving_client
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    converge,
+    everywhere,
+    expect_refusal,
+    on,
+    page,
+    wait_for_healthy_cluster,
+)
 from tests.lab.restorepoints import (
     CONFIRM,
     parse_restore_point_id,
@@ -27,7 +37,7 @@ _backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_tar
 def _restore_point() -> None:
     """Ensure that a restore point and the backup timers exist."""
     if not on("nodoha", f"ls {TARGET}"):
-        converge("tasks/backup.py", *WITH)
+        converge("tasks/backup.py", *TARGET_OPTIONS)
 
 
 def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> None:
@@ -35,8 +45,8 @@ def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> No
     prepare_backup_target()  # discard any drill from another test
     everywhere("chmod 770 /run/webha")  # as MariaDB creates it if the node booted before backups were enabled
     client: dict[str, Any] = {}
-    with saving(client):
-        point_ids = [parse_restore_point_id(converge("tasks/backup.py", *WITH)) for _ in range(2)]
+    with run_saving_client(client):
+        point_ids = [parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS)) for _ in range(2)]
     assert set(everywhere(f"runuser -u www-data -- cat {gate.GATE_LOCK_FILE} > /dev/null && echo open").values()) == {
         "open"
     }
@@ -46,14 +56,14 @@ def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> No
     rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
     assert set(client["saved"]) - set(client["gone"]) - rows == set()
     for point_id in point_ids:
-        in_database, on_volume = inside(point_id)
+        in_database, on_volume = read_point_contents(point_id)
         assert len(in_database) > 20
         assert in_database == on_volume
 
 
 @pytest.mark.usefixtures("_restore_point")
 def test_a_backup_runs_on_a_passive_node_and_is_incremental() -> None:
-    run = converge("tasks/backup.py", *WITH)
+    run = converge("tasks/backup.py", *TARGET_OPTIONS)
     match = re.search(r"made on (\w+) in (\d+) s: .*, of which ([0-9.]+) MB were new", run.text)
     assert match is not None
     assert on(match[1], f"ip -4 -o address show | grep -c ' {VIP}/' || :") == "0"
@@ -62,7 +72,7 @@ def test_a_backup_runs_on_a_passive_node_and_is_incremental() -> None:
 
 @pytest.mark.usefixtures("_restore_point")
 def test_restore_drill_verifies_the_backup_and_cleans_up_afterwards() -> None:
-    run = converge("tasks/drill.py", *WITH)
+    run = converge("tasks/drill.py", *TARGET_OPTIONS)
     assert re.search(r"the restore point [0-9a-f]{8,} works: \d+ files, \d+ rows in \d+ tables", run.text)
     backup_status = status()
     assert backup_status["healthy"], backup_status
@@ -72,14 +82,14 @@ def test_restore_drill_verifies_the_backup_and_cleans_up_afterwards() -> None:
 @pytest.mark.usefixtures("_restore_point")
 def test_the_backup_and_drill_timers_are_enabled() -> None:
     assert set(everywhere("systemctl is-enabled webha-backup.timer webha-drill.timer").values()) == {"enabled\nenabled"}
-    assert converge("tasks/backups.py", *WITH).converged
+    assert converge("tasks/backups.py", *TARGET_OPTIONS).converged
 
 
 def test_single_table_and_single_directory_can_be_restored_from_a_backup() -> None:
     before = on("nodoha", f"mariadb -N -B drupal -e 'SELECT name FROM saving ORDER BY 1'; ls {FOLDER}")
-    point_id = parse_restore_point_id(converge("tasks/backup.py", *WITH))
+    point_id = parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS))
     on("nodoha", f"mariadb drupal -e 'DROP TABLE saving'; rm -r {FOLDER}")
-    options = (*WITH, "--data", f"point={point_id}")
+    options = (*TARGET_OPTIONS, "--data", f"point={point_id}")
     output = expect_refusal("tasks/restore.py", *options, "--data", "table=saving")
     assert "--data confirm=hacloud" in output
     assert f"restore point {point_id} of " in output
@@ -90,7 +100,7 @@ def test_single_table_and_single_directory_can_be_restored_from_a_backup() -> No
 
 @pytest.mark.core
 def test_full_restore_first_backs_up_the_current_state_and_then_restores_files_and_tables() -> None:
-    point_id = parse_restore_point_id(converge("tasks/backup.py", *WITH))
+    point_id = parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS))
     checksums = on(
         "nodoha", f"cd {DOCROOT}; find . -path './.webha-*' -prune -o -type f -print0 | sort -z | xargs -0 sha256sum"
     )
@@ -102,7 +112,7 @@ def test_full_restore_first_backs_up_the_current_state_and_then_restores_files_a
             "DELETE FROM saving'"
         ),
     )
-    run = converge("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={point_id}")
+    run = converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point_id}")
     assert "the previous state is saved as the restore point" in run.text
     assert (
         on(
@@ -112,32 +122,32 @@ def test_full_restore_first_backs_up_the_current_state_and_then_restores_files_a
         == checksums
     )
     assert everywhere("mariadb -N -B -e 'CHECKSUM TABLE drupal.users, drupal.saving'") == tables
-    whole()
+    wait_for_healthy_cluster()
     assert "<title>" in page()
 
 
 def test_restore_drill_detects_one_corrupted_byte_in_the_backup_repository() -> None:
-    converge("tasks/backup.py", *WITH)
+    converge("tasks/backup.py", *TARGET_OPTIONS)
     pack = on("nodoha", f"find {TARGET}/data -type f -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2")
     flip = (
         f"python3 -c \"f = open('{pack}', 'r+b'); f.seek(5000); b = f.read(1)[0]; f.seek(5000); "
         'f.write(bytes([b ^ 1]))"'
     )
     on("nodoha", f"chmod u+w {pack}; {flip}")
-    output = expect_refusal("tasks/drill.py", *WITH)
+    output = expect_refusal("tasks/drill.py", *TARGET_OPTIONS)
     assert "is damaged" in output
     assert "the last drill failed" in " ".join(status()["problems"])
     on("nodoha", flip)
-    converge("tasks/drill.py", *WITH)
+    converge("tasks/drill.py", *TARGET_OPTIONS)
 
 
 @pytest.mark.usefixtures("_restore_point")
 def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -> None:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
-    output = expect_refusal("tasks/backup.py", *WITH)
+    output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS)
     assert "has no repository: is the disk or share mounted?" in output
     assert all(f"{name}: {TARGET} has no repository" in " ".join(status()["problems"]) for name in ADDRESSES)
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
-    output = expect_refusal("tasks/backup.py", *WITH, WEBHA_BACKUP_PASSWORD="another")
+    output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")
     assert "wrong password for this repository" in output
-    converge("tasks/backup.py", *WITH)
+    converge("tasks/backup.py", *TARGET_OPTIONS)

@@ -78,13 +78,13 @@ def test_a_router_without_a_gateway_is_reported_with_openstacks_message() -> Non
 def test_openstack_step_fails_when_neutron_stops_midway_and_the_next_run_completes_it() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *CLOUD_OPTIONS)
     run = start("tasks/cloud.py", *CLOUD_OPTIONS, "-y")
-    nodes.eventually(lambda: VIP in list_ports(), 30, "the port is there", pause=0)
+    nodes.wait_until(lambda: VIP in list_ports(), 30, "the port is there", pause=0)
     lab("ssh", "cloud", "systemctl kill -s KILL neutron-api; systemctl stop neutron-api")
     out, err = run.communicate(timeout=scale_timeout(120))
     assert run.returncode == 1, out + err
     assert "cloud 'lab'" in out + err
     lab("ssh", "cloud", "systemctl start neutron-api")
-    nodes.eventually(_is_neutron_ready, 90, "Neutron")
+    nodes.wait_until(_is_neutron_ready, 90, "Neutron")
     converge("tasks/cloud.py", *CLOUD_OPTIONS)
     assert list_nodes_allowing_vip() == set(ADDRESSES)
     assert list_floating_ips()[FLOATING_IP] == VIP

@@ -5,7 +5,18 @@ from collections.abc import Iterator
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, expect_refusal, holder, lab, on, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    VIP,
+    converge,
+    everywhere,
+    expect_refusal,
+    find_active_node,
+    lab,
+    on,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -16,12 +27,12 @@ NETWORKD = "systemd-networkd.service systemd-networkd.socket"
 @pytest.fixture
 def networkd_node() -> Iterator[str]:
     """The active node, with its interface managed by systemd-networkd as on a cloud image."""
-    name = holder()
+    name = find_active_node()
     settings = f"[Match]\\nName=eth0\\n[Network]\\nLinkLocalAddressing=no\\nAddress={ADDRESSES[name]}/24\\n"
     on(name, f"printf '{settings}' > {NETWORK}; systemctl unmask {NETWORKD}; systemctl start systemd-networkd")
     yield name
     on(name, f"systemctl stop {NETWORKD}; rm -rf {NETWORK} {NETWORK}.d; systemctl mask {NETWORKD}")
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(networkd_node: str) -> None:
@@ -35,12 +46,12 @@ def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(n
         on(networkd_node, "for i in 1 2 3; do systemctl restart systemd-networkd; sleep 2; done")
     assert client.sent >= 20
     assert client.failed == 0
-    assert holder() == networkd_node
+    assert find_active_node() == networkd_node
     assert converge("tasks/vip.py").converged
 
 
 def test_virtual_ip_does_not_become_the_source_address_when_the_node_address_is_readded() -> None:
-    name = holder()
+    name = find_active_node()
     own_address = f"{ADDRESSES[name]}/24 dev eth0"
     other = next(address for node, address in ADDRESSES.items() if node != name)
     old_value = on(name, "sysctl -n net.ipv4.conf.eth0.promote_secondaries")
@@ -53,7 +64,7 @@ def test_virtual_ip_does_not_become_the_source_address_when_the_node_address_is_
     on(name, f"sysctl -qw net.ipv4.conf.eth0.promote_secondaries={old_value}")
     assert f" src {ADDRESSES[name]} " in output
     assert f" {VIP}/32 " in output
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_apache_keeps_running_when_its_node_leaves_the_cluster() -> None:
@@ -68,12 +79,12 @@ def test_apache_keeps_running_when_its_node_leaves_the_cluster() -> None:
     try:
         lab("drop", *ends)
         lab("drop", *reversed(ends))
-        eventually(lambda: bool(list_isolated_nodes()), 60, "one has stepped aside")
+        wait_until(lambda: bool(list_isolated_nodes()), 60, "one has stepped aside")
         assert everywhere(apache) == before
     finally:
         for name in ends:
             lab("undrop", name)
-        whole()
+        wait_for_healthy_cluster()
     assert everywhere(apache) == before
 
 
@@ -118,7 +129,7 @@ def test_deploy_refuses_a_node_whose_existing_pacemaker_has_unmanaged_resources(
     on("nodoha2", install)
     resource = '<primitive class="ocf" id="ClusterIP" provider="pacemaker" type="Dummy"/>'
     create_resource = f"cibadmin --create --scope resources --xml-text '{resource}' && echo yes || :"
-    eventually(lambda: on("nodoha2", create_resource) == "yes", 90, "Pacemaker takes a resource")
+    wait_until(lambda: on("nodoha2", create_resource) == "yes", 90, "Pacemaker takes a resource")
     assert (
         "nodoha2: this node has a cluster with resources that pyinfra-webha did not make (ClusterIP)"
         in expect_refusal("deploy.py")

@@ -13,12 +13,12 @@ from tests.lab.nodes import (
     STEPS,
     VIP,
     converge,
-    eventually,
     everywhere,
     lab,
     on,
     page,
     pyinfra,
+    wait_until,
 )
 
 pytestmark = pytest.mark.needs("deployed")
@@ -93,11 +93,11 @@ class TestEveryNode:
         assert node.run(f"curl -s -m 3 http://{VIP}:8081/").rc != 0
         # After a saved cluster boots, a brick may have pending heals for a while.
         ready = "attrd_updater -n webha-ready -Q"
-        eventually(lambda: node.check_output(ready).endswith('value="1000"'), 90, "fully ready")
+        wait_until(lambda: node.check_output(ready).endswith('value="1000"'), 90, "fully ready")
 
     def test_all_three_gluster_bricks_have_no_pending_heals(self, node: Host) -> None:
         count_healed_bricks = "gluster volume heal fs_ha info | grep -c 'Number of entries: 0' || true"
-        eventually(lambda: node.check_output(count_healed_bricks) == "3", 90, "three bricks with nothing to heal")
+        wait_until(lambda: node.check_output(count_healed_bricks) == "3", 90, "three bricks with nothing to heal")
 
 
 @pytest.mark.core

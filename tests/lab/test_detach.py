@@ -4,7 +4,17 @@ import time
 
 import pytest
 
-from tests.lab.nodes import ADDRESSES, VIP, eventually, everywhere, holder, lab, on, unhealthy, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    VIP,
+    everywhere,
+    find_active_node,
+    find_health_problem,
+    lab,
+    on,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 from tests.lab.test_protection import Client
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
@@ -14,7 +24,7 @@ COUNT_VIP = f"ip -4 -o address show | grep -cF ' {VIP}/' || :"
 
 def set_maintenance_mode(node: str, value: str) -> None:
     on(node, f"crm_attribute -q -n maintenance-mode -v {value}")
-    eventually(
+    wait_until(
         lambda: set(everywhere(
 f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :"
 ).values()) == {"1"},
@@ -26,16 +36,16 @@ f"grep -c 'maintenance-mode. value=.{value}' /var/lib/pacemaker/cib/cib.xml || :
 def healthy_cluster_afterwards() -> None:
     yield
     everywhere("systemctl start corosync pacemaker")
-    eventually(
+    wait_until(
         lambda: on("nodoha", "crm_attribute -q -n maintenance-mode -v false && echo yes", check=False) == "yes",
         60,
         "maintenance over",
     )
-    whole(180)
+    wait_for_healthy_cluster(180)
 
 
 def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_maintenance_mode() -> None:
-    node = holder()
+    node = find_active_node()
     set_maintenance_mode(node, "true")
     with Client() as client:
         for name in ADDRESSES:
@@ -44,28 +54,28 @@ def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_mainte
         assert on(node, COUNT_VIP) == "1"
         for name in ADDRESSES:
             on(name, "systemctl start corosync pacemaker")
-        eventually(lambda: unhealthy() == "", 120, "all online again")
+        wait_until(lambda: find_health_problem() == "", 120, "all online again")
         set_maintenance_mode(node, "false")
         time.sleep(5)
     assert client.sent > 100
     assert client.failed == 0
-    assert holder() == node
+    assert find_active_node() == node
     journals = everywhere("journalctl -u webha-guard --since -3min -o cat --no-pager")
     assert "connections to it destroyed" not in "".join(journals.values()), journals
 
 
 def test_node_releases_the_virtual_ip_if_corosync_is_killed_in_maintenance_mode() -> None:
-    node = holder()
+    node = find_active_node()
     set_maintenance_mode(node, "true")
     on(node, "systemctl mask -q --runtime corosync; systemctl kill -s KILL pacemaker; pkill -9 -x corosync")
     try:
-        assert eventually(lambda: on(node, COUNT_VIP) == "0", 15, "the address is let go of") < 12
+        assert wait_until(lambda: on(node, COUNT_VIP) == "0", 15, "the address is let go of") < 12
     finally:
         on(node, "systemctl unmask -q --runtime corosync; systemctl stop pacemaker; systemctl start corosync pacemaker")
 
 
 def test_node_with_pacemaker_stopped_releases_the_virtual_ip_when_another_node_takes_it() -> None:
-    active = holder()
+    active = find_active_node()
     other = next(name for name in ADDRESSES if name != active)
     set_maintenance_mode(other, "true")
     on(active, "systemctl stop pacemaker corosync")
@@ -73,6 +83,6 @@ def test_node_with_pacemaker_stopped_releases_the_virtual_ip_when_another_node_t
     assert on(active, COUNT_VIP) == "1"
     on(other, "crm_attribute -q -n maintenance-mode -v false")
     # A detached node releases the address only after the new active node answers for it, so both have it briefly.
-    eventually(lambda: on(active, COUNT_VIP) == "0", 30, "the detached node releases the address")
-    assert holder() != active
+    wait_until(lambda: on(active, COUNT_VIP) == "0", 30, "the detached node releases the address")
+    assert find_active_node() != active
     assert lab("run", "curl", "-s", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}", f"http://{VIP}/") == "200"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.nodes import boot_packaged_nodes, converge, everywhere, on, page, whole
+from tests.lab.nodes import boot_packaged_nodes, converge, everywhere, on, page, wait_for_healthy_cluster
 from tests.lab.restorepoints import DRUPAL_SQL, WITH, hash_site_files, keep_only_backup_password, provide_backup_target
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
@@ -21,7 +21,7 @@ def test_site_is_restored_onto_three_bare_machines_with_only_the_backup_and_its_
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     run = converge("tasks/restore.py", *WITH)
     assert "is back" in run.text
-    whole()
+    wait_for_healthy_cluster()
     assert page().split("served by")[0] == title
     assert hash_site_files() == before
     assert set(everywhere(f"{DRUPAL_SQL} 'SELECT word FROM kept'").values()) == {"acknowledged"}

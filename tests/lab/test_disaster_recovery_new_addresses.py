@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import converge, everywhere, lab, on, whole
+from tests.lab.nodes import converge, everywhere, lab, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import (
     BINLOG_OPTIONS,
     DRUPAL_SQL,
@@ -62,7 +62,7 @@ def test_point_in_time_restore_works_on_new_machines_with_different_names_and_ad
     on("nodoha2", f"{DRUPAL_SQL} 'INSERT INTO kept VALUES (\"later\")'")
     wait = "sleep 2; t=$(($(date +%s) + 2)); while [ $(date +%s) -lt $t ]; do sleep 0.02; done"
     drop_time = on("nodoha3", f"{wait}; {DRUPAL_SQL} 'DROP TABLE kept'; date -d @$t '+%F %T'")
-    whole()
+    wait_for_healthy_cluster()
     everywhere("systemctl start webha-logs.service")
     lab("reset")
     keep_only_backup_password()

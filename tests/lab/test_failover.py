@@ -7,7 +7,7 @@ import pytest
 
 from tests.faults import reach
 from tests.faults.failover import CLIENT_PIDS, find_nodes, read_incidents
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, lab, on, pyinfra, whole
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, lab, on, pyinfra, wait_for_healthy_cluster, wait_until
 
 pytestmark = pytest.mark.needs("deployed")
 _BRICK_PORT = "pgrep -a glusterfsd | grep -oP 'brick-port \\K\\d+' || :"
@@ -19,7 +19,7 @@ def test_manually_removed_virtual_ip_is_logged_and_restored_on_the_same_node() -
     active = find_nodes()[0]
     cursor = on(active, "journalctl -n 0 --show-cursor -q").rpartition(" ")[2]
     on(active, f"ip address flush to {VIP}/32 dev eth0")
-    eventually(lambda: VIP in on(active, "ip -o address"), 15, "the address is back")
+    wait_until(lambda: VIP in on(active, "ip -o address"), 15, "the address is back")
     journal = on(active, f"journalctl -u webha-guard -u pacemaker --after-cursor '{cursor}'")
     assert re.search("removed, but not by Pacemaker|monitor.*HA_VIP.*[Nn]ot running", journal)  # whichever came first
     on(active, "crm_resource --cleanup")
@@ -34,7 +34,7 @@ def test_gluster_client_reconnects_to_a_brick_that_restarted_on_another_port() -
     on(active, f"nft 'table ip webha_test {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}'")
     try:
         on(active, f"ss -K dst {ADDRESSES[passive]}:{port}")
-        eventually(
+        wait_until(
             lambda: int(re.findall(r"packets (\d+)", on(active, "nft list table ip webha_test"))[0]) >= 6,
             30,
             "both clients retry the port",
@@ -42,7 +42,7 @@ def test_gluster_client_reconnects_to_a_brick_that_restarted_on_another_port() -
         on(passive, "pkill -x glusterfsd; sleep 2; gluster volume start fs_ha force")
     finally:
         on(active, "nft delete table ip webha_test")
-    whole()
+    wait_for_healthy_cluster()
     assert on(passive, _BRICK_PORT) != port
     assert on(active, CLIENT_PIDS) == clients
 
@@ -54,7 +54,7 @@ def nodes() -> Iterator[tuple[str, str, str]]:
     yield active, slow, next(name for name in ADDRESSES if name not in (active, slow))
     lab("resume", slow)
     converge("tasks/back.py", "--data", f"node={slow}")
-    whole(300)
+    wait_for_healthy_cluster(300)
 
 
 def test_evicting_a_node_is_refused_while_mariadb_on_a_remaining_node_is_not_synced(

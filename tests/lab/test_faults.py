@@ -9,8 +9,8 @@ from lab import visitor
 from lab.patience import get_timeout_factor, scale_timeout
 from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.site import Site
-from tests.faults.trial import repair, run
-from tests.lab.nodes import Run, converge, everywhere, unhealthy
+from tests.faults.trial import repair, run_fault
+from tests.lab.nodes import Run, converge, everywhere, find_health_problem
 
 # Three nodes, the client and the tests share two busy cores, but the targets are for dedicated machines. These margins
 # keep the tests from failing for lack of CPU time. docs/failures.md has the measured numbers.
@@ -37,7 +37,7 @@ def site() -> Iterator[Site]:
 
 def assert_survives_fault(name: str, site: Site, failover: str) -> dict[str, Any]:
     """Inject the fault, and assert that the cluster recovers by itself and loses no acknowledged write."""
-    result = run(FAULTS[name], site, failover)
+    result = run_fault(FAULTS[name], site, failover)
     if result["outcome"] != "whole":
         repair(failover)
     assert result["outcome"] == "whole"
@@ -69,7 +69,7 @@ def test_switching_to_the_fast_failover_profile_changes_only_the_cluster_timers(
     assert set(everywhere("corosync-cmapctl -g runtime.config.totem.consensus").values()) == {
         "runtime.config.totem.consensus (u32) = 1200"
     }
-    assert unhealthy() == ""
+    assert find_health_problem() == ""
     rerun = converge("deploy.py", "--data", "failover=fast")
     assert rerun.converged, rerun.changed
 

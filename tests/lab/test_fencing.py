@@ -64,22 +64,22 @@ def test_fence_agents_accept_the_documented_example_options_and_try_to_connect()
 
 
 def test_clean_reboot_of_the_active_node_triggers_no_fencing() -> None:
-    active = nodes.holder()
+    active = nodes.find_active_node()
     boot_time = "stat -c %Y /run/webha/corosync.conf"
     before = nodes.on(active, boot_time)
     nodes.on(active, "systemctl reboot", check=False)
-    nodes.eventually(lambda: nodes.on(active, boot_time, check=False) not in ("", before), 120, "it is back")
-    nodes.whole()
+    nodes.wait_until(lambda: nodes.on(active, boot_time, check=False) not in ("", before), 120, "it is back")
+    nodes.wait_for_healthy_cluster()
     assert count_power_requests() == 0
 
 
 def test_hung_node_is_fenced_once_and_status_reports_the_fencing() -> None:
-    active = nodes.holder()
+    active = nodes.find_active_node()
     others = [name for name in nodes.ADDRESSES if name != active]
     nodes.on(active, "pkill -STOP -x corosync")
-    nodes.eventually(lambda: find_node_with_vip(others) is not None, 60, "another node has the address")
-    nodes.eventually(lambda: f"{active} was fenced" in nodes.on(others[0], WATCH_STATE), 60, "the report")
-    nodes.whole(240)
+    nodes.wait_until(lambda: find_node_with_vip(others) is not None, 60, "another node has the address")
+    nodes.wait_until(lambda: f"{active} was fenced" in nodes.on(others[0], WATCH_STATE), 60, "the report")
+    nodes.wait_for_healthy_cluster(240)
     assert count_power_requests() == 2
     assert f"{active} was fenced on " in nodes.pyinfra("tasks/status.py").text
 
@@ -93,7 +93,7 @@ def test_permanently_broken_link_between_two_nodes_gets_one_of_them_fenced_once(
     nodes.lab("run", "nft", f"table bridge fencing-test {{ {chain}; }}")
     try:
         journal = "journalctl -b -u corosync | grep -c 'Corosync waits' || :"
-        nodes.eventually(
+        nodes.wait_until(
             lambda: any(int(nodes.on(name, journal, check=False) or 0) > 4 for name in (first, second)), 150, "it waits"
         )
         assert count_power_requests() == before + 2
@@ -102,33 +102,33 @@ def test_permanently_broken_link_between_two_nodes_gets_one_of_them_fenced_once(
         assert nodes.on(witness, "crm_node -q") == "1"
     finally:
         nodes.lab("run", "nft", "delete table bridge fencing-test")
-    nodes.whole(240)
+    nodes.wait_for_healthy_cluster(240)
     assert count_power_requests() == before + 2
 
 
 def test_failover_still_completes_with_a_slow_fence_device() -> None:
-    active = nodes.holder()
+    active = nodes.find_active_node()
     others = [name for name in nodes.ADDRESSES if name != active]
     (bmc.DIRECTORY / f"{active}.delay").write_text("3")
     nodes.on(active, "pkill -STOP -x corosync")
-    print(f"moved after {nodes.eventually(lambda: find_node_with_vip(others) is not None, 180, 'the failover'):.0f} s")
+    print(f"moved after {nodes.wait_until(lambda: find_node_with_vip(others) is not None, 180, 'the failover'):.0f} s")
     (bmc.DIRECTORY / f"{active}.delay").unlink()
-    nodes.whole(240)
+    nodes.wait_for_healthy_cluster(240)
 
 
 def test_failover_waits_for_manual_confirmation_if_a_node_and_its_fence_device_both_fail() -> None:
-    active = nodes.holder()
+    active = nodes.find_active_node()
     others = [name for name in nodes.ADDRESSES if name != active]
     (bmc.DIRECTORY / f"{active}.dead").touch()
     nodes.lab("cut", active)
-    nodes.eventually(lambda: "could not be fenced" in nodes.on(others[0], WATCH_STATE), 120, "the report")
+    nodes.wait_until(lambda: "could not be fenced" in nodes.on(others[0], WATCH_STATE), 120, "the report")
     assert f"stonith_admin --confirm {active}" in nodes.pyinfra("tasks/status.py").text
     assert find_node_with_vip(others) is None
     nodes.on(others[0], f"stonith_admin --confirm {active}")
-    nodes.eventually(lambda: find_node_with_vip(others) is not None, 120, "another node has the address")
+    nodes.wait_until(lambda: find_node_with_vip(others) is not None, 120, "another node has the address")
     (bmc.DIRECTORY / f"{active}.dead").unlink()
     nodes.lab("boot", active)
-    nodes.whole(240)
+    nodes.wait_for_healthy_cluster(240)
 
 
 def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() -> None:
@@ -162,8 +162,8 @@ def test_recover_powers_off_the_lost_nodes_and_adding_new_nodes_reenables_fencin
     (bmc.DIRECTORY / "nodoha2.dead").touch()  # or Pacemaker could reboot it before it loses quorum
     nodes.lab("isolate", "nodoha2")
     nodes.lab("cut", "nodoha3")
-    nodes.eventually(lambda: nodes.on("nodoha", "crm_node -q", check=False) == "0", 60, "the loss of quorum")
-    nodes.eventually(lambda: "non-Primary" in nodes.on("nodoha", 'mariadb -e "SHOW STATUS"'), 60, "Galera notices")
+    nodes.wait_until(lambda: nodes.on("nodoha", "crm_node -q", check=False) == "0", 60, "the loss of quorum")
+    nodes.wait_until(lambda: "non-Primary" in nodes.on("nodoha", 'mariadb -e "SHOW STATUS"'), 60, "Galera notices")
     (bmc.DIRECTORY / "nodoha2.dead").unlink()
     assert "nodoha3 could not be fenced. Make sure that it is off" in nodes.expect_refusal("tasks/recover.py", *CONFIRM)
     nodes.converge("tasks/recover.py", *CONFIRM, "--data", "off=nodoha3")

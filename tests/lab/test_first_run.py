@@ -8,7 +8,16 @@ from pathlib import Path
 import pytest
 
 from lab.patience import is_cpu_starved
-from tests.lab.nodes import DOCROOT, STEPS, converge, everywhere, expect_refusal, on, run_interactively, whole
+from tests.lab.nodes import (
+    DOCROOT,
+    STEPS,
+    converge,
+    everywhere,
+    expect_refusal,
+    on,
+    run_interactively,
+    wait_for_healthy_cluster,
+)
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
 from webha.machine.facts import POLICY_RC_FILE
@@ -34,7 +43,7 @@ def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
     else:
         output = run_interactively("deploy.py")
         assert "Galera: packages" in output.partition("Detected changes")[2].partition("Beginning operation run")[0]
-    whole()
+    wait_for_healthy_cluster()
     log = "".join(everywhere(PACEMAKER_LOG_COMMAND).values())
     assert "Calculated transition" in log
     assert "Configuration errors" not in log

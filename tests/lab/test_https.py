@@ -7,7 +7,18 @@ from pathlib import Path
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ROOT, VIP, Run, converge, everywhere, expect_refusal, lab, on, pyinfra, whole
+from tests.lab.nodes import (
+    ROOT,
+    VIP,
+    Run,
+    converge,
+    everywhere,
+    expect_refusal,
+    lab,
+    on,
+    pyinfra,
+    wait_for_healthy_cluster,
+)
 from webha.secrets import certificates
 from webha.secrets.keys import CA_CERTIFICATE_FILE, SECRETS_DIR, SITE_FILE
 
@@ -172,6 +183,6 @@ def test_deploy_refuses_https_if_another_site_or_program_uses_port_443(message: 
         assert "or set https to off" in output
     finally:
         on("nodoha3", repair_command)
-    whole()
+    wait_for_healthy_cluster()
     converge("tasks/apache.py")  # apply the files that the other nodes have already received
     assert converge("tasks/apache.py").converged

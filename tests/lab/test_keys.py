@@ -9,7 +9,7 @@ from shlex import quote
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, ROOT, converge, eventually, everywhere, on, pyinfra, whole
+from tests.lab.nodes import ADDRESSES, ROOT, converge, everywhere, on, pyinfra, wait_for_healthy_cluster, wait_until
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 SECRETS = ROOT / "secrets"
@@ -67,7 +67,7 @@ def record_command_lines() -> Iterator[dict[str, str]]:
     with ThreadPoolExecutor(len(ADDRESSES)) as pool:
         futures = {name: pool.submit(on, name, f"python3 -c {quote(_WATCH)}") for name in ADDRESSES}
         try:
-            eventually(lambda: all(everywhere("ls /run/webha-lab.watched 2>/dev/null || :").values()), 20, "all watch")
+            wait_until(lambda: all(everywhere("ls /run/webha-lab.watched 2>/dev/null || :").values()), 20, "all watch")
             everywhere(_DECOYS)
             yield recorded
         finally:
@@ -82,7 +82,7 @@ def test_corosync_key_is_rotated_on_all_nodes_without_a_failed_request() -> None
     assert len(set(after.values())) == 1
     assert not set(before.values()) & set(after.values())
     assert converge("tasks/cluster.py").converged
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_database_password_rotation_fails_no_request_and_leaks_to_no_log_or_command_line() -> None:
@@ -126,7 +126,7 @@ def test_galera_and_gluster_tls_can_be_turned_off_and_on_while_the_site_is_serve
         assert set(everywhere("ls /etc/mysql/webha-*.pem /etc/ssl/glusterfs.* 2>/dev/null || :").values()) == {""}
     for name in ADDRESSES:  # MariaDB must also start without keys
         on(name, "systemctl restart mariadb")
-        whole()
+        wait_for_healthy_cluster()
     with Client() as second_client:
         for task in ("tasks/galera.py", "tasks/gluster.py"):
             converge(task)
@@ -134,5 +134,5 @@ def test_galera_and_gluster_tls_can_be_turned_off_and_on_while_the_site_is_serve
     assert set(everywhere(READ_GALERA_TLS).values()) == {"1"}
     assert set(everywhere(READ_GLUSTER_TLS).values()) == {"option transport.socket.ssl-enabled on\non"}
     assert client.failed + second_client.failed <= (client.sent + second_client.sent) / 100
-    whole()
+    wait_for_healthy_cluster()
     assert pyinfra("tasks/status.py").code == 0

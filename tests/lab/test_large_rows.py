@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.faults.points import WITH
-from tests.lab.nodes import converge, everywhere, expect_refusal, on, whole
+from tests.faults.points import TARGET_OPTIONS
+from tests.lab.nodes import converge, everywhere, expect_refusal, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
@@ -47,19 +47,19 @@ def test_table_larger_than_galeras_transaction_limit_is_restored_completely(
     if old_dump_format:
         everywhere(INSTALL_DUMP_WRAPPER)
     before = everywhere(READ_CHECKSUMS)
-    point_id = parse_restore_point_id(converge("tasks/backup.py", *WITH))
-    converge("tasks/drill.py", *WITH)
+    point_id = parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS))
+    converge("tasks/drill.py", *TARGET_OPTIONS)
     on("nodoha", "mariadb drupal -e 'DROP TABLE large'")
-    converge("tasks/restore.py", *WITH, *CONFIRM, "--data", f"point={point_id}", "--data", selection)
+    converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point_id}", "--data", selection)
     assert everywhere(READ_CHECKSUMS) == before
     assert len(set(before.values())) == 1
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_restore_drill_reports_a_row_larger_than_galeras_transaction_limit() -> None:
     """A row cannot be split across transactions."""
     everywhere("mariadb -e 'SET GLOBAL wsrep_max_ws_size=2147483647'")
     on("nodoha", f"mariadb drupal -e 'INSERT INTO large SELECT 0, REPEAT(\"x\", {2 * LIMIT})'")
-    converge("tasks/backup.py", *WITH)
+    converge("tasks/backup.py", *TARGET_OPTIONS)
     everywhere(f"mariadb -e 'SET GLOBAL wsrep_max_ws_size={LIMIT}'")
-    assert "raise wsrep_max_ws_size" in expect_refusal("tasks/drill.py", *WITH)
+    assert "raise wsrep_max_ws_size" in expect_refusal("tasks/drill.py", *TARGET_OPTIONS)

@@ -22,7 +22,19 @@ from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
 from tests.faults.site import Site
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, converge, everywhere, holder, lab, on, pyinfra, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    ROOT,
+    VIP,
+    converge,
+    everywhere,
+    find_active_node,
+    lab,
+    on,
+    pyinfra,
+    wait_for_healthy_cluster,
+)
 from tests.lab.standin import project
 from tests.lab.test_replace import MAX_GAP_SECONDS, RATE, build_replace_arguments, destroy_node
 
@@ -98,7 +110,7 @@ def test_node_is_replaced_while_visitors_download_from_20000_uploaded_files(tmp_
     start_time = time.monotonic()
     converge("tasks/import_site.py", "--data", f"files={write_uploads_archive(tmp_path / 'files.tar', count, 20_000)}")
     print(f"{count} uploads were imported in {time.monotonic() - start_time:.0f} s")
-    name = next(name for name in reversed(ADDRESSES) if name != holder())
+    name = next(name for name in reversed(ADDRESSES) if name != find_active_node())
     visitor.connect_guest()
     site = Site(RATE)
     site.prepare()
@@ -107,7 +119,7 @@ def test_node_is_replaced_while_visitors_download_from_20000_uploaded_files(tmp_
         start_time = time.monotonic()
         converge(*build_replace_arguments(name))
         end_time = time.monotonic()
-    summary = measure.summary(requests, start_time, end_time)
+    summary = measure.summarize_requests(requests, start_time, end_time)
     durations = sorted(seconds for _, seconds in responses)
     failures = sum(code != "200" for code, _ in responses)
     print(f"{name}: replaced and healed in {end_time - start_time:.0f} s; pages and writes: {summary}")
@@ -115,7 +127,7 @@ def test_node_is_replaced_while_visitors_download_from_20000_uploaded_files(tmp_
         f"uploads: {len(responses)} read, {failures} in vain; "
         f"median {durations[len(durations) // 2]:.2f} s, longest {durations[-1]:.2f} s"
     )
-    whole()
+    wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
     assert int(on(name, "find /gluster -path '*/many/*' -name '*.jpg' -size +0 | wc -l")) == count
     assert summary["gap_s"] < scale_timeout(MAX_GAP_SECONDS)
@@ -163,6 +175,6 @@ def test_site_of_5_gb_and_100000_files_is_imported_with_bounded_memory(tmp_path:
     control_peak = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024
     print(f"the largest process on the control machine had {control_peak} MB")
     assert control_peak < 400
-    whole()
+    wait_for_healthy_cluster()
     assert int(on("nodoha2", f"find {DOCROOT}/sites/default/files/many -type f | wc -l", timeout=900)) == 100_000
     assert set(everywhere("mariadb -NBe 'SELECT COUNT(*) FROM drupal.large'").values()) == {"512000"}

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from lab.patience import scale_timeout
-from tests.lab.nodes import ADDRESSES, ROOT, Run, eventually, everywhere, on, start
+from tests.lab.nodes import ADDRESSES, ROOT, Run, everywhere, on, start, wait_until
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -58,7 +58,7 @@ def read_status(file: Path) -> tuple[dict[str, Any], str]:
 def start_locked_deploy() -> "subprocess.Popen[str]":
     """Start a deploy and wait until it holds the lock on every node."""
     run = start("deploy.py", "-y", "--json")
-    eventually(lambda: on("nodoha3", READ_LOCK) != "" or run.poll() is not None, 60, "a deploy holds the lock")
+    wait_until(lambda: on("nodoha3", READ_LOCK) != "" or run.poll() is not None, 60, "a deploy holds the lock")
     assert run.poll() is None, run.communicate()
     return run
 
@@ -149,7 +149,7 @@ except lock.LockedError as error:
 def test_only_one_node_program_gets_the_cluster_lock_and_a_deploy_is_refused_meanwhile(other_folder: Path) -> None:
     with ThreadPoolExecutor() as pool:
         futures = {name: pool.submit(on, name, PROGRAM) for name in ADDRESSES}
-        eventually(lambda: any(everywhere(READ_LOCK).values()), 30, "a program holds the lock")
+        wait_until(lambda: any(everywhere(READ_LOCK).values()), 30, "a program holds the lock")
         refused_run = run_from(other_folder, SHORT_TASK)
         outputs = [future.result() for future in futures.values()]
     assert refused_run.code == 1, refused_run.text

@@ -15,7 +15,7 @@ from lab.layout import HUB_NAMESPACE
 from lab.patience import scale_timeout
 from lab.saves import SECRETS_DIR
 from tests import manual
-from tests.lab.nodes import DOCROOT, everywhere, on, whole
+from tests.lab.nodes import DOCROOT, everywhere, on, wait_for_healthy_cluster
 from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
@@ -36,7 +36,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
     new_reader = manual.Reader(
         tmp_path_factory.mktemp("manual"), SHELL, access.build_environment, scale_timeout(BLOCK_TIMEOUT)
     )
-    manual.clones(new_reader)
+    manual.follow_readme(new_reader)
     SECRETS_DIR.mkdir(mode=0o700, exist_ok=True)
     (new_reader.folder / "secrets").symlink_to(SECRETS_DIR)  # the test cluster's secrets
     return new_reader
@@ -45,13 +45,13 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
 @pytest.mark.needs("bare")
 def test_readme_commands_turn_three_machines_into_a_healthy_cluster(reader: manual.Reader, machines: Machines) -> None:
     reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
-    whole()
+    wait_for_healthy_cluster()
     machines.state = CLUSTER
 
 
 @pytest.mark.needs("cluster")
 def test_commands_in_the_installation_guide_succeed(reader: manual.Reader) -> None:
-    manual.installs(reader)
+    manual.follow_install_page(reader)
 
 
 @pytest.mark.needs("cluster")
@@ -73,7 +73,7 @@ def test_troubleshooting_guide_commands_for_a_site_outage_succeed(reader: manual
 @pytest.mark.needs("cluster")
 def test_commands_in_the_guide_to_deploying_your_own_site_succeed(reader: manual.Reader) -> None:
     everywhere("htpasswd -bc /etc/apache2/staff ana secret")  # which the page's example of apache_rules names
-    manual.brings_a_site(reader, lambda: on("nodoha", f"mv {DOCROOT}/sites/default/settings.php /root/"))
+    manual.follow_sites_page(reader, lambda: on("nodoha", f"mv {DOCROOT}/sites/default/settings.php /root/"))
 
 
 def test_readme_commands_for_the_single_machine_demo_succeed(tmp_path: Path, machines: Machines) -> None:

@@ -6,8 +6,8 @@ from functools import partial
 
 import pytest
 
-from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, lab, on
-from tests.lab.prometheus import ON, PORTS, UNITS
+from tests.lab.nodes import ADDRESSES, converge, everywhere, lab, on, wait_until
+from tests.lab.prometheus import METRICS_OPTIONS, PORTS, UNITS
 from webha.ground.package_data import MONITORING_DIR
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
@@ -34,13 +34,13 @@ def list_required_metrics() -> set[str]:
 
 def test_exporters_answer_only_allowed_sources_and_provide_the_metrics_that_alerts_use() -> None:
     for task in ("firewall", "metrics"):
-        converge(f"tasks/{task}.py", *ON)
+        converge(f"tasks/{task}.py", *METRICS_OPTIONS)
     try:
-        assert converge("tasks/metrics.py", *ON).converged
-        eventually(lambda: "webha_ready 1" in scrape_exporters(ADDRESSES["nodoha"]), 60, "the node's state is a metric")
+        assert converge("tasks/metrics.py", *METRICS_OPTIONS).converged
+        wait_until(lambda: "webha_ready 1" in scrape_exporters(ADDRESSES["nodoha"]), 60, "the node's state is a metric")
         for name, address in ADDRESSES.items():
             # After a boot, the first check of the certificate fails because Apache is not running yet.
-            eventually(partial(has_metric, address, "webha_certificate_"), 90, f"{name} reports its certificate")
+            wait_until(partial(has_metric, address, "webha_certificate_"), 90, f"{name} reports its certificate")
             metrics = set(re.findall(r"^(\w+)", scrape_exporters(address), re.MULTILINE))
             assert list_required_metrics() - metrics - OPTIONAL_METRICS == set(), name
         assert "refused" in on("nodoha2", f"curl -sv -m 5 http://{ADDRESSES['nodoha']}:9100/ 2>&1", check=False).lower()
@@ -54,7 +54,7 @@ def test_exporters_answer_only_allowed_sources_and_provide_the_metrics_that_aler
 
 
 def test_administrator_can_enable_the_node_exporters_systemd_collector() -> None:
-    converge("tasks/metrics.py", *ON)
+    converge("tasks/metrics.py", *METRICS_OPTIONS)
     restart = (
         "sed -i 's/^ARGS=.*/ARGS=\"{}\"/' /etc/default/prometheus-node-exporter; "
         "systemctl restart prometheus-node-exporter"

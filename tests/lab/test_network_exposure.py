@@ -8,8 +8,8 @@ import pytest
 
 from lab.patience import scale_timeout
 from lab.visitor import STRANGER
-from tests.attack.stranger import ADDRESS, present, scanned
-from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, expect_refusal, on, pyinfra
+from tests.attack.stranger import ADDRESS, connect_intruder, scan_ports
+from tests.lab.nodes import ADDRESSES, VIP, converge, everywhere, expect_refusal, on, pyinfra, wait_until
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.usefixtures("stranger")]
 NODE = ADDRESSES["nodoha2"]
@@ -40,7 +40,7 @@ print("ended")
 
 @pytest.fixture(scope="module")
 def stranger() -> Iterator[None]:
-    with present():
+    with connect_intruder():
         yield
 
 
@@ -62,7 +62,7 @@ def fetch_status(url: str) -> str:
 @pytest.mark.core
 def test_port_scan_finds_only_ssh_on_a_node_and_ssh_http_and_https_on_the_virtual_ip() -> None:
     """test_attack.py scans all 65535 ports."""
-    assert scanned(NODE, VIP, last=5000) == {NODE: {22}, VIP: {22, 80, 443}}
+    assert scan_ports(NODE, VIP, last=5000) == {NODE: {22}, VIP: {22, 80, 443}}
     assert [fetch_status(f"{scheme}://{address}/") for address in (VIP, NODE) for scheme in ("http", "https")] == [
         "200",
         "200",
@@ -83,8 +83,8 @@ def test_ipv6_link_local_port_scan_of_a_node_finds_only_ssh() -> None:
         "eth0",
         "-tentative",
     )  # ip-address(8): duplicate address detection has finished
-    eventually(lambda: "fe80::" in run_as_stranger(*show_addresses), 10, "the stranger has an IPv6 address")
-    assert scanned(f"{link}%eth0") == {f"{link}%eth0": {22}}
+    wait_until(lambda: "fe80::" in run_as_stranger(*show_addresses), 10, "the stranger has an IPv6 address")
+    assert scan_ports(f"{link}%eth0") == {f"{link}%eth0": {22}}
 
 
 def test_corosync_port_refuses_packets_from_outside_the_cluster() -> None:
@@ -137,7 +137,7 @@ class TestFirewallSettings:
         converge("tasks/firewall.py", *options)
         try:
             assert converge("tasks/firewall.py", *options).converged
-            assert scanned(NODE) == {NODE: {22, 80, 443, 3306, 24007}}
+            assert scan_ports(NODE) == {NODE: {22, 80, 443, 3306, 24007}}
         finally:
             converge("tasks/firewall.py")
         assert converge("tasks/firewall.py").converged
@@ -158,7 +158,7 @@ class TestFirewallSettings:
         opened = converge("tasks/firewall.py", "--data", "firewall=False")
         assert "everybody on the nodes' network reaches" in opened.text
         try:
-            assert {80, 3306, 4567, 24007} < scanned(NODE)[NODE]
+            assert {80, 3306, 4567, 24007} < scan_ports(NODE)[NODE]
             assert converge("tasks/firewall.py", "--data", "firewall=False").converged
             assert pyinfra("tasks/status.py", "--data", "firewall=False").code == 0
             connection = subprocess.Popen(
@@ -172,7 +172,7 @@ class TestFirewallSettings:
             closed = converge("tasks/firewall.py")
         assert connection.communicate(timeout=scale_timeout(20))[0].strip() == "ended"
         assert f"closed connections that the new rules forbid: {ADDRESS} at 24007" in closed.text
-        assert scanned(NODE) == {NODE: {22}}
+        assert scan_ports(NODE) == {NODE: {22}}
 
 
 @pytest.mark.any_release

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.faults.points import WITH
+from tests.faults.points import TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target
 from tests.lab.test_site import assert_serves_version, build_release_options, read_running_release, read_schema_version
@@ -16,7 +16,7 @@ _backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_tar
 
 
 def test_backup_refuses_to_skip_a_node_that_is_still_a_corosync_member() -> None:
-    message = nodes.expect_refusal("tasks/backup.py", *WITH, "--limit", "nodoha2", "--limit", "nodoha3")
+    message = nodes.expect_refusal("tasks/backup.py", *TARGET_OPTIONS, "--limit", "nodoha2", "--limit", "nodoha3")
     assert "this run does not reach nodoha, but it is running (nodoha2 sees it in Corosync" in message
 
 
@@ -27,17 +27,17 @@ def test_backup_file_restore_and_rollback_work_with_one_node_down_and_it_catches
     nodes.lab("cut", "nodoha")
     try:
         is_lost = "gluster pool list | grep -c Disconnected || :"
-        nodes.eventually(lambda: {nodes.on(name, is_lost) for name in ("nodoha2", "nodoha3")} == {"1"}, 90, "noticed")
-        nodes.eventually(lambda: "<title>" in nodes.page(), 60, "the page")
-        backup = nodes.converge("tasks/backup.py", *WITH)
+        nodes.wait_until(lambda: {nodes.on(name, is_lost) for name in ("nodoha2", "nodoha3")} == {"1"}, 90, "noticed")
+        nodes.wait_until(lambda: "<title>" in nodes.page(), 60, "the page")
+        backup = nodes.converge("tasks/backup.py", *TARGET_OPTIONS)
         assert "This run left out nodoha" in backup.text
         nodes.on("nodoha2", f"echo after > {nodes.DOCROOT}/{UPLOAD}")
         selection = ("--data", f"point={parse_restore_point_id(backup)}", "--data", f"path={UPLOAD}")
-        nodes.converge("tasks/restore.py", *WITH, *CONFIRM, *selection)
-        nodes.converge("tasks/rollback.py", *WITH)
-        assert "A run needs every node" in nodes.expect_refusal("tasks/restore.py", *WITH, *CONFIRM)
+        nodes.converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *selection)
+        nodes.converge("tasks/rollback.py", *TARGET_OPTIONS)
+        assert "A run needs every node" in nodes.expect_refusal("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM)
     finally:
         nodes.lab("boot", "nodoha")
-    nodes.whole(240)
+    nodes.wait_for_healthy_cluster(240)
     assert set(nodes.everywhere(f"cat {nodes.DOCROOT}/{UPLOAD}").values()) == {"before"}
     assert_serves_version(version)

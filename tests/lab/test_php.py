@@ -6,7 +6,17 @@ from shlex import quote
 
 import pytest
 
-from tests.lab.nodes import ADDRESSES, VIP, converge, eventually, everywhere, on, page, pyinfra, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    VIP,
+    converge,
+    everywhere,
+    on,
+    page,
+    pyinfra,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 
 pytestmark = pytest.mark.needs("deployed")
 SOURCE = "<?php"
@@ -20,7 +30,7 @@ def list_nodes_with_vip() -> list[str]:
 @pytest.fixture
 def node_without_php() -> str:
     """The previously active node, with PHP-FPM stopped."""
-    whole()
+    wait_for_healthy_cluster()
     (name,) = list_nodes_with_vip()
     on(name, "systemctl stop 'php*-fpm.service'")
     return name
@@ -30,7 +40,7 @@ def node_without_php() -> str:
 def test_stopped_php_fpm_moves_the_virtual_ip_shows_in_status_and_is_restarted_by_a_deploy(
     node_without_php: str, tmp_path: Path
 ) -> None:
-    eventually(
+    wait_until(
         lambda: list_nodes_with_vip() not in ([], [node_without_php]), 60, f"the address leaves {node_without_php}"
     )
     assert SOURCE not in page()
@@ -43,7 +53,7 @@ def test_stopped_php_fpm_moves_the_virtual_ip_shows_in_status_and_is_restarted_b
     changed = converge("tasks/apache.py").changed
     assert changed["Apache: PHP-FPM runs"] == [node_without_php]
     ready = "attrd_updater -Q -n webha-ready -N $(hostname)"
-    eventually(lambda: 'value="1000"' in on(node_without_php, ready), 60, f"{node_without_php} is ready")
+    wait_until(lambda: 'value="1000"' in on(node_without_php, ready), 60, f"{node_without_php} is ready")
     assert converge("tasks/apache.py").converged
 
 
@@ -86,7 +96,7 @@ def test_mail_from_php_fpm_and_php_cli_is_sent_through_the_configured_relay() ->
                 f'"From {kind}") ? 0 : 1);\''
             )
             on("nodoha", send_mail, timeout=60)
-            eventually(
+            wait_until(
                 lambda: on("nodoha", "test -s /run/mail.seen && echo there || :") == "there", 10, "the relay has it"
             )
             mail = on("nodoha", "cat /run/mail.seen")

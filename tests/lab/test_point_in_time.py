@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import WITH
-from tests.faults.saving import saving
-from tests.lab.nodes import converge, everywhere, expect_refusal, on, whole
+from tests.faults.points import TARGET_OPTIONS
+from tests.faults.saving import run_saving_client
+from tests.lab.nodes import converge, everywhere, expect_refusal, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import (
     BINLOG_OPTIONS,
     CONFIRM,
@@ -33,7 +33,7 @@ def binlog_options() -> Iterator[tuple[str, ...]]:
     on("nodoha", f"{DRUPAL_SQL} 'DROP EVENT IF EXISTS yearly; DROP TABLE IF EXISTS dropped, words, large'")
     if on("nodoha", "mariadb -N -B -e 'SELECT @@log_bin'") != "0":
         converge("tasks/galera.py")
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_point_in_time_restore_recovers_a_table_as_it_was_just_before_the_drop(binlog_options: tuple[str, ...]) -> None:
@@ -44,7 +44,7 @@ def test_point_in_time_restore_recovers_a_table_as_it_was_just_before_the_drop(b
     )
     converge("tasks/backup.py", *binlog_options)
     client: dict[str, Any] = {}
-    with saving(client):
+    with run_saving_client(client):
         on("nodoha3", f"{DRUPAL_SQL} 'INSERT INTO dropped VALUES (3)'")
         on(
             "nodoha3", f"{DRUPAL_SQL} 'CREATE TABLE dropped (a INT PRIMARY KEY)'", check=False
@@ -108,7 +108,7 @@ def test_point_in_time_restore_is_refused_if_the_binary_logs_cannot_be_replayed(
     node = re.search(r"made on (\w+) in", backup.text)
     assert node is not None
     on(node[1], "systemctl stop mariadb; rm -rf /var/lib/mysql/*; systemctl start mariadb", timeout=300)
-    whole()
+    wait_for_healthy_cluster()
     options = (*binlog_options, *CONFIRM, "--data", "table=dropped", "--data")
     now = on("nodoha", "sleep 1; date '+%F %T'; sleep 1")
     output = expect_refusal(
@@ -131,12 +131,12 @@ def test_turning_binary_logging_off_leaves_no_log_files_or_failed_units(binlog_o
     """A timer that fires in between must not leave a failed unit either."""
     on("nodoha", "systemctl start webha-logs.service")
     assert binlog_options
-    converge("tasks/galera.py", *WITH)
+    converge("tasks/galera.py", *TARGET_OPTIONS)
     on("nodoha2", "systemctl start webha-logs.service", check=False)
-    converge("tasks/backups.py", *WITH)
+    converge("tasks/backups.py", *TARGET_OPTIONS)
     list_leftovers = (
         "ls -d /var/lib/mysql/webha-bin.* /var/lib/webha/backup/logs 2>/dev/null; systemctl --failed --no-legend"
     )
     assert set(everywhere(list_leftovers).values()) == {""}
-    rerun = converge("tasks/backups.py", *WITH)
+    rerun = converge("tasks/backups.py", *TARGET_OPTIONS)
     assert rerun.converged, rerun.changed

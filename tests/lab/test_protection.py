@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, everywhere, holder, on, pyinfra
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, everywhere, find_active_node, on, pyinfra
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -100,7 +100,7 @@ class TestProtection:
 
 
 def test_manually_added_virtual_host_that_sorts_first_does_not_become_the_default_site() -> None:
-    active = holder()
+    active = find_active_node()
     site = (
         "<VirtualHost *:80>\\nServerName intranet.example\\nDocumentRoot /srv/intranet\\n<Directory "
         "/srv/intranet>\\nRequire all granted\\n</Directory>\\n</VirtualHost>\\n"
@@ -115,7 +115,7 @@ def test_manually_added_virtual_host_that_sorts_first_does_not_become_the_defaul
 
 
 def test_systemctl_restart_or_stop_of_apache_and_logrotate_fail_no_request() -> None:
-    active = holder()
+    active = find_active_node()
     with Client() as client:
         for action in ("restart apache2", "reload apache2", "stop apache2", "start apache2", "try-restart apache2"):
             on(active, f"systemctl {action}")
@@ -165,7 +165,7 @@ def test_x_content_type_options_header_is_sent_exactly_once() -> None:
 
 
 def test_drupal_cron_runs_with_the_configured_server_name() -> None:
-    node = holder()
+    node = find_active_node()
     assert "//www.gonzalonazareno.com/'" in on(node, "cat /usr/local/lib/webha/drupal-cron.php")
     on(node, "systemctl start webha-cron.service")
     assert on(node, "systemctl is-failed webha-cron.service || :") != "failed"

@@ -47,7 +47,7 @@ def measure_gaps(event: str, since: float) -> None:
         )
         return len(gaps) == len(HOSTS)
 
-    nodes.eventually(are_all_back, 90, f"the site is served after {event}", 0.1)
+    nodes.wait_until(are_all_back, 90, f"the site is served after {event}", 0.1)
     print(event, gaps)
 
 
@@ -69,7 +69,7 @@ def test_public_ipv4_and_ipv6_addresses_serve_the_site_and_a_second_deploy_chang
 
 
 def test_only_web_and_ssh_ports_are_reachable_from_the_public_network() -> None:
-    listening = set(nodes.on(nodes.holder(), "ss -Hltn | awk '{ sub(/.*:/, \"\", $4); print $4 }'").split())
+    listening = set(nodes.on(nodes.find_active_node(), "ss -Hltn | awk '{ sub(/.*:/, \"\", $4); print $4 }'").split())
     assert {"4567", "24007", "8082"} <= listening
     assert list_open_ports(PUBLIC_VIP, listening) == list_open_ports(PUBLIC_VIP6, listening) == {22, 80, 443}
     assert list_open_ports(FIRST_NODE_PUBLIC_ADDRESS, listening) == {22}
@@ -92,11 +92,11 @@ def test_packet_from_the_public_network_with_a_spoofed_node_address_is_dropped()
 
 
 def test_active_node_releases_the_virtual_ips_when_its_public_link_goes_down() -> None:
-    active, pulled_at = nodes.holder(), time.monotonic()
+    active, pulled_at = nodes.find_active_node(), time.monotonic()
     set_public_cable(active, "down")
     try:
         measure_gaps("public cable pulled", pulled_at)
-        assert nodes.holder() != active
+        assert nodes.find_active_node() != active
         assert PUBLIC_VIP6 not in nodes.on(active, "ip -6 address; ip -6 rule")
         status = nodes.pyinfra("tasks/status.py")
         assert status.code == 1
@@ -106,12 +106,12 @@ def test_active_node_releases_the_virtual_ips_when_its_public_link_goes_down() -
 
 
 def test_power_cut_of_the_active_node_moves_the_ipv4_and_ipv6_virtual_ips() -> None:
-    nodes.whole()
-    active, cut_at = nodes.holder(), time.monotonic()
+    nodes.wait_for_healthy_cluster()
+    active, cut_at = nodes.find_active_node(), time.monotonic()
     nodes.lab("cut", active)
     measure_gaps("power cut", cut_at)
     nodes.lab("boot", active)
-    nodes.whole()
+    nodes.wait_for_healthy_cluster()
     assert all(map(is_served, HOSTS))
 
 
@@ -131,5 +131,5 @@ def test_unreachable_virtual_ip_gateway_is_refused_and_the_site_stays_up() -> No
 
 def test_ipv6_virtual_ip_is_removed_when_its_setting_is_unset() -> None:
     nodes.converge("tasks/vip.py", "--data", "vip6=null", "--data", "vip6_gateway=null")
-    nodes.eventually(lambda: PUBLIC_VIP6 not in str(nodes.everywhere("ip -6 address; ip -6 rule")), 30, "it is gone")
+    nodes.wait_until(lambda: PUBLIC_VIP6 not in str(nodes.everywhere("ip -6 address; ip -6 rule")), 30, "it is gone")
     assert is_served(PUBLIC_VIP)

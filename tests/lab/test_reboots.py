@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from tests.lab.nodes import DOCROOT, VIP, converge, eventually, everywhere, lab, on, page, whole
+from tests.lab.nodes import DOCROOT, VIP, converge, everywhere, lab, on, page, wait_for_healthy_cluster, wait_until
 
 SHOW_VIP = f"ip -4 -o address show to {VIP}/32"
 
@@ -15,11 +15,11 @@ class TestReboot:
         "name", ["nodoha", *(pytest.param(node, marks=pytest.mark.long) for node in ("nodoha2", "nodoha3"))]
     )
     def test_rebooted_node_rejoins_the_cluster_automatically_with_its_firewall(self, name: str) -> None:
-        whole()
+        wait_for_healthy_cluster()
         boot_id = on(name, "cat /proc/sys/kernel/random/boot_id")
         lab("ssh", name, "systemctl reboot", check=False)
         time.sleep(3)
-        seconds = whole()
+        seconds = wait_for_healthy_cluster()
         assert on(name, "cat /proc/sys/kernel/random/boot_id") != boot_id
         assert "table inet webha" in on(name, "nft list tables")
         print(f"{name}: whole {seconds:.0f} s after its reboot")
@@ -30,27 +30,27 @@ class TestReboot:
         time.sleep(12)
         assert on("nodoha3", f"findmnt -n -o FSTYPE --mountpoint {DOCROOT} || true") == ""
         on("nodoha3", "systemctl start glusterd")
-        whole(60)
+        wait_for_healthy_cluster(60)
 
     @pytest.mark.any_release
     def test_killed_gluster_mount_client_is_restarted_automatically(self) -> None:
         on("nodoha3", "pkill -KILL -f 'glusterfs.*fs_ha.*drupal'")
         time.sleep(1)
-        whole(60)
+        wait_for_healthy_cluster(60)
 
     @pytest.mark.long
     def test_crashed_mariadb_that_cannot_reach_its_galera_peers_is_restarted_after_a_minute(self) -> None:
-        whole()
+        wait_for_healthy_cluster()
         since = on("nodoha3", "date +%s")
         rules = "type filter hook output priority -10; tcp dport 4567 drop; tcp sport 4567 drop;"
         on("nodoha3", f"echo 'table inet no_galera {{ chain output {{ {rules} }}; }}' | nft -f -")
         try:
             on("nodoha3", "pkill -KILL -x mariadbd")
             journal = f"journalctl -u webha-galera-keeper --since @{since}"
-            eventually(lambda: "a minute without a connection" in on("nodoha3", journal), 120, "the keeper's restart")
+            wait_until(lambda: "a minute without a connection" in on("nodoha3", journal), 120, "the keeper's restart")
         finally:
             on("nodoha3", "nft delete table inet no_galera")
-        whole(180)
+        wait_for_healthy_cluster(180)
 
 
 @pytest.mark.needs("deployed")
@@ -60,7 +60,7 @@ class TestOneLayer:
         """Corosync is first killed on the active node, so that Pacemaker stops a resource that it did not start."""
         active = next(name for name, output in everywhere(SHOW_VIP).items() if output)
         on(active, "pkill -KILL -x corosync")
-        whole(60)
+        wait_for_healthy_cluster(60)
         assert "<title>" in page()
         converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip")
         assert "HA_VIP" not in on("nodoha", "crm configure show")
@@ -68,4 +68,4 @@ class TestOneLayer:
         assert set(everywhere(SHOW_VIP).values()) == {""}
         assert converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip").converged
         converge("tasks/vip.py")
-        whole(30)
+        wait_for_healthy_cluster(30)

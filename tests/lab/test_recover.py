@@ -10,13 +10,13 @@ from lab import visitor
 from lab.layout import SPARES
 from tests.faults import measure
 from tests.faults.audit import FOLDER, audit
-from tests.faults.points import TARGET, WITH
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
-RECOVER = ("tasks/recover.py", *WITH)
+RECOVER = ("tasks/recover.py", *TARGET_OPTIONS)
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def destroy_all_but_one(survivor: str) -> tuple[str, ...]:
     for name in lost:
         nodes.lab("cut", name)
     query = "SHOW STATUS LIKE 'wsrep_cluster_status'"
-    nodes.eventually(lambda: "non-Primary" in nodes.on(survivor, f'mariadb -e "{query}"'), 60, "the loss is noticed")
+    nodes.wait_until(lambda: "non-Primary" in nodes.on(survivor, f'mariadb -e "{query}"'), 60, "the loss is noticed")
     return (*CONFIRM, "--data", f"off={','.join(lost)}")
 
 
@@ -48,7 +48,7 @@ def find_missing_writes(name: str, site: Site) -> set[int]:
 
 def wait_until_serving(name: str) -> float:
     check = f"ip -o address show to {nodes.VIP}/32 | grep -q . && curl -s -m 5 http://127.0.0.1:8081/"
-    return nodes.eventually(lambda: nodes.on(name, check, check=False) == "ready", 180, f"{name} serves")
+    return nodes.wait_until(lambda: nodes.on(name, check, check=False) == "ready", 180, f"{name} serves")
 
 
 def read_status_screen(*options: str) -> list[str]:
@@ -83,11 +83,11 @@ def test_single_node_recovery_is_refused_while_other_nodes_are_running() -> None
 
 def test_recovery_after_losing_two_nodes_serves_the_site_with_every_acknowledged_write(site: Site) -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
-    nodes.converge("tasks/backups.py", *WITH)
-    if nodes.holder() == "nodoha3":  # the survivor must not be the node that made the writes
+    nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
+    if nodes.find_active_node() == "nodoha3":  # the survivor must not be the node that made the writes
         nodes.on("nodoha3", "crm_standby -v on && crm_resource --wait && crm_standby -v off")
-        nodes.whole()
-    assert nodes.holder() != "nodoha3"
+        nodes.wait_for_healthy_cluster()
+    assert nodes.find_active_node() != "nodoha3"
     with site.client() as requests:
         confirmation = destroy_all_but_one("nodoha3")
         report = nodes.expect_refusal(*RECOVER, *CONFIRM)
@@ -130,7 +130,7 @@ def test_lost_nodes_cannot_rejoin_after_a_single_node_recovery(site: Site) -> No
     assert nodes.on("nodoha3", "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"").split()[1] == "1"
     assert nodes.on("nodoha3", "gluster pool list | grep -c Disconnected") == "2"
     assert find_missing_writes("nodoha3", site) == set()
-    assert "nothing was changed" in nodes.expect_refusal("tasks/nodes.py", *WITH)
+    assert "nothing was changed" in nodes.expect_refusal("tasks/nodes.py", *TARGET_OPTIONS)
 
 
 def test_surviving_node_serves_after_a_power_cut_while_replacement_nodes_are_being_added(site: Site) -> None:
@@ -173,14 +173,16 @@ def test_adding_new_nodes_after_a_recovery_restores_the_three_node_quorum(site: 
         start_time = time.monotonic()
         nodes.converge("tasks/nodes.py", "--data", "takeover=True")
         end_time = time.monotonic()
-    print(f"three nodes after {end_time - start_time:.0f} s: {measure.summary(requests, start_time, end_time)}")
-    nodes.whole()
+    print(
+        f"three nodes after {end_time - start_time:.0f} s: {measure.summarize_requests(requests, start_time, end_time)}"
+    )
+    nodes.wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
     assert nodes.on("nodoha3", "find /etc /var/lib/webha -xdev -name '*recovered*'") == ""
     assert "Expected votes: 3" in " ".join(nodes.on("nodoha3", "corosync-quorumtool -s").split())
     assert nodes.converge("deploy.py").converged
     leftovers = "find /etc /var/lib/webha -xdev -name gluster-unfilled -o -name webha-only-copy.conf"
-    nodes.eventually(lambda: not any(nodes.everywhere(leftovers).values()), 60, "the new bricks count as filled")
+    nodes.wait_until(lambda: not any(nodes.everywhere(leftovers).values()), 60, "the new bricks count as filled")
 
 
 def test_killed_recovery_run_is_finished_by_the_next_run_without_losing_writes(site: Site) -> None:
@@ -202,7 +204,9 @@ def test_nodes_with_new_names_can_join_after_a_single_node_recovery(site: Site) 
         start_time = time.monotonic()
         nodes.converge("tasks/nodes.py", **inventory)
         end_time = time.monotonic()
-    print(f"three nodes after {end_time - start_time:.0f} s: {measure.summary(requests, start_time, end_time)}")
+    print(
+        f"three nodes after {end_time - start_time:.0f} s: {measure.summarize_requests(requests, start_time, end_time)}"
+    )
     status = nodes.pyinfra("tasks/status.py", **inventory)
     assert status.code == 0, status.text
     assert find_missing_writes(SPARES[0].name, site) == set()

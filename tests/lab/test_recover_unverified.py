@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.faults.points import TARGET, WITH
+from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.test_recover import RECOVER, destroy_all_but_one, read_status_screen
@@ -25,22 +25,22 @@ def count_uploads() -> int:
 
 def test_recovery_on_an_out_of_date_node_warns_of_missing_files_and_a_backup_restores_them() -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
-    nodes.converge("tasks/backups.py", *WITH)
+    nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
     nodes.lab("cut", "nodoha3")
     folder = f"{nodes.DOCROOT}/{UPLOADS}"
     nodes.on("nodoha", f"mkdir {folder}; cd {folder}; for i in $(seq {UPLOAD_COUNT}); do echo $i > $i.txt; done")
-    screen = read_status_screen(*WITH)
+    screen = read_status_screen(*TARGET_OPTIONS)
     assert screen[0].split(maxsplit=1) == ["cause", "nodoha3 does not answer"]
     assert "tasks/replace.py --data node=nodoha3" in screen[1]
     assert not [line for line in screen[2:] if "- " in line and "nodoha3" in line]
-    nodes.converge("tasks/backup.py", *WITH)
+    nodes.converge("tasks/backup.py", *TARGET_OPTIONS)
     for name in ("nodoha", "nodoha2"):
         nodes.on(name, "pkill -STOP -f '^/usr/sbin/glusterfs .*glustershd'")  # stands for a long heal
     nodes.lab("boot", "nodoha3")
     is_written_to = "find /gluster/.webha-ready.nodoha2 -newer /proc/1"
-    nodes.eventually(lambda: bool(nodes.on("nodoha3", is_written_to)), 120, "nodoha3 receives writes again")
+    nodes.wait_until(lambda: bool(nodes.on("nodoha3", is_written_to)), 120, "nodoha3 receives writes again")
     query = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_local_state_comment'\""
-    nodes.eventually(lambda: "Synced" in nodes.on("nodoha3", query, check=False), 120, "its database is in sync")
+    nodes.wait_until(lambda: "Synced" in nodes.on("nodoha3", query, check=False), 120, "its database is in sync")
     confirmation = destroy_all_but_one("nodoha3")
     (complete_point,) = list_restore_points()
     nodes.on("nodoha3", "truncate -c -s 0 /gluster/.webha-backup/state.json")  # as a heal that has only begun leaves it
@@ -49,13 +49,19 @@ def test_recovery_on_an_out_of_date_node_warns_of_missing_files_and_a_backup_res
     print(refusal[-1400:])
     assert re.search(r"UNVERIFIED: it was still catching up, and lacks at least 15\d\d files", refusal)
     assert "--data accept_missing_files=True" in refusal
-    assert "not a majority" in nodes.expect_refusal("tasks/backup.py", *WITH)
+    assert "not a majority" in nodes.expect_refusal("tasks/backup.py", *TARGET_OPTIONS)
     assert nodes.on("nodoha3", f"ip -o address show to {nodes.VIP}/32") == ""
 
     nodes.converge(*RECOVER, *confirmation, "--data", "accept_missing_files=True")
     assert count_uploads() < UPLOAD_COUNT
     assert ["unverified" in point["tags"] for point in list_restore_points()] == [False, True]
     nodes.converge(
-        "tasks/restore.py", *WITH, *CONFIRM, "--data", f"path={UPLOADS}", "--data", f"point={complete_point['id']}"
+        "tasks/restore.py",
+        *TARGET_OPTIONS,
+        *CONFIRM,
+        "--data",
+        f"path={UPLOADS}",
+        "--data",
+        f"point={complete_point['id']}",
     )
     assert count_uploads() == UPLOAD_COUNT

@@ -2,7 +2,17 @@
 
 import pytest
 
-from tests.lab.nodes import ADDRESSES, converge, eventually, everywhere, expect_refusal, holder, on, pyinfra, unhealthy
+from tests.lab.nodes import (
+    ADDRESSES,
+    converge,
+    everywhere,
+    expect_refusal,
+    find_active_node,
+    find_health_problem,
+    on,
+    pyinfra,
+    wait_until,
+)
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -24,12 +34,12 @@ def test_a_configuration_that_mariadb_rejects_is_not_installed(data: str, messag
     assert "MariaDB refuses this configuration, nothing was changed" in output
     assert message in output
     assert everywhere(READ_MARIADB_STATE) == before
-    assert unhealthy() == ""
+    assert find_health_problem() == ""
 
 
 @pytest.mark.long
 def test_mariadb_root_password_causes_no_failover_and_is_reported_by_status_and_deploy() -> None:
-    active = holder()
+    active = find_active_node()
     for name in ADDRESSES:
         on(name, "mariadb -e \"ALTER USER root@localhost IDENTIFIED BY 'x'\"", check=False)
     try:
@@ -41,9 +51,9 @@ def test_mariadb_root_password_causes_no_failover_and_is_reported_by_status_and_
         output = expect_refusal("tasks/galera.py")
         assert "root cannot log in to MariaDB through the socket on" in output
         assert on(active, "sleep 15; attrd_updater -n webha-ready -Q -N $(uname -n) | grep -c 'value=.1000'") == "1"
-        assert holder() == active
+        assert find_active_node() == active
     finally:
         for name in ADDRESSES:
             on(name, "mariadb -px -e 'ALTER USER root@localhost IDENTIFIED VIA unix_socket'", check=False)
-    eventually(lambda: pyinfra("tasks/status.py").code == 0, 60, "healthy again")
+    wait_until(lambda: pyinfra("tasks/status.py").code == 0, 60, "healthy again")
     assert converge("tasks/galera.py").converged

@@ -16,14 +16,14 @@ from tests.lab.nodes import (
     Run,
     boot_packaged_nodes,
     converge,
-    eventually,
     everywhere,
     lab,
     on,
     page,
     pyinfra,
     start,
-    whole,
+    wait_for_healthy_cluster,
+    wait_until,
 )
 from tests.lab.restorepoints import (
     CONFIRM,
@@ -56,7 +56,7 @@ def debian_12_cluster(archive: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
-    whole()
+    wait_for_healthy_cluster()
     converge("tasks/upgrade.py")
 
 
@@ -75,14 +75,14 @@ def assert_upgrade_is_complete(*data: str) -> None:
     converge("deploy.py", *data)
     second_deploy = pyinfra("deploy.py", "-y", *data)
     assert second_deploy.converged, second_deploy.changed
-    whole()
+    wait_for_healthy_cluster()
 
 
 @pytest.mark.usefixtures("debian_12_cluster")
 def test_cluster_is_upgraded_from_debian_12_to_13_while_serving_the_site() -> None:
     with under_client_load(0.01):  # writes stall while a node catches up after a long absence
         run = run_upgrade()
-        whole(30)
+        wait_for_healthy_cluster(30)
     print(run.text)
     assert_upgrade_is_complete()
 
@@ -125,9 +125,9 @@ def test_mixed_debian_12_and_13_cluster_survives_a_power_cut_of_either_kind_of_n
                 time.sleep(20)
                 lab("boot", victim)
                 if len(old_nodes) > 1 or victim == upgraded_node:
-                    whole(300)
+                    wait_for_healthy_cluster(300)
                 else:  # Pacemaker readmits the last old node only after its upgrade
-                    eventually(
+                    wait_until(
                         lambda upgraded_node=upgraded_node: on(upgraded_node, READ_GALERA_SIZE) == "3",
                         300,
                         "its database is back",
@@ -146,7 +146,7 @@ def upgrade_one_node(old_nodes: list[str]) -> str:
     output = "".join(run.communicate(timeout=UPGRADE_TIMEOUT))
     assert run.returncode != 0, output[-6000:]
     everywhere(f"rm -f {BROKEN_PROXY_FILE}")
-    whole(30)
+    wait_for_healthy_cluster(30)
     assert {name for name, version in everywhere(READ_DEBIAN_VERSION).items() if version == "12"} == {*remaining}
     return upgraded_node
 
@@ -161,7 +161,7 @@ def wait_for_upgrading_node(names: list[str]) -> str:
         upgrading.extend(name for name, count in counts.items() if count.isdigit() and int(count) > before[name] + 40)
         return bool(upgrading)
 
-    eventually(is_any_upgrading, UPGRADE_TIMEOUT, "a node is upgraded", 2)
+    wait_until(is_any_upgrading, UPGRADE_TIMEOUT, "a node is upgraded", 2)
     return upgrading[0]
 
 
@@ -171,7 +171,7 @@ def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
     boot_packaged_nodes("bookworm")
     monkeypatch.setenv("WEBHA_DRUPAL_ARCHIVE", str(archive))
     converge("deploy.py")
-    whole()
+    wait_for_healthy_cluster()
     prepare_backup_target()
     on("nodoha", f"{DRUPAL_SQL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
     title = page().split("served by")[0]
@@ -181,7 +181,7 @@ def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
     keep_only_backup_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     assert "is back" in converge("tasks/restore.py", *WITH).text
-    whole()
+    wait_for_healthy_cluster()
     assert set(everywhere(READ_DEBIAN_VERSION).values()) == {"13"}
     assert page().split("served by")[0] == title
     assert hash_site_files() == before

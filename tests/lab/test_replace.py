@@ -16,7 +16,18 @@ from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
 from tests.faults.site import Site
-from tests.lab.nodes import ADDRESSES, converge, eventually, expect_refusal, holder, lab, on, pyinfra, start, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    converge,
+    expect_refusal,
+    find_active_node,
+    lab,
+    on,
+    pyinfra,
+    start,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 
 RATE = 5.0  # requests a second: three nodes, the client and the run share the machine's processors
 MAX_GAP_SECONDS = 15.0  # seconds that a client may wait for an answer, on busy processors
@@ -63,16 +74,16 @@ def replace_under_load(name: str, site: Site) -> None:
         converge(*build_replace_arguments(name))
         end_time = time.monotonic()
         time.sleep(2)
-    summary = measure.summary(requests, start_time, end_time)
+    summary = measure.summarize_requests(requests, start_time, end_time)
     print(f"{name}: replaced in {end_time - start_time:.0f} s; {summary}")
-    whole()
+    wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
     assert summary["acknowledged_writes"] > 100
     assert summary["gap_s"] < scale_timeout(MAX_GAP_SECONDS)
 
 
 def test_replace_task_resyncs_a_running_node_whose_data_disks_are_empty(site: Site) -> None:
-    name = next(name for name in reversed(ADDRESSES) if name != holder())
+    name = next(name for name in reversed(ADDRESSES) if name != find_active_node())
     with site.client() as requests:
         start_time = time.monotonic()
         on(name, _NEW_DISKS)
@@ -80,27 +91,27 @@ def test_replace_task_resyncs_a_running_node_whose_data_disks_are_empty(site: Si
         end_time = time.monotonic()
     print(
         f"{name}: its disks were filled in {end_time - start_time:.0f} s; "
-        f"{measure.summary(requests, start_time, end_time)}"
+        f"{measure.summarize_requests(requests, start_time, end_time)}"
     )
-    whole()
+    wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
 
 
 def test_lost_passive_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
-    replace_under_load(next(name for name in reversed(ADDRESSES) if name != holder()), site)
+    replace_under_load(next(name for name in reversed(ADDRESSES) if name != find_active_node()), site)
     run = converge("deploy.py")
     assert run.converged, run.changed
 
 
 def test_lost_active_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
     """Uses the inventory's first node, which runs the operations that are done once per cluster."""
-    if holder() != "nodoha":
+    if find_active_node() != "nodoha":
         lab(
             "ssh",
             "nodoha",
             "crm_resource --move --resource HA_VIP --node nodoha; sleep 5; crm_resource --clear --resource HA_VIP",
         )
-        eventually(lambda: holder() == "nodoha", 60, "the virtual IP on nodoha")
+        wait_until(lambda: find_active_node() == "nodoha", 60, "the virtual IP on nodoha")
     replace_under_load("nodoha", site)
 
 
@@ -114,7 +125,7 @@ def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None
         for operation in ("Galera: nodes join one by one", "Gluster: new machine has", "Gluster: new machine's brick"):
             kill_replacement_at(operation, name)
         converge(*build_replace_arguments(name), "--data", "takeover=True")
-    whole()
+    wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
 
 
@@ -162,8 +173,8 @@ def test_node_replacement_stops_if_a_second_node_fails_and_can_be_resumed_withou
             lab("boot", other)
             converge(*build_replace_arguments(name), "--data", "takeover=True")
             finish_time = time.monotonic()
-        print(f"with the run that finished it: {measure.summary(requests, cut_time, finish_time)}")
-        whole()
+        print(f"with the run that finished it: {measure.summarize_requests(requests, cut_time, finish_time)}")
+        wait_for_healthy_cluster()
         assert audit(site.acknowledged).sentences == []
 
 
@@ -181,7 +192,7 @@ def change_members(site: Site, nodes: dict[str, str]) -> None:
         converge("tasks/nodes.py", inventory=CUSTOM_INVENTORY, WEBHA_LAB_NODES=listed)
         end_time = time.monotonic()
         time.sleep(2)
-    summary = measure.summary(requests, start_time, end_time)
+    summary = measure.summarize_requests(requests, start_time, end_time)
     print(f"{', '.join(nodes)}: in {end_time - start_time:.0f} s; {summary}")
     run = converge("deploy.py", inventory=CUSTOM_INVENTORY, WEBHA_LAB_NODES=listed)
     assert run.converged, run.changed
@@ -212,7 +223,7 @@ def test_cluster_grows_from_three_to_five_nodes_and_shrinks_back_without_losing_
         on(name, "systemctl poweroff", check=False)
     time.sleep(20)
     change_members(site, ADDRESSES)
-    whole()
+    wait_for_healthy_cluster()
     assert audit(site.acknowledged).sentences == []
 
 
@@ -234,7 +245,7 @@ def test_lost_node_is_replaced_by_a_machine_with_a_different_name_and_address(si
         lab("boot", "nodoha2")
         time.sleep(60)
         end_time = time.monotonic()
-    summary = measure.summary(requests, start_time, end_time)
+    summary = measure.summarize_requests(requests, start_time, end_time)
     print(f"nodoha2 is back: {summary}")
     assert summary["gap_s"] < scale_timeout(MAX_GAP_SECONDS)
     assert_status_is_healthy(nodes)

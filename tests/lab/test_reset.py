@@ -8,7 +8,7 @@ import time
 import pytest
 
 from lab.patience import scale_timeout
-from tests.lab.nodes import DOCROOT, converge, everywhere, lab, list_node_files, on, start, whole
+from tests.lab.nodes import DOCROOT, converge, everywhere, lab, list_node_files, on, start, wait_for_healthy_cluster
 from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]
@@ -82,7 +82,7 @@ class TestResetAndInterruptedDeploys:
         converge("deploy.py", *takeover)
         rerun = converge("deploy.py")
         assert rerun.converged, rerun.changed
-        whole()
+        wait_for_healthy_cluster()
         machines.state = CLUSTER
 
     @pytest.mark.long
@@ -94,6 +94,6 @@ class TestResetAndInterruptedDeploys:
         assert run.returncode == 1
         assert "nodoha3" in output
         lab("boot", "nodoha3")
-        whole(180)
+        wait_for_healthy_cluster(180)
         rerun = converge("deploy.py")
         assert rerun.converged, rerun.changed

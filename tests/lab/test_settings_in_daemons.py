@@ -12,7 +12,7 @@ from lab.layout import NODES
 from tests.lab.nodes import converge, everywhere, on
 from tests.unit.cluster.test_cib import EMPTY
 from tests.unit.prepared import prepare
-from tests.unit.settings.drawn_data import taken
+from tests.unit.settings.drawn_data import valid_settings
 from tests.unit.settings.test_data_rendered import DEFAULTS, HOSTILE
 from webha.cluster.cib import DesiredCib, merge_desired_objects
 from webha.gluster.state import get_mount_unit_name
@@ -52,7 +52,7 @@ def generate_settings() -> list[dict[str, Any]]:
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),
     )
-    @given(taken(tuple(sorted(set(VALIDATORS) - EXCLUDED_SETTINGS))))
+    @given(valid_settings(tuple(sorted(set(VALIDATORS) - EXCLUDED_SETTINGS))))
     def collect(data: dict[str, Any]) -> None:
         examples.append(DEFAULTS | data)
 

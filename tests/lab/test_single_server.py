@@ -18,13 +18,13 @@ from tests.lab.nodes import (
     ROOT,
     VIP,
     converge,
-    eventually,
     everywhere,
-    holder,
+    find_active_node,
     lab,
     on,
     pyinfra,
-    whole,
+    wait_for_healthy_cluster,
+    wait_until,
 )
 from tests.lab.states import Machines
 from webha.settings.schema import Settings
@@ -49,7 +49,7 @@ def deploy_site(*data: str) -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
     for step in ("apache", "drupal", "vip"):
         converge(f"tasks/{step}.py", *data)
-    whole()
+    wait_for_healthy_cluster()
 
 
 def compare_with_reference(application: str) -> None:
@@ -63,7 +63,7 @@ def compare_with_reference(application: str) -> None:
 def run_in_wordpress(code: str) -> str:
     """Run PHP code in WordPress on the active node, as a plugin would."""
     script = f"<?php require realpath('{WEBROOT}/wp-load.php'); {code}"
-    return on(holder(), f"printf %s {quote(script)} | runuser -u www-data -- php")
+    return on(find_active_node(), f"printf %s {quote(script)} | runuser -u www-data -- php")
 
 
 def fetch(path: str, *options: str) -> str:
@@ -76,7 +76,7 @@ def read_layer(tmp_path: Path, layer: str, *data: str) -> dict[str, list[str]]:
 
 
 def run_sql(statements: str) -> str:
-    return on(holder(), f"mariadb -NB drupal -e {quote(statements)}")
+    return on(find_active_node(), f"mariadb -NB drupal -e {quote(statements)}")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -100,7 +100,7 @@ class TestWordPress:
         compare_with_reference("wordpress")
 
     def test_wordpress_pages_are_cached_until_the_page_cache_option_is_turned_off(self) -> None:
-        eventually(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
+        wait_until(lambda: "X-Cache: HIT" in fetch("?on"), 30, "a new site's page is cached")
         run_in_wordpress("update_option('webha_page_cache', '0');")
         assert "X-Cache: HIT" not in fetch("?off") + fetch("?off")
 
@@ -121,13 +121,16 @@ class TestWordPress:
 
     def test_upload_folder_with_htaccess_rewrite_rules_is_denied_and_noted_in_status(self, tmp_path: Path) -> None:
         folder = f"{WEBROOT}/wp-content/uploads/members"
-        on(holder(), f"mkdir {folder}; echo x > {folder}/a.pdf; echo 'RewriteRule .* /index.php' > {folder}/.htaccess")
+        on(
+            find_active_node(),
+            f"mkdir {folder}; echo x > {folder}/a.pdf; echo 'RewriteRule .* /index.php' > {folder}/.htaccess",
+        )
         assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "403"
         layer = read_layer(tmp_path, "drupal")
         assert (layer["problems"], "wp-content/uploads/members" in layer["notes"][0]) == ([], True)
-        on(holder(), f"echo 'Header set A b' > {folder}/.htaccess")
+        on(find_active_node(), f"echo 'Header set A b' > {folder}/.htaccess")
         assert fetch("wp-content/uploads/members/a.pdf").split()[1] == "200"
-        assert on(holder(), "grep -c AH02295 /var/log/apache2/error.log || :") == "0"
+        assert on(find_active_node(), "grep -c AH02295 /var/log/apache2/error.log || :") == "0"
 
     def test_wordpress_loopback_request_to_its_own_url_succeeds(self) -> None:
         response = "wp_remote_get(home_url('/'), ['timeout' => 60])"
@@ -162,7 +165,7 @@ class TestWordPress:
         run_sql("ALTER TABLE split ENGINE=InnoDB; CREATE TABLE counts (a INT) ENGINE=MEMORY")
         # A table that has just changed is compared only if nothing is written meanwhile.
         (problem,) = next(filter(None, (read_layer(tmp_path, "drupal")["problems"] for _ in range(10))))
-        on(holder(), problem.partition("with the right rows: ")[2])
+        on(find_active_node(), problem.partition("with the right rows: ")[2])
         assert set(everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT COUNT(*) FROM drupal.split'").values()) == {
             "3"
         }
@@ -185,7 +188,10 @@ class TestWordPress:
         assert "not civicrm" in read_layer(tmp_path, "backup", *target)["notes"][0]
         on("nodoha", f"cd {WEBROOT}/wp-content; echo new > wflogs/kept; echo new > cache/unkept")
         converge("tasks/restore.py", *WORDPRESS, *target, "--data", "part=files", "--data", "confirm=hacloud")
-        assert on(holder(), f"cd {WEBROOT}/wp-content; cat wflogs/kept cache/unkept").split() == ["old", "new"]
+        assert on(find_active_node(), f"cd {WEBROOT}/wp-content; cat wflogs/kept cache/unkept").split() == [
+            "old",
+            "new",
+        ]
         converge("tasks/backups.py", *WORDPRESS)
 
 

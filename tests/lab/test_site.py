@@ -7,7 +7,18 @@ from shlex import quote
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, eventually, everywhere, expect_refusal, on, page, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    converge,
+    everywhere,
+    expect_refusal,
+    on,
+    page,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 from tests.lab.standin import write
 from webha.ground.manifest import NODE_ARCHIVE
 from webha_node.site.layout import LOCAL_RELEASES_DIR
@@ -18,7 +29,7 @@ READ_SCHEMA_VERSION = "mariadb -N -B -e \"SELECT value FROM drupal.state WHERE n
 
 @pytest.fixture(autouse=True)
 def _healthy_stand_in_site() -> Iterator[None]:
-    whole()
+    wait_for_healthy_cluster()
     if "Stand-in" not in page():
         pytest.skip("the releases here are the stand-in's, and the site is a real one")
     yield
@@ -136,10 +147,10 @@ def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_p
         node for node, count in everywhere(f"ip -4 -o address show | grep -c ' {VIP}/' || :").items() if count == "0"
     )
     on(passive, f"rm -rf {LOCAL_RELEASES_DIR}")
-    eventually(
+    wait_until(
         lambda: on(passive, f"test -e {DOCROOT}/index.php && echo there || :") == "there", 60, "it has its code again"
     )
-    whole()
+    wait_for_healthy_cluster()
     with Client() as client:
         converge("tasks/rollback.py")
     assert client.failed <= client.sent // 50, (client.failed, client.sent)

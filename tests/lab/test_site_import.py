@@ -7,7 +7,19 @@ from pathlib import Path
 import pytest
 
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, converge, everywhere, expect_refusal, lab, on, page, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    ROOT,
+    VIP,
+    converge,
+    everywhere,
+    expect_refusal,
+    lab,
+    on,
+    page,
+    wait_for_healthy_cluster,
+)
 from tests.lab.standin import SETTINGS, project, write
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
@@ -50,7 +62,7 @@ def test_existing_site_is_imported_with_its_database_uploads_and_own_settings(up
     output = converge(*build_import_arguments(uploads_archive)).text
     assert "imported: 4 tables, 1 view, 2 triggers" in output
     assert "the table noted has no primary key: USE `drupal`; ALTER TABLE `noted` ADD COLUMN" in output
-    whole()
+    wait_for_healthy_cluster()
     assert "<title>Welcome! | Moved from elsewhere</title>" in page()
     assert "Stand-in for Drupal 5.0.0" in page()
     assert fetch("sites/default/files/2026-10/bild%20%C3%A4.png") == "an image"

@@ -11,7 +11,17 @@ from typing import Any
 import pytest
 
 from lab.patience import scale_timeout
-from tests.lab.nodes import ADDRESSES, ROOT, everywhere, expect_refusal, holder, lab, on, unhealthy, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    ROOT,
+    everywhere,
+    expect_refusal,
+    find_active_node,
+    find_health_problem,
+    lab,
+    on,
+    wait_for_healthy_cluster,
+)
 from webha.status.facts import FIRST_RETRY_SECONDS, STATUS_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.needs("deployed")
@@ -38,7 +48,7 @@ def time_status(file: Path) -> tuple[float, StatusResult]:
 @pytest.fixture(scope="module")
 def healthy_status(tmp_path_factory: pytest.TempPathFactory) -> tuple[float, StatusResult]:
     """The duration and result of the status on a healthy cluster."""
-    whole()
+    wait_for_healthy_cluster()
     return time_status(tmp_path_factory.mktemp("well") / "report.json")
 
 
@@ -74,7 +84,7 @@ def temporary_fault(node: str, break_command: str, repair_command: str) -> Itera
         yield
     finally:
         on(node, repair_command)
-        whole()
+        wait_for_healthy_cluster()
 
 
 def get_problems(report: dict[str, Any], layer: str) -> str:
@@ -159,8 +169,8 @@ def test_status_reports_a_powered_off_node_as_unreachable_in_every_layer(run_sta
         assert "nodoha3 does not answer" in screen  # the first check may run before the other nodes notice
     finally:
         lab("boot", "nodoha3")
-        whole(180)
-    assert unhealthy() == ""
+        wait_for_healthy_cluster(180)
+    assert find_health_problem() == ""
 
 
 @pytest.mark.any_release
@@ -175,7 +185,7 @@ def test_deploy_and_status_in_one_pyinfra_command_are_refused_and_change_nothing
 @pytest.mark.any_release
 def test_status_finishes_in_time_when_one_nodes_sshd_hangs(run_status: StatusRunner) -> None:
     """Only the listening sshd is stopped. The open connection can resume it, and a timer does so otherwise."""
-    passive = next(node for node in ADDRESSES if node != holder())
+    passive = next(node for node in ADDRESSES if node != find_active_node())
     on(passive, "systemd-run -q --on-active=60 systemctl kill -s CONT ssh; systemctl kill --kill-whom=main -s STOP ssh")
     try:
         code, report, _ = run_status()

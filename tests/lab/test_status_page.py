@@ -5,7 +5,18 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import ROOT, VIP, converge, eventually, everywhere, holder, lab, on, pyinfra, whole
+from tests.lab.nodes import (
+    ROOT,
+    VIP,
+    converge,
+    everywhere,
+    find_active_node,
+    lab,
+    on,
+    pyinfra,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 from webha.secrets import status_page
 from webha.secrets.keys import SECRETS_DIR
 
@@ -26,11 +37,11 @@ def fetch_status_code(*options: str, scheme: str = "https") -> str:
 def test_status_page_requires_a_password_shows_a_failover_and_can_be_turned_off() -> None:
     for step in STEPS:
         converge(f"tasks/{step}.py", *STATUS_PAGE_OPTIONS)
-    old_active = holder()
+    old_active = find_active_node()
     try:
         assert converge("tasks/apache.py", *STATUS_PAGE_OPTIONS).converged
         login = ("-u", f"{status_page.USER}:{(ROOT / SECRETS_DIR / status_page.PASSWORD_NAME).read_text().strip()}")
-        eventually(
+        wait_until(
             lambda: f"The site is served by {old_active}" in fetch_status_page(*login), 60, "the page says who serves"
         )
         assert (fetch_status_code(), fetch_status_code("-u", "webha:x"), fetch_status_code(*login, scheme="http")) == (
@@ -40,15 +51,15 @@ def test_status_page_requires_a_password_shows_a_failover_and_can_be_turned_off(
         )
 
         on(old_active, f"crm node standby {old_active}")
-        eventually(lambda: f"from {old_active} to " in fetch_status_page(*login), 60, "the page tells the failover")
-        eventually(
+        wait_until(lambda: f"from {old_active} to " in fetch_status_page(*login), 60, "the page tells the failover")
+        wait_until(
             lambda: f"{old_active} was taken out of service" in fetch_status_page(*login),
             60,
             "the page tells its cause",
         )
     finally:
         on(old_active, f"crm node online {old_active}")
-        whole()
+        wait_for_healthy_cluster()
         for step in STEPS:
             converge(f"tasks/{step}.py")
     assert "The site is served by" not in fetch_status_page(*login)  # the site answers there again
@@ -60,5 +71,5 @@ def test_status_task_can_write_its_report_as_an_html_page(tmp_path: Path) -> Non
     run = pyinfra("tasks/status.py", "--data", f"html={html_file}", "--data", f"report={report}")
     assert run.code == 0, run.text[-3000:]
     assert json.loads(report.read_text())["healthy"]
-    assert f"The site is served by {holder()}" in html_file.read_text()
+    assert f"The site is served by {find_active_node()}" in html_file.read_text()
     assert "Nothing is wrong." in html_file.read_text()

@@ -20,15 +20,15 @@ from tests.lab.nodes import (
     VIP,
     Run,
     converge,
-    eventually,
     everywhere,
     expect_refusal,
-    holder,
+    find_active_node,
     lab,
     on,
     pyinfra,
     start,
-    whole,
+    wait_for_healthy_cluster,
+    wait_until,
 )
 from webha.cluster.state import parse_cib_summary
 
@@ -52,7 +52,7 @@ def under_client_load(failed: float = 0, gap: float = MAX_GAP_SECONDS) -> Iterat
         site.prepare()
         with site.client() as requests:
             yield
-        summary = measure.summary(requests, requests[0].begin, requests[-1].begin)
+        summary = measure.summarize_requests(requests, requests[0].begin, requests[-1].begin)
         audit_result = audit(site.acknowledged)
         print(f"the visitor: {summary}, lost: {audit_result.missing}")
         assert sum(audit_result.missing.values()) == 0
@@ -73,13 +73,13 @@ def list_restart_order(run: Run) -> list[str]:
 
 
 def test_active_node_enters_and_leaves_maintenance_without_a_failed_request() -> None:
-    whole()
-    node = holder()
+    wait_for_healthy_cluster()
+    node = find_active_node()
     other = next(name for name in ADDRESSES if name != node)
     with under_client_load():
         run = converge("tasks/maintenance.py", "--data", f"node={node}", "--data", "reason=a new disk")
         assert run.changed[f"Maintenance: {node} is out of service"]
-        assert holder() != node
+        assert find_active_node() != node
         assert on(node, "pgrep -x apache2 || :") == ""
         assert pyinfra("tasks/maintenance.py", "-y", "--data", f"node={node}").converged
         report = pyinfra("tasks/status.py").text
@@ -91,20 +91,20 @@ def test_active_node_enters_and_leaves_maintenance_without_a_failed_request() ->
         on(node, "systemctl stop mariadb")
         converge("tasks/back.py", "--data", f"node={node}")
         assert on(node, READ_STANDBY.format(node)) == ""
-        whole(30)
+        wait_for_healthy_cluster(30)
     assert pyinfra("tasks/back.py", "-y", "--data", f"node={node}").converged
-    assert VIP in on(holder(), "ip -4 -o address show")
+    assert VIP in on(find_active_node(), "ip -4 -o address show")
 
 
 READ_START_TIMES = "systemctl show -p ActiveEnterTimestampMonotonic --value mariadb corosync pacemaker glusterd | xargs"
 
 
 def test_rolling_restart_restarts_all_services_node_by_node_with_the_active_node_last() -> None:
-    whole()
-    before, last = everywhere(READ_START_TIMES), holder()
+    wait_for_healthy_cluster()
+    before, last = everywhere(READ_START_TIMES), find_active_node()
     with under_client_load():
         run = converge("tasks/restart.py")
-        whole(30)
+        wait_for_healthy_cluster(30)
     assert list_restart_order(run)[-1] == last, run.text
     assert len(list_restart_order(run)) == len(ADDRESSES)
     for name, after in everywhere(READ_START_TIMES).items():
@@ -126,7 +126,7 @@ def wait_for_turn(number: int) -> str:
         seen.extend(list_out_of_service() - {*seen})
         return len(seen) >= number
 
-    eventually(has_reached_turn, 900, f"node {number} is out of service", 0.3)
+    wait_until(has_reached_turn, 900, f"node {number} is out of service", 0.3)
     return seen[-1]
 
 
@@ -143,26 +143,26 @@ def test_rolling_restart_or_upgrade_killed_at_any_node_is_finished_by_the_next_r
     verb: str, turns: tuple[int, ...]
 ) -> None:
     """An upgrade skips the nodes that are already upgraded."""
-    whole()
+    wait_for_healthy_cluster()
     suffix = newer.offer_packages() if verb == "upgrade" else None
     with under_client_load():
         for number in turns:
             start_and_kill(f"tasks/{verb}.py", when=partial(wait_for_turn, number))
             assert "holds the cluster's lock since" in expect_refusal(f"tasks/{verb}.py")
         converge(f"tasks/{verb}.py", "--data", "takeover=True")
-        whole(30)
+        wait_for_healthy_cluster(30)
     assert list_out_of_service() == set()
     if suffix:
         assert newer.list_upgraded_nodes(suffix) == [*ADDRESSES]
 
 
 def test_killed_run_to_enter_or_leave_maintenance_is_finished_by_the_next_run() -> None:
-    whole()
-    node = holder()
+    wait_for_healthy_cluster()
+    node = find_active_node()
     node_option = ("--data", f"node={node}")
 
     def make_waiter(command: str, *expected: str) -> Callable[[], None]:
-        return lambda: eventually(
+        return lambda: wait_until(
             lambda: on(node, command).split()[:1] == [*expected], 120, f"{command}: {expected}", 0.2
         )
 
@@ -174,7 +174,7 @@ def test_killed_run_to_enter_or_leave_maintenance_is_finished_by_the_next_run() 
     return_stages = (
         make_waiter(READ_UPKEEP_STATE, "active"),
         make_waiter(READ_STANDBY.format(node)),
-        lambda: eventually(lambda: on(node, LIST_APACHE_PIDS), 120, "Apache"),
+        lambda: wait_until(lambda: on(node, LIST_APACHE_PIDS), 120, "Apache"),
     )
     with under_client_load():
         for leave, back in zip(leave_stages, return_stages, strict=True):
@@ -184,13 +184,13 @@ def test_killed_run_to_enter_or_leave_maintenance_is_finished_by_the_next_run() 
             start_and_kill("tasks/back.py", *node_option, when=back)
             converge("tasks/back.py", *node_option, "--data", "takeover=True")
             assert list_out_of_service() == set()
-            whole(30)
+            wait_for_healthy_cluster(30)
 
 
 def test_node_stays_in_maintenance_while_the_site_returns_500_only_on_that_node() -> None:
     """This can happen after an upgrade to a PHP version that cannot run the site's code."""
-    whole()
-    node = next(name for name in ADDRESSES if name != holder())
+    wait_for_healthy_cluster()
+    node = next(name for name in ADDRESSES if name != find_active_node())
     node_option = ("--data", f"node={node}")
     index_file = on(node, "readlink -f /var/lib/webha/site/*/index.php | head -n 1")
     with under_client_load():
@@ -201,38 +201,38 @@ def test_node_stays_in_maintenance_while_the_site_returns_500_only_on_that_node(
         assert list_out_of_service() == {node}
         on(node, f"cat /var/tmp/index.php > {index_file}; rm /var/tmp/index.php")
         converge("tasks/back.py", *node_option)
-        whole(30)
+        wait_for_healthy_cluster(30)
 
 
 def test_rolling_restart_stops_if_another_node_fails_and_the_next_run_finishes_it() -> None:
     """With one node out of service and one lost, the third has no quorum until the first is back."""
-    whole()
+    wait_for_healthy_cluster()
     with under_client_load(failed=1, gap=600):
         run = start("tasks/restart.py", "-y")
         first = wait_for_turn(1)
-        lost = next(name for name in ADDRESSES if name not in (first, holder()))
+        lost = next(name for name in ADDRESSES if name not in (first, find_active_node()))
         lab("cut", lost)
         output = "".join(run.communicate(timeout=scale_timeout(1200)))
         assert run.returncode != 0, output
         assert lost in output
         assert "Traceback" not in output
         lab("boot", lost)
-        whole(300)
+        wait_for_healthy_cluster(300)
         converge("tasks/restart.py")
-        whole(30)
+        wait_for_healthy_cluster(30)
     assert list_out_of_service() == set()
 
 
 @pytest.mark.spoils
 def test_rolling_package_upgrade_updates_every_node_and_a_second_run_changes_nothing() -> None:
-    whole()
+    wait_for_healthy_cluster()
     suffix = newer.offer_packages()
     report = pyinfra("tasks/upgrade.py", "--dry").text
     assert report.count("newer packages (") == len(ADDRESSES), report
     assert newer.list_upgraded_nodes(suffix) == []
     with under_client_load():
         converge("tasks/upgrade.py")
-        whole(30)
+        wait_for_healthy_cluster(30)
     assert newer.list_upgraded_nodes(suffix) == [*ADDRESSES]
     assert set(
         everywhere(
@@ -258,19 +258,19 @@ READ_UPGRADE_SPAN = (
 
 @pytest.mark.spoils
 def test_unattended_upgrades_started_on_all_nodes_at_once_run_one_node_at_a_time() -> None:
-    whole()
+    wait_for_healthy_cluster()
     suffix = newer.offer_packages()
     everywhere(ENABLE_UNATTENDED_UPGRADES)
     everywhere("systemctl start --no-block apt-daily-upgrade.service")
-    eventually(lambda: newer.list_upgraded_nodes(suffix) == [*ADDRESSES], 600, "every node is upgraded", 2)
+    wait_until(lambda: newer.list_upgraded_nodes(suffix) == [*ADDRESSES], 600, "every node is upgraded", 2)
     spans = sorted(
         [int(timestamp) for timestamp in output.split()]
         for output in everywhere(READ_UPGRADE_SPAN.format(suffix)).values()
     )
     assert all(before[1] < after[0] for before, after in itertools.pairwise(spans)), spans
-    eventually(
+    wait_until(
         lambda: set(everywhere("systemctl is-active apt-daily-upgrade || :").values()) == {"inactive"},
         120,
         "all are done",
     )
-    whole()
+    wait_for_healthy_cluster()

@@ -19,14 +19,14 @@ from tests.lab.nodes import (
     DOCROOT,
     VIP,
     converge,
-    eventually,
     everywhere,
-    holder,
+    find_active_node,
     lab,
     on,
     page,
     pyinfra,
-    whole,
+    wait_for_healthy_cluster,
+    wait_until,
 )
 
 pytestmark = pytest.mark.needs("deployed")
@@ -44,7 +44,7 @@ def publish_script(name: str, text: str) -> Iterator[None]:
     """Put a PHP file on the volume and wait until every node serves it."""
     on("nodoha", f"printf %s {quote(text)} > {DOCROOT}/{name}")
     try:
-        eventually(lambda: all(everywhere(f"ls {WEBROOT}/{name} 2>/dev/null || :").values()), 40, f"{name} is linked")
+        wait_until(lambda: all(everywhere(f"ls {WEBROOT}/{name} 2>/dev/null || :").values()), 40, f"{name} is linked")
         yield
     finally:
         on("nodoha", f"rm {DOCROOT}/{name}")
@@ -60,9 +60,9 @@ def test_php_session_is_shared_by_all_nodes() -> None:
 def test_drupal_maintenance_mode_is_reported_by_status_and_does_not_fail_a_deploy(tmp_path: Path) -> None:
     def set_mode(action: str) -> None:
         request = quote(json.dumps({"root": WEBROOT, "host": VIP, "action": action}))
-        on(holder(), f"echo {request} | runuser -u www-data -- php /usr/local/lib/webha/drupal-update.php")
+        on(find_active_node(), f"echo {request} | runuser -u www-data -- php /usr/local/lib/webha/drupal-update.php")
 
-    whole()
+    wait_for_healthy_cluster()
     set_mode("close")
     try:
         (problem,) = read_problems(tmp_path, "vip")
@@ -87,7 +87,7 @@ def test_cron_calls_terminate_on_the_drupal_kernel() -> None:
     if "Stand-in" not in page():
         pytest.skip("only the stand-in logs the end of its kernel")
     assert "the kernel has terminated" in on(
-        holder(), "runuser -u www-data -- php /usr/local/lib/webha/drupal-cron.php 2>&1"
+        find_active_node(), "runuser -u www-data -- php /usr/local/lib/webha/drupal-cron.php 2>&1"
     )
 
 
@@ -99,8 +99,8 @@ def test_page_cache_never_shows_a_drupal_users_pages_to_other_visitors() -> None
 
 
 def test_cached_pages_are_served_while_a_passive_node_loses_power() -> None:
-    whole()
-    passive = min(set(ADDRESSES) - {holder()})
+    wait_for_healthy_cluster()
+    passive = min(set(ADDRESSES) - {find_active_node()})
     try:
         with Client(path="/?cacheable") as client:
             assert "X-Cache: " in lab("run", "curl", "-si", f"http://{VIP}/?cacheable")
@@ -109,23 +109,23 @@ def test_cached_pages_are_served_while_a_passive_node_loses_power() -> None:
         assert client.failed == 0
     finally:
         lab("boot", passive)
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_hung_php_fpm_is_restarted_automatically() -> None:
-    whole()
-    active = holder()
+    wait_for_healthy_cluster()
+    active = find_active_node()
     on(active, "pkill -STOP php-fpm")
     try:
         alive = "curl -s -m 2 'http://127.0.0.1:8081/?alive' || :"
-        eventually(lambda: on(active, alive) == "alive", 90, "systemd restarts PHP-FPM")
+        wait_until(lambda: on(active, alive) == "alive", 90, "systemd restarts PHP-FPM")
     finally:
         on(active, "pkill -CONT php-fpm || :")
-    whole()
+    wait_for_healthy_cluster()
 
 
 def test_switching_between_mod_php_and_fpm_fails_no_request_and_later_deploys_keep_the_choice() -> None:
-    whole()
+    wait_for_healthy_cluster()
     for handler, mpm, options in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
         with Client() as client:
             converge("tasks/apache.py", "--data", f"php_handler={handler}", *options)

@@ -15,7 +15,19 @@ import pytest
 from lab.layout import NODES
 from tests.lab.browser import needs_chromium
 from tests.lab.client import Client
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, Run, converge, everywhere, holder, lab, on, page, whole
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    Run,
+    converge,
+    everywhere,
+    find_active_node,
+    lab,
+    on,
+    page,
+    wait_for_healthy_cluster,
+)
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release]
 APP = ("--data", "app=wordpress", "--data", "site_code=local")
@@ -75,7 +87,7 @@ def fetch_status(path: str) -> str:
 
 
 def test_wordpress_front_page_is_served_and_a_second_deploy_changes_nothing() -> None:
-    whole()
+    wait_for_healthy_cluster()
     assert "<title>Servidor Web HA</title>" in page()
     assert "generator" not in page()
     for rerun in run_site_steps():
@@ -159,7 +171,7 @@ def test_wordpress_rejects_requests_with_an_unknown_host_header() -> None:
 
 
 def test_wordpress_cron_succeeds_on_the_active_node() -> None:
-    name = holder()
+    name = find_active_node()
     on(name, "systemctl start webha-cron.service")
     assert on(name, "systemctl show -p Result --value webha-cron.service") == "success"
 
@@ -249,7 +261,7 @@ def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path:
     _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "drupal_install=False")
     assert f"{account.name}/homedir/mail" in deploy.text.partition("not sent: ")[2]
     converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
-    whole()
+    wait_for_healthy_cluster()
     assert "Written through the VIP" in page()
     assert fetch_status(uploaded_image_url.removeprefix(f"http://{VIP}/")) == "200"
     Visitor(tmp_path).log_in()
@@ -263,7 +275,7 @@ def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(
     php_app = ("--data", "app=php")
     for step in ("apache", "drupal", "vip"):
         converge(f"tasks/{step}.py", *php_app)
-    whole()
+    wait_for_healthy_cluster()
     assert "Your own site goes here" in page()
     for step in ("apache", "drupal", "vip"):
         rerun = converge(f"tasks/{step}.py", *php_app)
@@ -285,7 +297,7 @@ def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(
         "403",
         "200",
     ]
-    on(holder(), "systemctl start webha-cron.service")
+    on(find_active_node(), "systemctl start webha-cron.service")
     assert fetch_status("files/cron") == "200"
     converge("tasks/rollback.py", *php_app)
     assert "Your own site goes here" in page()

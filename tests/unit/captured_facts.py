@@ -105,9 +105,9 @@ VM_FACTS = {name: entry for name, entry in FACTS.items() if name != "project"} |
 }
 
 
-def text(suite, name):
+def read_capture(suite, name):
     return (CAPTURED / suite / f"{name}.txt").read_text()
 
 
-def fact(suite, name):
-    return FACTS[name][0]().process(text(suite, name).splitlines())
+def parse_capture(suite, name):
+    return FACTS[name][0]().process(read_capture(suite, name).splitlines())

@@ -38,10 +38,10 @@ from webha.machine.operations import File, build_write_if_absent_command
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.system.sql import hash_native_password
 
-from .captured_facts import BARE, FACTS, text
-from .fast_pyinfra import quick
+from .captured_facts import BARE, FACTS, read_capture
+from .fast_pyinfra import speed_up_pyinfra
 from .prepared import NO_WEB_TIER, PLAIN_SITE, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
-from .stubs import NAMES, ROOT, echo_marker, given
+from .stubs import NAMES, ROOT, echo_marker, get_stdin
 
 SUITE = "trixie"
 INSTALL = "apt-get -q -y"
@@ -77,7 +77,7 @@ def _describe_directories(paths: tuple[str, ...]) -> str:
 def _load_captures() -> dict[tuple[str, ...], str]:
     """Map each fact's section names to its captured output."""
     return {
-        tuple(_FRAME.findall(fact().command(**arguments))): text(SUITE, name)
+        tuple(_FRAME.findall(fact().command(**arguments))): read_capture(SUITE, name)
         for name, (fact, arguments) in FACTS.items()
         if name not in ("status", "belongings", "project")
     }
@@ -88,7 +88,7 @@ def _load_bare_captures() -> dict[tuple[str, ...], str]:
     """Map section names to a bare node's output, for facts whose program a deploy has yet to install."""
     facts = {name: FACTS[name] for name in ("account", "cib", "http", "pool")}
     return {
-        tuple(_FRAME.findall(fact().command(**arguments))): text(BARE[0], name)
+        tuple(_FRAME.findall(fact().command(**arguments))): read_capture(BARE[0], name)
         for name, (fact, arguments) in facts.items()
     }
 
@@ -212,14 +212,14 @@ class Node(FakeConnector):
     cluster: Cluster
 
     def run_shell_command(self, command: Any, **_arguments: Any) -> tuple[bool, CommandOutput]:
-        raw = command if isinstance(command, str) else f"{command.get_raw_value()}\n{given(command)}"
+        raw = command if isinstance(command, str) else f"{command.get_raw_value()}\n{get_stdin(command)}"
         self.cluster.before(self.host.name, raw)
         self.cluster.sent.append((self.host.name, raw))
         output = self.cluster.say(self.host.name, raw)
         return True, CommandOutput([OutputLine("stdout", line) for line in (*echo_marker(raw), *output.splitlines())])
 
 
-def learned() -> Cluster:
+def build_converged_cluster() -> Cluster:
     """Return a cluster that has everything that a deploy installs."""
     cluster = Cluster()
     with _record_deployed_state(cluster):
@@ -291,7 +291,7 @@ def run(
         context.set(value)
     try:
         with (
-            quick(),
+            speed_up_pyinfra(),
             patch.object(webha.secrets.keys, "SECRETS_DIR", Path(cluster.secrets.name)),
             patch.object(pyinfra, "is_cli", new=True),
             patch.dict(webha.run.survey._collected_answers, clear=True),

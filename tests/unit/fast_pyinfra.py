@@ -19,7 +19,7 @@ _executing = cache(get_execution_connectors)
 
 
 @contextmanager
-def quick() -> Iterator[None]:
+def speed_up_pyinfra() -> Iterator[None]:
     """Replace pyinfra's introspection with cached or cheaper equivalents.
 
     On a test's deep stack, ``inspect`` alone would take most of the time. It reads the source of each frame, although

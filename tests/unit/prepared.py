@@ -31,8 +31,8 @@ import webha.secrets.rotation
 from webha.ground.manifest import NODE_VALUES_FILE
 from webha.machine.operations import File
 
-from .captured_facts import BARE, text
-from .fast_pyinfra import quick
+from .captured_facts import BARE, read_capture
+from .fast_pyinfra import speed_up_pyinfra
 from .stubs import ROOT, echo_marker
 
 SECRETS = {
@@ -96,10 +96,10 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                 "fake_delay": 0,
                 "fake_delay_jitter": 0,
                 "fake_responses": {
-                    "timeout -k 1 45 ": text(BARE[0], "belongings"),
+                    "timeout -k 1 45 ": read_capture(BARE[0], "belongings"),
                     # A bare node's output for the facts that look for existing data.
                     **{
-                        f"@@webha-begin {section}'": text(BARE[0], fact)
+                        f"@@webha-begin {section}'": read_capture(BARE[0], fact)
                         for fact, section in (
                             ("galera", "grastate"),
                             ("cluster", "running key"),
@@ -152,8 +152,8 @@ def prepare(
             plan.values[ctx_host.get().name] = json.loads(content)
         return File(path, content)
 
-    with quick():
-        inventory = _inventory(root, overrides, machine or text(BARE[0], "machine"), runs, control)
+    with speed_up_pyinfra():
+        inventory = _inventory(root, overrides, machine or read_capture(BARE[0], "machine"), runs, control)
     state = State(inventory, Config())
     state.cwd = str(root)
     contexts = [(ctx_state, state), (ctx_inventory, inventory), (ctx_config, state.config)]
@@ -162,7 +162,7 @@ def prepare(
         context.set(value)
     try:
         with (
-            quick(),
+            speed_up_pyinfra(),
             TemporaryDirectory() as secrets,
             patch.object(webha.secrets.keys, "SECRETS_DIR", Path(secrets)),
             patch.object(pyinfra, "is_cli", new=True),
@@ -193,6 +193,6 @@ def prepare(
 
 
 @cache
-def planned(file: str, **overrides: Any) -> Plan:
+def get_cached_plan(file: str, **overrides: Any) -> Plan:
     """Return the cached result of :func:`prepare`. Tests share it and must not modify it."""
     return prepare(file, **overrides)

@@ -20,7 +20,7 @@ NAMES = ("nodoha", "nodoha2", "nodoha3")
 ROOT = Path(__file__).parents[2]
 
 
-def given(command: StringCommand) -> str:
+def get_stdin(command: StringCommand) -> str:
     """Return the command's standard input, as pyinfra writes it."""
     stdin = command.connector_arguments.get("_stdin")
     lines = [] if stdin is None else [stdin] if isinstance(stdin, str) else stdin
@@ -49,7 +49,7 @@ class Outcome:
 
     @property
     def stdin(self) -> str:
-        return "\n".join(given(command).removesuffix("\n") for command in self.commands)
+        return "\n".join(get_stdin(command).removesuffix("\n") for command in self.commands)
 
     @property
     def refused(self) -> str | None:
@@ -83,7 +83,7 @@ class Host:
         self.noops.append(reason)
 
 
-def perform(
+def execute_operation(
     operation: Any,
     *arguments: Any,
     on: str = NAMES[0],
@@ -112,7 +112,7 @@ def execute(command: StringCommand, **arguments: Any) -> subprocess.CompletedPro
     """Run a command as a node's shell would, with its standard input."""
     return subprocess.run(
         ["sh", "-c", command.get_raw_value()],
-        input=given(command),
+        input=get_stdin(command),
         capture_output=True,
         text=True,
         check=False,

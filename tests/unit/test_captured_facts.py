@@ -12,7 +12,7 @@ from webha.hosts.decisions import BEGIN_MARKER
 from webha.machine import facts as node
 from webha.reset.decisions import LAYERS, Leftovers, find_foreign_data_problems
 
-from .captured_facts import BARE, CONVERGED, SUITES, fact, text
+from .captured_facts import BARE, CONVERGED, SUITES, parse_capture, read_capture
 
 RELEASES = {"bookworm": 12, "trixie": 13}
 on_converged = pytest.mark.parametrize("suite", CONVERGED)
@@ -21,7 +21,7 @@ on_bare = pytest.mark.parametrize("suite", BARE)
 
 @on_converged
 def test_galera_fact_parses_a_synced_cluster_member(suite):
-    member = fact(suite, "galera")
+    member = parse_capture(suite, "galera")
     assert member.installed
     assert member.is_synced
     assert not member.needs_restart
@@ -36,7 +36,7 @@ def test_galera_fact_parses_a_synced_cluster_member(suite):
 
 @on_bare
 def test_galera_fact_parses_a_node_without_mariadb(suite):
-    member = fact(suite, "galera")
+    member = parse_capture(suite, "galera")
     assert not member.installed
     assert not member.is_running
     assert not member.is_primary
@@ -45,13 +45,13 @@ def test_galera_fact_parses_a_node_without_mariadb(suite):
 
 @on_converged
 def test_grants_fact_reports_usage_for_a_database_account_without_privileges(suite):
-    assert "USAGE" in fact(suite, "account")
+    assert "USAGE" in parse_capture(suite, "account")
 
 
 @on_bare
 def test_grants_fact_fails_on_a_node_without_mariadb(suite):
     with pytest.raises(FactProcessError, match="mariadb"):
-        fact(suite, "account")
+        parse_capture(suite, "account")
 
 
 def test_grants_fact_is_empty_for_a_nonexistent_database_account():
@@ -63,7 +63,7 @@ def test_grants_fact_is_empty_for_a_nonexistent_database_account():
 
 @on_converged
 def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
-    peer = fact(suite, "cluster")
+    peer = parse_capture(suite, "cluster")
     assert peer.installed
     assert peer.is_running
     assert peer.has_cib
@@ -85,7 +85,7 @@ def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
 
 @on_converged
 def test_daemon_fact_shows_that_a_deployed_daemon_runs_the_installed_version(suite):
-    daemon = fact(suite, "daemon")
+    daemon = parse_capture(suite, "daemon")
     assert (daemon.active, daemon.enabled) == ("active", "enabled")
     assert re.fullmatch(r"[0-9a-f]{64}", daemon.configured)
     assert daemon.running == daemon.configured
@@ -93,12 +93,12 @@ def test_daemon_fact_shows_that_a_deployed_daemon_runs_the_installed_version(sui
 
 @on_bare
 def test_daemon_fact_reports_inactive_on_an_undeployed_node(suite):
-    assert fact(suite, "daemon") == node.DaemonState("inactive", "", None, None)
+    assert parse_capture(suite, "daemon") == node.DaemonState("inactive", "", None, None)
 
 
 @on_bare
 def test_cluster_fact_parses_a_node_without_corosync_and_pacemaker(suite):
-    peer = fact(suite, "cluster")
+    peer = parse_capture(suite, "cluster")
     assert not peer.installed
     assert not peer.is_running
     assert not peer.has_cib
@@ -107,7 +107,7 @@ def test_cluster_fact_parses_a_node_without_corosync_and_pacemaker(suite):
 
 @on_converged
 def test_cib_fact_returns_pacemakers_configuration_without_the_status_section(suite):
-    cib = fact(suite, "cib")
+    cib = parse_capture(suite, "cib")
     assert re.fullmatch(r"\d+\.\d+", cib.version)
     assert cib.configuration.startswith("<configuration>")
     assert "HA_VIP" in cib.configuration
@@ -117,12 +117,12 @@ def test_cib_fact_returns_pacemakers_configuration_without_the_status_section(su
 @on_bare
 def test_cib_fact_fails_on_a_node_without_pacemaker(suite):
     with pytest.raises(FactProcessError, match="cibadmin"):
-        fact(suite, "cib")
+        parse_capture(suite, "cib")
 
 
 @on_converged
 def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
-    gluster = fact(suite, "gluster")
+    gluster = parse_capture(suite, "gluster")
     assert (gluster.installed, gluster.glusterd, gluster.brick) == (True, "active", "used")
     assert (gluster.mounted, gluster.reachable, gluster.sealed) == ("fuse.glusterfs", True, True)
     assert len(gluster.pool) == 2
@@ -135,14 +135,14 @@ def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
 
 @on_bare
 def test_gluster_fact_parses_a_node_without_glusterfs(suite):
-    gluster = fact(suite, "gluster")
+    gluster = parse_capture(suite, "gluster")
     assert (gluster.installed, gluster.pool, gluster.volumes, gluster.brick) == (False, None, None, "absent")
     assert (gluster.mounted, gluster.reachable, gluster.sealed) == (None, False, None)
 
 
 @on_converged
 def test_apache_fact_parses_a_deployed_running_server(suite):
-    server = fact(suite, "apache")
+    server = parse_capture(suite, "apache")
     assert server.installed
     assert server.modules >= {"rewrite", "headers", "expires", "status"}
     assert server.sites == {"webha", "webha-health"}
@@ -155,14 +155,14 @@ def test_apache_fact_parses_a_deployed_running_server(suite):
 
 @on_bare
 def test_apache_fact_parses_a_node_without_apache(suite):
-    server = fact(suite, "apache")
+    server = parse_capture(suite, "apache")
     assert (server.installed, server.running, server.loaded_at, server.needs_reload) == (False, False, None, False)
     assert server.modules == server.sites == frozenset()
 
 
 @on_converged
 def test_site_fact_parses_an_installed_drupal(suite):
-    site = fact(suite, "drupal")
+    site = parse_capture(suite, "drupal")
     assert site.mounted
     assert site.primary
     assert site.database
@@ -177,14 +177,14 @@ def test_site_fact_parses_an_installed_drupal(suite):
 
 @on_bare
 def test_site_fact_reports_code_and_tables_as_unknown_on_an_undeployed_node(suite):
-    site = fact(suite, "drupal")
+    site = parse_capture(suite, "drupal")
     assert (site.mounted, site.primary, site.database, site.installing) == (False,) * 4
     assert (site.code, site.tables, site.release, site.password_hash) == (None,) * 4
 
 
 @on_converged
 def test_hosts_fact_shows_the_managed_block_on_a_deployed_node(suite):
-    state = fact(suite, "hosts")
+    state = parse_capture(suite, "hosts")
     assert state.hosts.endswith("\n")
     assert BEGIN_MARKER in state.hosts.splitlines()
     assert state.template is None
@@ -192,7 +192,7 @@ def test_hosts_fact_shows_the_managed_block_on_a_deployed_node(suite):
 
 @on_bare
 def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
-    assert BEGIN_MARKER not in fact(suite, "hosts").hosts
+    assert BEGIN_MARKER not in parse_capture(suite, "hosts").hosts
 
 
 @pytest.mark.parametrize(
@@ -202,16 +202,16 @@ def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
 def test_site_page_fact_returns_200_after_a_deploy_and_fails_before(suite, status):
     if status is None:
         with pytest.raises(FactProcessError):
-            fact(suite, "http")
+            parse_capture(suite, "http")
     else:
-        assert fact(suite, "http") == status
+        assert parse_capture(suite, "http") == status
 
 
 @pytest.mark.parametrize("suite", SUITES)
 def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(suite, monkeypatch):
-    clock = float(re.search(r"^(\d+\.\d{9})$", text(suite, "machine"), re.MULTILINE).group(1))
+    clock = float(re.search(r"^(\d+\.\d{9})$", read_capture(suite, "machine"), re.MULTILINE).group(1))
     monkeypatch.setattr("time.time", lambda: clock - 2.5)
-    machine = fact(suite, "machine")
+    machine = parse_capture(suite, "machine")
     assert (machine.system, machine.release, machine.root) == ("debian", RELEASES[suite.removesuffix("-bare")], True)
     assert machine.clock_offset == pytest.approx(2.5)
     assert machine.ram_mb > 900
@@ -227,15 +227,17 @@ def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(
 @pytest.mark.parametrize("suite", SUITES)
 def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
     bare = suite in BARE
-    files = fact(suite, "files")
+    files = parse_capture(suite, "files")
     assert (files["/etc/hosts"].mode, files["/etc/hosts"].owner) == ("644", "root:root")
     assert len(files["/etc/hosts"].sha256) == 64
     assert files["/nonexistent"] == node.FileState(None, None, None)
-    assert fact(suite, "directories") == {"/etc": "755 root:root", "/nonexistent": None}
-    assert fact(suite, "packages") == node.PackageState(frozenset() if bare else frozenset({"corosync"}), False, False)
+    assert parse_capture(suite, "directories") == {"/etc": "755 root:root", "/nonexistent": None}
+    assert parse_capture(suite, "packages") == node.PackageState(
+        frozenset() if bare else frozenset({"corosync"}), False, False
+    )
     leftovers = Leftovers((), ()) if bare else Leftovers(("corosync",), ())  # the package's folder is not managed
-    assert fact(suite, "remains") == leftovers
-    belongings = fact(suite, "belongings")
+    assert parse_capture(suite, "remains") == leftovers
+    belongings = parse_capture(suite, "belongings")
     assert (
         find_foreign_data_problems(
             {"nodoha": belongings},
@@ -250,7 +252,7 @@ def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
     )
     assert belongings.gluster.known.keys() == (set() if bare else {"fs_ha"})
     assert belongings.galera.here is not bare
-    units = fact(suite, "units")
+    units = parse_capture(suite, "units")
     assert units["nosuch.service"] == node.UnitState(False, "inactive", "", False)
     assert units["corosync.service"].loaded is not bare
     assert units["corosync.service"].active == ("inactive" if bare else "active")
@@ -260,15 +262,15 @@ def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_units_fact_marks_a_unit_stale_if_systemd_has_not_loaded_its_drop_in(suite):
     loaded_line = "DropInPaths=/etc/systemd/system/corosync.service.d/webha.conf"
-    assert loaded_line in text(suite, "units")
-    units = node.Units().process(text(suite, "units").replace(loaded_line, "DropInPaths=").splitlines())
+    assert loaded_line in read_capture(suite, "units")
+    units = node.Units().process(read_capture(suite, "units").replace(loaded_line, "DropInPaths=").splitlines())
     assert units["corosync.service"].stale
     assert not units["apache2.service"].stale
 
 
 @on_converged
 def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
-    state = fact(suite, "firewall")
+    state = parse_capture(suite, "firewall")
     assert find_firewall_problems(state, enabled=True) == []
     assert (state.ssh, state.others) == ((22,), ())
     assert {listener.port for listener in state.listeners} >= {22, 80, 3306, 4567, 5405, 24007}
@@ -276,16 +278,18 @@ def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
 
 @on_bare
 def test_firewall_fact_parses_a_node_without_firewall_rules(suite):
-    state = fact(suite, "firewall")
+    state = parse_capture(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
     assert find_firewall_problems(state, enabled=False) == []
-    assert [(connection.port, connection.peer) for connection in fact(suite, "connections")] == [(22, "10.0.0.1")]
+    assert [(connection.port, connection.peer) for connection in parse_capture(suite, "connections")] == [
+        (22, "10.0.0.1")
+    ]
 
 
 @on_converged
 def test_connections_fact_lists_only_cluster_peers_and_the_control_machine(suite):
     nodes = {"10.0.0.133", "10.0.0.134", "10.0.0.135"}
-    connections = fact(suite, "connections")
+    connections = parse_capture(suite, "connections")
     assert {connection.peer for connection in connections} >= nodes - {"10.0.0.133"}
     assert {connection.peer for connection in connections} <= nodes | {"10.0.0.1"}
     assert {24007, 4567} & {port for connection in connections for port in (connection.port, connection.peer_port)}

@@ -9,9 +9,9 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.reset import decisions as reset
 
-from .captured_facts import BARE, text
+from .captured_facts import BARE, read_capture
 from .lock.runs import encoded, run
-from .prepared import RUNS, planned, prepare
+from .prepared import RUNS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 LAYERS = [
@@ -37,7 +37,7 @@ TASKS = sorted(path.stem for path in (ROOT / "tasks").glob("*.py") if path.stem 
 
 @pytest.fixture(scope="module")
 def plan():
-    return planned("deploy.py")
+    return get_cached_plan("deploy.py")
 
 
 def test_deploy_runs_its_steps_in_the_order_of_the_original_how_to(plan):
@@ -46,7 +46,7 @@ def test_deploy_runs_its_steps_in_the_order_of_the_original_how_to(plan):
 
 
 def test_a_full_restore_runs_every_operation_of_a_deploy(plan):
-    restore = planned("tasks/restore.py").operations
+    restore = get_cached_plan("tasks/restore.py").operations
     assert sorted(name for name in restore if not name.startswith("Restore: ")) == sorted(plan.operations)
 
 
@@ -142,7 +142,7 @@ def test_openstack_task_fails_if_the_inventory_has_no_control_machine():
 
 
 def test_deploy_refuses_ubuntu_nodes_by_name_before_any_change():
-    machine = text(BARE[0], "machine").replace("debian 13", "ubuntu 24.04")
+    machine = read_capture(BARE[0], "machine").replace("debian 13", "ubuntu 24.04")
     with pytest.raises(PyinfraError, match="nothing was changed") as error:
         prepare("deploy.py", machine=machine)
     assert all(f"{name}: runs ubuntu" in str(error.value) for name in NAMES)

@@ -42,7 +42,7 @@ def extract_code(page):
     return "\n".join([*BLOCK.findall(text), *re.findall(r"`([^`\n]+)`", BLOCK.sub("", text))])
 
 
-def anchors(page):
+def list_anchors(page):
     """Return the names that GitHub gives the page's headings."""
     titles = re.findall(r"^#+ (.+)$", BLOCK.sub("", page.read_text()), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
@@ -56,7 +56,7 @@ def test_every_relative_link_and_anchor_in_the_docs_resolves(page):
         path, _, anchor = target.partition("#")
         linked_file = (page.parent / path).resolve() if path else page
         assert linked_file.exists(), target
-        assert not anchor or anchor in anchors(linked_file), target
+        assert not anchor or anchor in list_anchors(linked_file), target
 
 
 def test_every_doc_page_is_reachable_from_the_readme():

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from .prepared import planned, prepare
+from .prepared import get_cached_plan, prepare
 from .stubs import ROOT
 
 EXAMPLES = ROOT / "examples"
@@ -29,7 +29,7 @@ def test_every_example_deploy_is_covered_by_a_test() -> None:
 
 def test_galera_example_plans_the_same_operations_as_the_galera_task() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "galera")
-    assert plan.operations == planned("tasks/galera.py").operations
+    assert plan.operations == get_cached_plan("tasks/galera.py").operations
     assert set().union(*plan.hosts.values()) == {"db1", "db2", "db3"}
     (galera_cnf,) = {
         text
@@ -44,7 +44,9 @@ def test_full_stack_example_is_the_standard_deploy_plus_one_custom_operation() -
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack")
     custom_index = plan.operations.index("Somewhere for our own reports")
     assert plan.operations[custom_index + 1].startswith("Fencing: ")
-    assert plan.operations[:custom_index] + plan.operations[custom_index + 1 :] == planned("deploy.py").operations
+    assert (
+        plan.operations[:custom_index] + plan.operations[custom_index + 1 :] == get_cached_plan("deploy.py").operations
+    )
 
 
 def test_full_stack_example_ends_with_the_openstack_step_if_a_cloud_is_configured() -> None:

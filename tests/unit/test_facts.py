@@ -18,7 +18,7 @@ from webha.replace.facts import ClusterMembership, HealthPage, Readiness
 from webha.upkeep.facts import PendingUpdates, PythonWorks, ReleaseUpgradeReadiness
 from webha.vip.facts import PublicLinkProblem
 
-from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, fact, text
+from .captured_facts import BARE, CAPTURED, CONVERGED, FACTS, SUITES, parse_capture, read_capture
 
 
 def list_fact_classes():
@@ -77,13 +77,13 @@ def test_every_fact_command_has_valid_shell_syntax(name):
 def test_captured_output_has_every_section_that_the_fact_queries(suite, name):
     fact_class, arguments = FACTS[name]
     sections = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact_class().command(**arguments))  # skips nested probes
-    assert re.findall(r"^@@webha-begin (.+)$", text(suite, name), re.MULTILINE) == sections
+    assert re.findall(r"^@@webha-begin (.+)$", read_capture(suite, name), re.MULTILINE) == sections
 
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
 def test_truncated_fact_output_never_yields_a_value(suite, name):
-    output = text(suite, name).rstrip("\n")
+    output = read_capture(suite, name).rstrip("\n")
     parser = FACTS[name][0]()
     ends = set(range(0, len(output), max(1, len(output) // 60)))
     for mark in re.finditer(r"^(\|?)@@webha-(begin|end)\b.*", output, re.MULTILINE):
@@ -105,12 +105,12 @@ def test_truncated_fact_output_never_yields_a_value(suite, name):
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_pyinfra_can_print_every_fact_as_json(suite, name):
-    shown = json.dumps(fact(suite, name), default=json_encode)
+    shown = json.dumps(parse_capture(suite, name), default=json_encode)
     assert json.loads(shown) is not None or name == "account"
 
 
 def test_site_fact_json_omits_the_database_password_hash():
-    assert "password_hash" not in json.dumps(fact(CONVERGED[0], "drupal"), default=json_encode)
+    assert "password_hash" not in json.dumps(parse_capture(CONVERGED[0], "drupal"), default=json_encode)
 
 
 @pytest.mark.parametrize("name", FACTS)
@@ -142,7 +142,7 @@ def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(s
         lambda match: (
             match[0].removesuffix("0") + "1" if has_output else f"@@webha-begin {section}\n@@webha-end {section} 1"
         ),
-        text(suite, name),
+        read_capture(suite, name),
         flags=re.DOTALL,
     )
     assert count == 1
@@ -153,12 +153,12 @@ def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(s
 @pytest.mark.parametrize("section", ["pool", "volumes"])
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_gluster_timeout_makes_peers_and_volumes_unknown_instead_of_empty(suite, section):
-    broken = text(suite, "gluster").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
+    broken = read_capture(suite, "gluster").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
     assert getattr(FACTS["gluster"][0]().process(broken.splitlines()), section) is None
 
 
 @pytest.mark.parametrize("section", ["tables", "status"])
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_database_timeout_makes_the_sites_table_count_unknown_instead_of_zero(suite, section):
-    broken = text(suite, "drupal").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
+    broken = read_capture(suite, "drupal").replace(f"@@webha-end {section} 0", f"@@webha-end {section} 124")
     assert FACTS["drupal"][0]().process(broken.splitlines()).tables is None

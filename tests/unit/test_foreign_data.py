@@ -16,7 +16,7 @@ from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
 from .cluster.test_cluster import configuration
 from .galera.test_galera import BARE, OTHER, OURS, WAS_MEMBER, stopped, synced
-from .site.test_drupal import site
+from .site.test_drupal import build_site_state
 from .stubs import NAMES
 
 FRESH = (
@@ -202,21 +202,28 @@ def test_gluster_deploy_refuses_foreign_files_or_mounts_and_names_them(state, fr
 
 
 def test_site_deploy_refuses_a_volume_with_foreign_files_or_an_unreadable_node():
-    assert len(find_data_conflicts(by_node(site(), site(), None), "/r")) == 1
-    assert find_data_conflicts(by_node(site(code="none"), site(code="partial"), site()), "/r") == []
-    (problem,) = find_data_conflicts(by_node(site(), site(code="foreign"), site()), "/r")
+    assert len(find_data_conflicts(by_node(build_site_state(), build_site_state(), None), "/r")) == 1
+    assert (
+        find_data_conflicts(
+            by_node(build_site_state(code="none"), build_site_state(code="partial"), build_site_state()), "/r"
+        )
+        == []
+    )
+    (problem,) = find_data_conflicts(
+        by_node(build_site_state(), build_site_state(code="foreign"), build_site_state()), "/r"
+    )
     assert "nodoha2" in problem
 
 
 def test_unmounted_volume_on_one_node_does_not_make_the_sites_database_look_foreign():
-    old = site(tables=70, made=False)
-    unmounted = site(tables=70, made=False, mounted=False, settings="absent", release=None, code=None)
+    old = build_site_state(tables=70, made=False)
+    unmounted = build_site_state(tables=70, made=False, mounted=False, settings="absent", release=None, code=None)
     assert find_data_conflicts(by_node(old, unmounted, old), "/r") == []
     assert find_data_conflicts(by_node(unmounted, unmounted, unmounted), "/r") == []
 
 
 def test_site_install_refuses_a_database_with_foreign_tables():
-    foreign = site(code="none", release=None, settings="absent", made=False, tables=7)
+    foreign = build_site_state(code="none", release=None, settings="absent", made=False, tables=7)
     (problem,) = find_data_conflicts(by_node(foreign, foreign, foreign), "/r")
     assert "7 tables that pyinfra-webha did not make: set drupal_db to another name" in problem
     assert decide_install(replace(foreign, code="complete", release="sha256:1")).action == "refuse"

@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pyinfra.api.exceptions import FactProcessError
 
-from .captured_facts import CAPTURED, CONVERGED, FACTS, text
+from .captured_facts import CAPTURED, CONVERGED, FACTS, read_capture
 
 limited_examples = settings(
     max_examples=200, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
@@ -59,7 +59,7 @@ SEEDS = [(suite, name) for suite in CONVERGED for name in FACTS if (CAPTURED / s
 def corrupted_outputs(draw):
     """Draw a fact and its captured output, with lines removed, doubled, replaced, truncated, inserted or joined."""
     suite, name = draw(st.sampled_from(SEEDS))
-    lines = text(suite, name).splitlines()
+    lines = read_capture(suite, name).splitlines()
     for _ in range(draw(st.integers(1, 4))):
         start, stop = sorted((draw(st.integers(0, len(lines))), draw(st.integers(0, len(lines)))))
         stop = min(stop, start + draw(st.sampled_from([1, 1, 2, 30])))
@@ -90,14 +90,14 @@ SECTIONS = [
     (name, section)
     for name in FACTS
     if ("trixie", name) in SEEDS and name not in ("status", "belongings")  # their parts can be unknown individually
-    for section in re.findall(r"^@@webha-begin (.+)$", text("trixie", name), re.MULTILINE)
+    for section in re.findall(r"^@@webha-begin (.+)$", read_capture("trixie", name), re.MULTILINE)
 ]
 
 
 def parse_with_exit_status(name, section, status, output):
     frame = rf"^@@webha-begin {re.escape(section)}\n.*?^@@webha-end {re.escape(section)} \d+$"
     new = f"@@webha-begin {section}\n{output}\n@@webha-end {section} {status}"
-    broken, count = re.subn(frame, lambda _: new, text("trixie", name), flags=re.DOTALL | re.MULTILINE)
+    broken, count = re.subn(frame, lambda _: new, read_capture("trixie", name), flags=re.DOTALL | re.MULTILINE)
     assert count == 1
     return FACTS[name][0]().process(broken.splitlines())
 
@@ -150,7 +150,7 @@ def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, se
     ],
 )
 def test_facts_ignore_a_stray_message_after_a_complete_list(name, section):
-    output, end = text("trixie", name), f"@@webha-end {section} "
+    output, end = read_capture("trixie", name), f"@@webha-end {section} "
     with_message = output.replace(end, f"Failed to open a file of no interest\n{end}")
     assert FACTS[name][0]().process(with_message.splitlines()) == FACTS[name][0]().process(output.splitlines())
 

@@ -43,13 +43,13 @@ def reader(tmp_path):
 def test_every_command_in_the_manual_works_in_the_documented_order_and_folder(reader):
     reader.types("docs/install.md", "1. Create the cluster's folder", reader.home)
     shutil.rmtree(reader.clone)
-    manual.clones(reader)
+    manual.follow_readme(reader)
     reader.types("README.md", "Try it on one machine", reader.clone, only="script")
     reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
-    manual.installs(reader)
+    manual.follow_install_page(reader)
     reader.types("docs/install.md", "OpenStack", reader.folder)
     reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
-    manual.brings_a_site(reader, lambda: None)
+    manual.follow_sites_page(reader, lambda: None)
     commands = [command for page in manual.PAGES for block in manual.list_code_blocks(page) for command in block]
     unread = [str(command) for command in commands if command not in reader.seen]
     assert unread == [], "tests/manual.py neither types these nor says why not"

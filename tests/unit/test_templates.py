@@ -10,7 +10,7 @@ from webha.fencing.sbd import render_sbd_config
 from webha.ground.render import render
 from webha_node.site.apps import APPS
 
-from .prepared import SECRETS, planned, prepare
+from .prepared import SECRETS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
@@ -22,7 +22,7 @@ PER_NODE_TEMPLATES = ("galera/galera.cnf.j2", "metrics/exporter.service.conf.j2"
 def rendered():
     """Return the rendered texts by template and node, for the default settings and for each optional feature."""
     texts = {}
-    for node, template, _, text in planned("deploy.py").rendered:
+    for node, template, _, text in get_cached_plan("deploy.py").rendered:
         texts.setdefault(template, {}).setdefault(node, []).append(text)
     for task, prefix, settings in (
         ("backups", "backup/", {"backup_target": "/srv/backup"}),

@@ -7,7 +7,7 @@ import pytest
 from webha.programs import rights
 from webha_node import PROGRAMS
 
-from .prepared import planned
+from .prepared import get_cached_plan
 from .stubs import NAMES, ROOT
 
 UNITS = [path for path in (ROOT / "templates").rglob("*.service.j2") if "User=" not in path.read_text()]
@@ -31,7 +31,7 @@ WITHOUT_A_UNIT = {
 def units():
     """Return the first node's rendered units, by template."""
     texts = {}
-    for node, template, _, text in planned("deploy.py", backup_target="/srv/backup").rendered:
+    for node, template, _, text in get_cached_plan("deploy.py", backup_target="/srv/backup").rendered:
         if node == NAMES[0]:
             texts.setdefault(template, []).append(text)
     return texts

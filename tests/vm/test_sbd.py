@@ -10,7 +10,7 @@ import pytest
 
 from lab import bmc
 from lab.layout import NODES
-from tests.lab.nodes import ADDRESSES, ROOT, VIP, eventually, everywhere, lab, on
+from tests.lab.nodes import ADDRESSES, ROOT, VIP, everywhere, lab, on, wait_until
 from tests.vm.conftest import FOLDER, LOG, VM, Cluster
 from tests.vm.test_vm import BOOT_ID, move_address_to_vm, wait_until_healthy
 
@@ -50,12 +50,12 @@ def isolate_vm_until_it_is_fenced(cluster: Cluster) -> None:
     boot_id, start = on(VM, BOOT_ID), time.time()
     lab("isolate", VM)
     try:
-        eventually(lambda: any(on(name, HAS_ADDRESS) for name in CONTAINERS), 300, "the takeover")
+        wait_until(lambda: any(on(name, HAS_ADDRESS) for name in CONTAINERS), 300, "the takeover")
         takeover = time.time()
     finally:
         DEAD_MARKER.unlink(missing_ok=True)
         lab("rejoin", VM)
-    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
+    wait_until(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
     last_heartbeat = int(re.findall(rb"heartbeat (\d+)\s", NODES[0].console.read_bytes())[-1])
     print(f"the VM ran for another {last_heartbeat - start:.0f} s, the address moved after {takeover - start:.0f} s")
     assert start < last_heartbeat < takeover - 2
@@ -77,7 +77,7 @@ def drop_packets(hook: str, *matches: str) -> Iterator[None]:
 
 def wait_until_all_are_online() -> None:
     count_online = """crm_mon -1 --output-as=xml | grep -c '<node name.* online="true".* pending="false"' || :"""
-    eventually(lambda: on(VM, count_online, check=False) == "3", 400, "all nodes are online", pause=5)
+    wait_until(lambda: on(VM, count_online, check=False) == "3", 400, "all nodes are online", pause=5)
 
 
 def list_fencing_results() -> list[str]:
@@ -94,7 +94,7 @@ def expect_reset_before_fencing_ends() -> Iterator[None]:
     yield
     fenced_at = time.time()
     assert list_fencing_results() == ["success"]
-    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
+    wait_until(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 240, "a new boot", pause=5)
     last_heartbeat = int(re.findall(rb"heartbeat (\d+)\s", NODES[0].console.read_bytes())[-1])
     print(f"the VM ran for another {last_heartbeat - start:.0f} s, fencing ended after {fenced_at - start:.0f} s")
     assert last_heartbeat < fenced_at - 2
@@ -137,10 +137,10 @@ def test_sbd_fences_a_node_whose_ipmi_device_times_out(cluster: Cluster) -> None
     write_settings({**ALL_DEVICES, VM: slow_device}, [VM])
     cluster.run("tasks/fencing.py", "-y")
     with expect_reset_before_fencing_ends(), drop_packets("input", f"udp dport {bmc.get_port(NODES[0])}"):
-        eventually(lambda: any(on(name, "pgrep -x ipmitool || :") for name in CONTAINERS), 90, "a hanging monitor")
+        wait_until(lambda: any(on(name, "pgrep -x ipmitool || :") for name in CONTAINERS), 90, "a hanging monitor")
         lab("isolate", VM)
         try:
-            eventually(list_fencing_results, 300, "the end of the first attempt")
+            wait_until(list_fencing_results, 300, "the end of the first attempt")
         finally:
             lab("rejoin", VM)
 
@@ -151,14 +151,14 @@ def test_self_isolated_node_is_reset_before_pacemaker_counts_it_as_fenced(cluste
     vm, peer = ADDRESSES[VM], ADDRESSES[CONTAINERS[0]]
     matches = (f"ip saddr {vm} ip daddr {peer}", f"ip saddr {vm} udp dport 5405", f"ip daddr {vm} udp dport 5405")
     with expect_reset_before_fencing_ends(), drop_packets("forward", *matches):
-        eventually(list_fencing_results, 300, "the end of the first attempt")
+        wait_until(list_fencing_results, 300, "the end of the first attempt")
 
 
 @pytest.mark.usefixtures("cluster")
 def test_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> None:
     with expect_reset_before_fencing_ends():
         on(VM, "systemctl kill --kill-whom=main -s KILL corosync")
-        eventually(list_fencing_results, 300, "the end of the first attempt")
+        wait_until(list_fencing_results, 300, "the end of the first attempt")
 
 
 @pytest.mark.usefixtures("cluster")
@@ -216,7 +216,7 @@ def test_manually_loaded_softdog_module_is_loaded_again_after_a_reboot(cluster: 
     cluster.run(*FENCING_STEPS, "-y")
     boot_id = on(VM, BOOT_ID)
     on(VM, "systemctl reboot", check=False)
-    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 300, "a new boot", pause=5)
+    wait_until(lambda: on(VM, BOOT_ID, check=False) not in ("", boot_id), 300, "a new boot", pause=5)
     wait_until_all_are_online()
     assert "Software Watchdog" in on(VM, "cat /sys/class/watchdog/*/identity")
     write_settings({}, [])

@@ -9,7 +9,7 @@ import pytest
 from lab import visitor
 from tests.faults import audit
 from tests.faults.site import Site
-from tests.lab.nodes import ADDRESSES, VIP, eventually, everywhere, holder, lab, on, whole
+from tests.lab.nodes import ADDRESSES, VIP, everywhere, find_active_node, lab, on, wait_for_healthy_cluster, wait_until
 from tests.vm.conftest import LOG, VM, Cluster
 
 pytestmark = pytest.mark.vm
@@ -39,25 +39,25 @@ sync; echo $next
 
 
 def wait_until_healthy(cluster: Cluster) -> None:
-    whole(180)
-    eventually(lambda: cluster.start("tasks/status.py").wait() == 0, 60, f"a healthy status (see {LOG})")
+    wait_for_healthy_cluster(180)
+    wait_until(lambda: cluster.start("tasks/status.py").wait() == 0, 60, f"a healthy status (see {LOG})")
 
 
 def move_address_to_vm() -> None:
-    if holder() != VM:
+    if find_active_node() != VM:
         on("nodoha2", f"crm_resource --resource HA_VIP --move --node {VM}")
-        eventually(lambda: f" {VIP}/" in on(VM, "ip -4 -o address show"), 60, "the virtual IP on the VM", pause=3)
+        wait_until(lambda: f" {VIP}/" in on(VM, "ip -4 -o address show"), 60, "the virtual IP on the VM", pause=3)
         on("nodoha2", "crm_resource --resource HA_VIP --clear")
 
 
 @pytest.mark.parametrize("cluster", KINDS, indirect=True)
 def test_vm_serves_the_site_after_the_readme_deploy_and_a_second_deploy_changes_nothing(cluster: Cluster) -> None:
-    whole()
+    wait_for_healthy_cluster()
     move_address_to_vm()
     marker = uuid.uuid4().hex
     assert "<title>" in lab("run", "curl", "-sf", "-m", "300", f"http://{VIP}/?{marker}")
     # Apache logs a request when PHP has ended, which is after the visitor has the page.
-    eventually(lambda: marker in on(VM, "tail /var/log/apache2/access.log"), 20, "the request in the VM's log", pause=3)
+    wait_until(lambda: marker in on(VM, "tail /var/log/apache2/access.log"), 20, "the request in the VM's log", pause=3)
     second_run = cluster.run("deploy.py", "-y")
     assert "No changes" in second_run
     assert "] Success" not in " ".join(second_run.split())
@@ -78,7 +78,7 @@ def site() -> Iterator[Site]:
 def reboot_vm() -> None:
     before = on(VM, BOOT_ID)
     on(VM, "systemctl --no-block reboot", check=False)
-    eventually(lambda: on(VM, BOOT_ID, check=False) not in ("", before), 120, "a new boot", pause=5)
+    wait_until(lambda: on(VM, BOOT_ID, check=False) not in ("", before), 120, "a new boot", pause=5)
 
 
 def cut_power_of_vm() -> None:
@@ -96,7 +96,7 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     with site.client() as requests:
         time.sleep(30)
         interrupt()
-    whole(180)
+    wait_for_healthy_cluster(180)
     writers = [request.node for request in requests if request.kind == "write" and request.good]
     print(f"{len(writers)} writes were acknowledged, {writers.count(VM)} of them by the VM")
     assert VM in writers

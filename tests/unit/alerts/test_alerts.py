@@ -10,7 +10,7 @@ from webha.settings.schema import Settings, find_invalid_value_problems
 from webha_node.monitor.alerts import channels as on_the_node
 
 from ..prepared import prepare
-from ..stubs import NAMES, perform
+from ..stubs import NAMES, execute_operation
 
 SECRET = "https://hooks.example.org/a-secret"
 
@@ -62,7 +62,7 @@ def send_test_alert(monkeypatch):
     )
 
     def send():
-        command, *other_commands = perform(operations.send_test_alert, NAMES).commands
+        command, *other_commands = execute_operation(operations.send_test_alert, NAMES).commands
         command.function()
         return [*other_commands]
 

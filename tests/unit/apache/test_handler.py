@@ -11,7 +11,7 @@ from webha.apache.handler import WebNode, WebTier, choose_web_tier
 from webha.apache.limits import choose_body_limit, choose_request_timeout
 from webha.settings.schema import Settings
 
-from ..prepared import planned
+from ..prepared import get_cached_plan
 
 UNDEPLOYED, MOD_PHP = WebNode(), WebNode("mod_php", is_running=True, htaccess="all")
 FPM = WebNode("fpm", 9, is_running=True, htaccess="all")
@@ -88,7 +88,7 @@ def test_web_configuration_fact_reads_the_deployed_php_handler_and_cache_lifetim
     assert read_fact() == UNDEPLOYED
     write_file("etc/apache2/sites-available/webha-health.conf")
     assert read_fact() == WebNode("mod_php")
-    rendered = {template: text for _, template, _, text in planned("tasks/apache.py").rendered}
+    rendered = {template: text for _, template, _, text in get_cached_plan("tasks/apache.py").rendered}
     write_file("etc/apache2/conf-available/webha-server.conf", rendered["apache/webha-server.conf.j2"])
     write_file("etc/php/8.4/fpm/php.ini")
     write_file("run/php/php8.4-fpm.pid", time=4e9)

@@ -11,8 +11,8 @@ from webha.apache.state import ApacheState, list_required_modules, parse_running
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 
-from ..captured_facts import CONVERGED, fact
-from ..stubs import fake_program, given, perform
+from ..captured_facts import CONVERGED, parse_capture
+from ..stubs import execute_operation, fake_program, get_stdin
 
 SITE = "<VirtualHost *:80>\n"
 DEPLOYED_SITE_FILE = FileState("644", "root:root", hashlib.sha256(SITE.encode()).hexdigest())
@@ -22,7 +22,9 @@ REQUIRED_MODULES = list_required_modules(["rewrite"], 13)
 def run_sites_operation(*enabled):
     server = ApacheState(True, True, frozenset(enabled), frozenset({"webha"}), 1000.0, 900.0)
     files = {"/etc/apache2/sites-available/webha.conf": DEPLOYED_SITE_FILE}
-    return perform(operations.sites, {"webha": SITE}, {}, REQUIRED_MODULES, 8081, facts={Apache: server, Files: files})
+    return execute_operation(
+        operations.sites, {"webha": SITE}, {}, REQUIRED_MODULES, 8081, facts={Apache: server, Files: files}
+    )
 
 
 @pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
@@ -68,7 +70,7 @@ def test_mpm_event_is_disabled_before_mpm_prefork_is_enabled(tmp_path):
     for command in run_sites_operation("rewrite", "mpm_event").commands:
         text = command.get_raw_value().replace("/etc/apache2", str(configuration))
         result = subprocess.run(
-            ["sh", "-c", text], input=given(command), env=environment, capture_output=True, text=True, check=False
+            ["sh", "-c", text], input=get_stdin(command), env=environment, capture_output=True, text=True, check=False
         )
         assert (result.returncode, result.stderr) == (0, "")
     assert log.read_text().splitlines() == 2 * [
@@ -90,14 +92,14 @@ def test_running_mpm_is_parsed_from_apache_server_status(status, mpm):
 
 def test_captured_apache_of_a_deployed_node_runs_the_configured_prefork_mpm():
     for suite in CONVERGED:
-        server = fact(suite, "apache")
+        server = parse_capture(suite, "apache")
         assert server.mpm == "mpm_prefork" in server.modules
         assert not server.has_mpm_mismatch
 
 
 def run_reload_operation(mpm, changed_at=900.0):
     server = ApacheState(True, True, frozenset(REQUIRED_MODULES), frozenset({"webha"}), 1000.0, changed_at, mpm=mpm)
-    return perform(operations.reload_apache, 8081, facts={Apache: server})
+    return execute_operation(operations.reload_apache, 8081, facts={Apache: server})
 
 
 def test_apache_with_the_wrong_mpm_is_restarted_instead_of_reloaded():

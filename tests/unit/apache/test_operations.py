@@ -10,7 +10,7 @@ from webha.machine.facts import Files
 from webha.machine.operations import File
 from webha.machine.state import FileState
 
-from ..stubs import perform
+from ..stubs import execute_operation
 
 ABSENT = FileState(None, None, None)
 
@@ -32,7 +32,7 @@ DEPLOYED_FILES = {
 
 
 def run_sites_operation(server, files=DEPLOYED_FILES):
-    return perform(
+    return execute_operation(
         apache.sites,
         {"webha": VHOST.content},
         {"webha-protection": RULES.content},
@@ -62,7 +62,7 @@ def test_apache_sites_change_only_if_they_differ_and_are_validated_before_they_a
 
 def test_apache_unit_is_handed_to_pacemaker_once_and_an_unknown_state_is_refused():
     def run_handover(server):
-        return perform(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
+        return execute_operation(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
 
     assert run_handover(SERVER).idle
     assert "systemctl start apache2.service" in run_handover(replace(SERVER, handed=False)).text
@@ -72,7 +72,7 @@ def test_apache_unit_is_handed_to_pacemaker_once_and_an_unknown_state_is_refused
 
 def test_apache_is_reloaded_only_if_it_runs_with_an_outdated_configuration():
     def run_reload(server):
-        return perform(apache.reload_apache, 8081, facts={Apache: server})
+        return execute_operation(apache.reload_apache, 8081, facts={Apache: server})
 
     assert run_reload(SERVER).idle
     assert run_reload(replace(SERVER, running=False, changed_at=2000.0)).idle

@@ -22,7 +22,7 @@ from webha.settings.folder import InventoryEntry, create_project_folder
 
 from ..converged import ADDRESSES
 from ..lock.control import Run, ended
-from ..site.archives import DRUPAL, tar
+from ..site.archives import DRUPAL, write_tar
 from ..stubs import NAMES
 from .table_nodes import EVENTS_FILE, Fault
 
@@ -129,8 +129,8 @@ def create_folder(folder: Path) -> Path:
         file.writelines(f"{key} = {value!r}\n" for key, value in SETTINGS.items())
     (folder / ".ssh").mkdir()
     paramiko.ECDSAKey.generate().write_private_key_file(str(folder / "key"))
-    tar(folder / "release.tar.gz", DRUPAL)
-    tar(folder / "uploads.tar", {"files/logo.png": "an image"})
+    write_tar(folder / "release.tar.gz", DRUPAL)
+    write_tar(folder / "uploads.tar", {"files/logo.png": "an image"})
     return folder
 
 

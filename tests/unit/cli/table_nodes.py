@@ -23,12 +23,12 @@ from webha.gluster.facts import Gluster
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 
-from ..captured_facts import BARE, FACTS, text
+from ..captured_facts import BARE, FACTS, read_capture
 from ..converged import ADDRESSES, SUITE, Cluster
 from ..lock.runs import encoded, run
 from ..prepared import frame_answers
 from ..refusals.nodes import answer
-from ..stubs import NAMES, echo_marker, given
+from ..stubs import NAMES, echo_marker, get_stdin
 
 REASON = "the node's own reason"
 DRUSH_OUTPUT = "\n".join(["In Preflight.php line 3:", "", "  see tasks/site.py --data confirm=x", "", "." * 400])
@@ -88,7 +88,7 @@ class Nodes(Cluster):
     def run(self, connector: SSHConnector, command: Any) -> tuple[bool, CommandOutput]:
         gevent.sleep(0)
         name = connector.host.name
-        script = command if isinstance(command, str) else f"{command.get_raw_value()}\n{given(command)}"
+        script = command if isinstance(command, str) else f"{command.get_raw_value()}\n{get_stdin(command)}"
         is_change = not any(word in script for word in ("webha-begin", REPLY_ACQUIRED, REPLY_RELEASED))
         is_job = is_change and (not self.runs_program or _PROGRAM_CALL.search(script) is not None)
         if is_change:
@@ -124,7 +124,7 @@ class Nodes(Cluster):
 
     def _answer_parallel_probe(self, name: str, questions: list[str]) -> str:
         if "debts" not in questions:
-            return text(SUITE, "status") if "claimants" in questions else text(BARE[0], "belongings")
+            return read_capture(SUITE, "status") if "claimants" in questions else read_capture(BARE[0], "belongings")
         parts = {
             "galera": self.say(name, Galera().command()),
             "cluster": self.say(name, ClusterFact().command()),

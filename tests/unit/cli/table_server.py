@@ -20,7 +20,7 @@ from pyinfra_cli.main import main as run_pyinfra
 
 import webha
 from tests.unit.cli.table_nodes import Fault, Nodes
-from tests.unit.fast_pyinfra import quick
+from tests.unit.fast_pyinfra import speed_up_pyinfra
 from tests.unit.lock.pyinfra_server import serve
 from tests.unit.prepared import SECRETS
 from tests.unit.stubs import NAMES
@@ -59,7 +59,7 @@ if __name__ == "__main__":
     for template in render._environment.list_templates():
         render._environment.get_template(template)
     backup._POLL_SECONDS = 0
-    with quick():
+    with speed_up_pyinfra():
         Inventory(([], {}))  # finds the connectors once
         Nodes(Fault(), runs_program=False).say(NAMES[0], "")  # reads the captured answers once
         gc.disable()

@@ -17,7 +17,7 @@ from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
 from webha.ground.probe import SET_ENGLISH_LOCALE
 
-from ..stubs import execute, perform
+from ..stubs import execute, execute_operation
 from .test_decisions import DESIRED, PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
 from .test_floating_ips import ADDRESS, floating_ip_on_other_port, floating_ip_on_vip
 from .test_neutron import build_response
@@ -74,7 +74,7 @@ def configured_project():
 
 
 def run_operation(operation, project, desired=FULL_DESIRED):
-    return perform(operation, "lab", desired, facts={OpenStackProject: project})
+    return execute_operation(operation, "lab", desired, facts={OpenStackProject: project})
 
 
 @pytest.mark.parametrize("operation", [*OPERATIONS])
@@ -210,7 +210,7 @@ def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(q
     for stage in ("prepare", "execute"):
         set_stage(monkeypatch, stage)
         run_operation(cloud.vip_port, configured_project())
-    perform(cloud.vip_port, "other", FULL_DESIRED, facts={OpenStackProject: configured_project()})
+    execute_operation(cloud.vip_port, "other", FULL_DESIRED, facts={OpenStackProject: configured_project()})
     run_operation(cloud.vip_port, configured_project(), replace(FULL_DESIRED, floating_ip=None))
     assert [(query["cloud"], query["floating_ip"]) for query in queries] == [
         ("lab", ADDRESS),

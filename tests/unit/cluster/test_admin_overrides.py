@@ -4,18 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-from tests.unit.status.healthy_stack import found, peer, with_
+from tests.unit.status.healthy_stack import build_cluster_peer, build_nodes_with, find_problems_by_layer
 from webha.cluster import operations
 from webha.cluster.admin_overrides import describe_blocking_overrides, describe_overrides
 from webha.cluster.facts import Cluster
 from webha.cluster.state import CrmNode, Placement, parse_cib_summary, parse_crm_mon
 from webha.vip.manifest import CIB_OBJECT_IDS
 
-from ..captured_facts import CONVERGED, fact, text
-from ..stubs import NAMES, perform
+from ..captured_facts import CONVERGED, parse_capture, read_capture
+from ..stubs import NAMES, execute_operation
 
-PEER = fact("trixie", "cluster")
-XML = text("trixie", "cluster").partition("@@webha-begin status\n")[2].partition("\n@@webha-end")[0]
+PEER = parse_capture("trixie", "cluster")
+XML = read_capture("trixie", "cluster").partition("@@webha-begin status\n")[2].partition("\n@@webha-end")[0]
 # In the captured cluster, the virtual IP had once been stopped and started by hand.
 XML = "\n".join(line.removeprefix("|") for line in XML.splitlines()).replace(' target_role="Started"', "")
 
@@ -35,7 +35,7 @@ def list_overrides(*changes, constraints=""):
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_no_manual_pacemaker_overrides_are_reported_for_an_untouched_cluster(suite):
-    assert describe_overrides(fact(suite, "cluster"), CIB_OBJECT_IDS) == []
+    assert describe_overrides(parse_capture(suite, "cluster"), CIB_OBJECT_IDS) == []
 
 
 VIP = '<resource id="HA_VIP" resource_agent="ocf:heartbeat:IPaddr2" role="Started" active="true"'
@@ -189,7 +189,7 @@ def test_deploy_reports_manual_overrides_and_refuses_to_wait_for_a_manually_stop
     vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=active_nodes, stopped=not active_nodes)
     others = tuple(resource for resource in PEER.status.resources if resource.id != "HA_VIP")
     status = replace(PEER.status, maintenance=bool(active_nodes), resources=(vip, *others))
-    result = perform(
+    result = execute_operation(
         operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: replace(PEER, status=status)}
     )
     message = CASES["maintenance" if active_nodes else "stopped"][1]
@@ -215,7 +215,7 @@ def build_failed_state(**changes):
 def test_deploy_cleans_up_a_failed_web_server_despite_a_manual_move_or_ban_of_the_virtual_ip(monkeypatch, changes):
     notes = []
     monkeypatch.setattr(operations.summary, "add_final_note", notes.append)
-    result = perform(
+    result = execute_operation(
         operations.wait_for_resources, "WebServer", "HA_VIP", NAMES, facts={Cluster: build_failed_state(**changes)}
     )
     assert result.texts[:2] == [f"crm_resource --cleanup --resource {resource}" for resource in ("WebServer", "HA_VIP")]
@@ -256,5 +256,7 @@ def test_handwritten_constraint_that_bans_the_virtual_ip_from_a_node_is_not_repo
 
 def test_status_reports_pacemaker_maintenance_mode_once_as_a_cluster_problem():
     status = replace(PEER.status, maintenance=True)
-    assert found(with_(cluster=replace(PEER, status=status))) == {"cluster": [CASES["maintenance"][1]]}
-    assert found(with_(cluster=peer())) == {}
+    assert find_problems_by_layer(build_nodes_with(cluster=replace(PEER, status=status))) == {
+        "cluster": [CASES["maintenance"][1]]
+    }
+    assert find_problems_by_layer(build_nodes_with(cluster=build_cluster_peer())) == {}

@@ -19,7 +19,7 @@ from webha.cluster.cib import (
 )
 from webha.cluster.manifest import OBSOLETE_CIB_IDS
 
-from ..captured_facts import CONVERGED, fact
+from ..captured_facts import CONVERGED, parse_capture
 from .test_cib import EMPTY, VIP, canonicalize, element, find_element
 
 WEB = Primitive(
@@ -208,12 +208,12 @@ def test_removing_the_virtual_ip_resource_removes_its_location_preference():
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_cib_merge_finds_no_difference_in_a_cib_captured_from_a_deployed_cluster(suite):
     desired = DesiredCib(clones=(CLONE,), constraints=CONSTRAINTS, gone=DESIRED.gone)
-    assert merge_desired_objects(fact(suite, "cib"), desired)[1] == []
+    assert merge_desired_objects(parse_capture(suite, "cib"), desired)[1] == []
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_removing_the_managed_resources_from_a_captured_cib_leaves_no_clone_or_constraint(suite):
-    text, _ = remove_objects(fact(suite, "cib"), ["HA_VIP", "WebServer", "WebServer-clone"])
+    text, _ = remove_objects(parse_capture(suite, "cib"), ["HA_VIP", "WebServer", "WebServer-clone"])
     assert list(find_element(text, "resources")) == []
     assert list(find_element(text, "constraints")) == []
 

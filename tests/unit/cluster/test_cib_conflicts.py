@@ -14,8 +14,8 @@ from webha.cluster.references import collect_object_ids, find_dangling_reference
 from webha.reset import operations as reset
 from webha.vip.manifest import CIB_OBJECT_IDS
 
-from ..captured_facts import fact
-from ..stubs import execute, perform
+from ..captured_facts import parse_capture
+from ..stubs import execute, execute_operation
 from .foreign import MANAGED_IDS, cibs
 from .test_cib import EMPTY, canonicalize, element
 from .test_cib_clone import CONSTRAINTS, DESIRED
@@ -237,8 +237,10 @@ REMOVAL_CONFLICTS = {
 @pytest.mark.parametrize(("live", "message"), REMOVAL_CONFLICTS.values(), ids=REMOVAL_CONFLICTS)
 def test_reset_is_refused_if_a_foreign_cib_object_depends_on_a_managed_resource(live, message):
     assert find_removal_conflicts(live, CIB_OBJECT_IDS) == [message]
-    result = perform(
-        reset.remove_pacemaker_objects, CIB_OBJECT_IDS, facts={Cluster: fact("trixie", "cluster"), LiveCib: live}
+    result = execute_operation(
+        reset.remove_pacemaker_objects,
+        CIB_OBJECT_IDS,
+        facts={Cluster: parse_capture("trixie", "cluster"), LiveCib: live},
     )
     assert result.refused
     assert execute(result.commands[0]).stderr == f"refused: {message}\n"
@@ -287,7 +289,7 @@ f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group>
 @pytest.mark.parametrize(("live", "message"), MERGE_CONFLICTS.values(), ids=MERGE_CONFLICTS)
 def test_deploy_is_refused_if_a_foreign_cib_object_wraps_a_managed_resource_or_uses_its_id(live, message):
     assert message in find_merge_conflicts(live, DESIRED)
-    result = perform(cluster.cib_objects, DESIRED, facts={LiveCib: live})
+    result = execute_operation(cluster.cib_objects, DESIRED, facts={LiveCib: live})
     assert result.refused
     assert message in execute(result.commands[0]).stderr
 

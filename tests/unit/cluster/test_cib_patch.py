@@ -8,8 +8,8 @@ from webha.cluster import operations as cluster
 from webha.cluster.cib import Colocation, DesiredCib, parse_live_cib
 from webha.cluster.facts import LiveCib
 
-from ..captured_facts import CONVERGED, text
-from ..stubs import execute, fake_program, perform
+from ..captured_facts import CONVERGED, read_capture
+from ..stubs import execute, execute_operation, fake_program
 
 # A fake cibadmin, whose patch is the complete new text. A patch for another CIB version exits with 103.
 CIBADMIN = """case "$*" in
@@ -24,7 +24,7 @@ def patch_cib(tmp_path):
     """Return a function that patches a captured CIB, whose epoch has advanced by ``drift`` since it was read."""
 
     def run_patch(suite, drift=0, refusals=0, code=103):
-        cib = text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip()
+        cib = read_capture(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip()
         live = parse_live_cib(cib)
         epoch = int(live.version.split(".")[1])
         (tmp_path / "cib").write_text(cib.replace(f' epoch="{epoch}"', f' epoch="{epoch + drift}"', 1))
@@ -32,7 +32,7 @@ def patch_cib(tmp_path):
         fake_program(tmp_path, "crm_diff", 'cat "$4"; exit 1')
         fake_program(tmp_path, "sleep", "true")
         desired = DesiredCib(constraints=(Colocation("new", "a", "b"),))
-        (command,) = perform(cluster.cib_objects, desired, facts={LiveCib: live}).commands
+        (command,) = execute_operation(cluster.cib_objects, desired, facts={LiveCib: live}).commands
         return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
     return run_patch

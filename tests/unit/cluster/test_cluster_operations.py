@@ -10,8 +10,8 @@ from webha.cluster.facts import Cluster, LiveCib, SitePage
 from webha.cluster.state import ClusterNodeState, CrmNode, CrmResource, CrmStatus, PageResponse
 from webha.reset import operations as reset
 
-from ..captured_facts import CONVERGED, fact, text
-from ..stubs import NAMES, execute, fake_program, perform
+from ..captured_facts import CONVERGED, parse_capture, read_capture
+from ..stubs import NAMES, execute, execute_operation, fake_program
 from .test_cluster import BARE, build_peer, configuration
 
 KEY = b64encode(b"the ring's key").decode()
@@ -30,14 +30,17 @@ def build_resource(name, *nodes, failed=False, blocked=False):
 
 
 def test_corosync_keygen_runs_only_if_no_node_has_a_key():
-    assert "corosync-keygen" in perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, BARE, BARE)).text
-    assert perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, build_peer(), BARE)).idle
-    assert perform(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, None, BARE)).refused
+    assert (
+        "corosync-keygen"
+        in execute_operation(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, BARE, BARE)).text
+    )
+    assert execute_operation(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, build_peer(), BARE)).idle
+    assert execute_operation(cluster.generate_authkey, NAMES, peers=by_node_name(BARE, None, BARE)).refused
 
 
 def copy_key(peers, on="nodoha3"):
     with patch.object(cluster, "read_secret_file", side_effect=lambda _name, _path: KEY) as read:
-        return perform(cluster.copy_authkey, NAMES, on=on, peers=peers), read
+        return execute_operation(cluster.copy_authkey, NAMES, on=on, peers=peers), read
 
 
 def test_corosync_key_is_copied_on_standard_input_and_never_on_the_command_line():
@@ -72,11 +75,11 @@ def test_copying_the_corosync_key_is_refused_if_the_source_is_unknown_or_ambiguo
 
 @pytest.mark.parametrize("state", [build_peer(), BARE, build_peer(corosync="failed")])
 def test_corosync_is_not_reloaded_if_it_is_stopped_or_its_configuration_is_current(state):
-    assert perform(cluster.activate_configuration, facts={Cluster: state}).idle
+    assert execute_operation(cluster.activate_configuration, facts={Cluster: state}).idle
 
 
 def test_changed_token_timeout_reloads_corosync_and_records_the_running_configuration():
-    (command,) = perform(
+    (command,) = execute_operation(
         cluster.activate_configuration, facts={Cluster: build_peer(configuration=configuration(token=5000))}
     ).texts
     assert (
@@ -86,7 +89,7 @@ def test_changed_token_timeout_reloads_corosync_and_records_the_running_configur
 
 
 def test_unknown_running_configuration_restarts_corosync_and_waits_for_the_node():
-    restart, wait = perform(
+    restart, wait = execute_operation(
         cluster.activate_configuration, on="nodoha2", facts={Cluster: build_peer(running_configuration=None)}
     ).texts
     assert restart.index("corosync -t") < restart.index("systemctl stop pacemaker corosync")
@@ -95,18 +98,20 @@ def test_unknown_running_configuration_restarts_corosync_and_waits_for_the_node(
 
 @pytest.mark.parametrize("state", [None, build_peer(running_key="old")])
 def test_corosync_restart_is_refused_if_the_nodes_state_is_unknown_or_the_key_changed(state):
-    assert perform(cluster.activate_configuration, facts={Cluster: state}).refused
+    assert execute_operation(cluster.activate_configuration, facts={Cluster: state}).refused
 
 
 def test_deploy_waits_for_pacemaker_nodes_only_if_they_are_not_all_online():
-    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: build_peer(status=build_status())}).idle
+    assert execute_operation(
+        cluster.wait_for_nodes_online, NAMES, facts={Cluster: build_peer(status=build_status())}
+    ).idle
     for state in (None, build_peer(), build_peer(status=build_status(online=("nodoha",)))):
-        (wait,) = perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).texts
+        (wait,) = execute_operation(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).texts
         assert "nodoha, nodoha2, nodoha3 to be online with quorum" in wait
 
 
 def test_waiting_for_nodes_is_refused_if_pacemaker_has_a_node_that_is_not_in_the_inventory():
-    refused = perform(
+    refused = execute_operation(
         cluster.wait_for_nodes_online, NAMES[:2], facts={Cluster: build_peer(status=build_status())}
     ).refused
     assert "nodoha3 is not in the inventory" in refused
@@ -117,12 +122,14 @@ LIVE = parse_live_cib('<cib admin_epoch="0" epoch="7"><configuration><crm_config
 
 
 def test_cib_is_updated_in_one_command_and_only_if_it_differs():
-    result = perform(cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE})
+    result = execute_operation(
+        cluster.cib_objects, DesiredCib(properties={"stonith-enabled": "false"}), facts={LiveCib: LIVE}
+    )
     assert len(result.commands) == 1
     assert result.text.endswith("webha 0.7")
     assert 'name="stonith-enabled" value="false"' in result.stdin
-    assert perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: LIVE}).idle
-    assert "cannot be read" in perform(cluster.cib_objects, DesiredCib(), facts={LiveCib: None}).refused
+    assert execute_operation(cluster.cib_objects, DesiredCib(), facts={LiveCib: LIVE}).idle
+    assert "cannot be read" in execute_operation(cluster.cib_objects, DesiredCib(), facts={LiveCib: None}).refused
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
@@ -136,7 +143,7 @@ def test_cib_is_updated_in_one_command_and_only_if_it_differs():
     ],
 )
 def test_wait_for_nodes_succeeds_only_if_crm_mon_shows_all_nodes_online_with_quorum(tmp_path, suite, old, new, code):
-    output = text(suite, "cluster").split("@@webha-begin status\n")[1].rsplit("@@webha-end", 1)[0]
+    output = read_capture(suite, "cluster").split("@@webha-begin status\n")[1].rsplit("@@webha-end", 1)[0]
     assert old in output
     (tmp_path / "shown").write_text(output.replace(old, new) if old else output)
     fake_program(tmp_path, "crm_mon", f"cat {tmp_path}/shown")
@@ -152,7 +159,7 @@ ON_ONE = build_resource("HA_VIP", "nodoha")
 
 def wait_for_resources(*resources, **options):
     facts = {Cluster: build_peer(status=build_status(*resources))}
-    return perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **options)
+    return execute_operation(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **options)
 
 
 def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip_on_one():
@@ -194,15 +201,15 @@ def test_wait_for_resources_does_not_succeed_while_the_virtual_ip_is_still_start
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_cluster_operations_change_nothing_on_a_fully_deployed_cluster(suite):
-    state = fact(suite, "cluster")
-    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).idle
-    assert perform(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).idle
-    assert perform(cluster.activate_configuration, facts={Cluster: state}).idle
+    state = parse_capture(suite, "cluster")
+    assert execute_operation(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).idle
+    assert execute_operation(cluster.wait_for_nodes_online, NAMES, facts={Cluster: state}).idle
+    assert execute_operation(cluster.activate_configuration, facts={Cluster: state}).idle
 
 
 @pytest.mark.parametrize("state", [None, build_peer()])
 def test_waiting_for_resources_is_refused_if_pacemaker_does_not_answer(state):
-    assert perform(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).refused
+    assert execute_operation(cluster.wait_for_resources, *RESOURCES, NAMES, facts={Cluster: state}).refused
 
 
 @pytest.mark.parametrize(
@@ -249,28 +256,30 @@ def test_wait_for_resources_succeeds_only_with_apache_on_all_nodes_and_the_virtu
 def test_site_check_waits_unless_the_expected_site_already_answers_without_a_server_error(page, idle):
     reports = []
     with patch.object(cluster.summary, "report_page_served", side_effect=lambda *arguments: reports.append(arguments)):
-        result = perform(
+        result = execute_operation(
             cluster.site_reachable,
             "10.0.0.250",
             "HA_VIP",
             "hacloud",
-            facts={SitePage: page, Cluster: fact("trixie", "cluster")},
+            facts={SitePage: page, Cluster: parse_capture("trixie", "cluster")},
         )
     assert reports == [("10.0.0.250", "nodoha")]
     assert result.idle is idle
     assert idle or "a page of this site at http://10.0.0.250/" in result.text
-    empty_site_result = perform(
+    empty_site_result = execute_operation(
         cluster.site_reachable,
         "10.0.0.250",
         "HA_VIP",
         "hacloud",
         empty=True,
-        facts={SitePage: page, Cluster: fact("trixie", "cluster")},
+        facts={SitePage: page, Cluster: parse_capture("trixie", "cluster")},
     )
     assert empty_site_result.idle is (page is not None and page.status > 0 and page.site == "hacloud")
     both = ("10.0.0.250", "HA_VIP", "hacloud", ("http", "https"))
     with patch.object(cluster.summary, "report_page_served"):
-        result = perform(cluster.site_reachable, *both, facts={SitePage: page, Cluster: fact("trixie", "cluster")})
+        result = execute_operation(
+            cluster.site_reachable, *both, facts={SitePage: page, Cluster: parse_capture("trixie", "cluster")}
+        )
     assert idle or "a page of this site at https://10.0.0.250/" in result.text
 
 
@@ -279,14 +288,18 @@ def test_reset_removes_objects_from_the_cib_and_is_refused_if_the_cib_cannot_be_
         '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive '
         'id="HA_VIP"/></resources></configuration></cib>'
     )
-    result = perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: live})
+    result = execute_operation(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: live})
     assert "HA_VIP" not in result.stdin
     assert result.texts[1] == "crm_resource --wait --timeout 120s"
-    assert perform(reset.remove_pacemaker_objects, ["other"], facts={Cluster: build_peer(), LiveCib: live}).idle
-    assert perform(
+    assert execute_operation(
+        reset.remove_pacemaker_objects, ["other"], facts={Cluster: build_peer(), LiveCib: live}
+    ).idle
+    assert execute_operation(
         reset.remove_pacemaker_objects,
         ["HA_VIP"],
         facts={Cluster: ClusterNodeState(False, "inactive", "inactive"), LiveCib: None},
     ).idle
-    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: None}).refused
-    assert perform(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: None, LiveCib: live}).refused
+    assert execute_operation(
+        reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: build_peer(), LiveCib: None}
+    ).refused
+    assert execute_operation(reset.remove_pacemaker_objects, ["HA_VIP"], facts={Cluster: None, LiveCib: live}).refused

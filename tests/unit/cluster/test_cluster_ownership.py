@@ -8,7 +8,7 @@ from webha.cluster import operations as cluster
 from webha.cluster.decisions import classify_existing_cluster
 from webha.cluster.state import ClusterNodeState
 
-from ..stubs import NAMES, perform
+from ..stubs import NAMES, execute_operation
 from .test_cluster import BARE, build_peer, configuration
 from .test_cluster_operations import by_node_name
 
@@ -154,21 +154,29 @@ def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_
 def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_unknown_one(state, expected_text):
     assert (
         expected_text
-        in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)).text
+        in execute_operation(
+            cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)
+        ).text
     )
 
 
 def test_default_cluster_removal_deletes_a_managed_cib_only_if_a_peer_runs_the_real_cluster():
     lost = build_peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
-    (text,) = perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, lost, lost)).texts
+    (text,) = execute_operation(
+        cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, lost, lost)
+    ).texts
     assert "systemctl stop pacemaker.service corosync.service" in text
     assert "rm " not in text
     assert (
         "rm -rf"
-        in perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, build_peer(), lost)).text
+        in execute_operation(
+            cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, build_peer(), lost)
+        ).text
     )
 
 
 @pytest.mark.parametrize("state", [build_peer(), BARE])
 def test_default_cluster_removal_does_nothing_on_a_managed_or_bare_node(state):
-    assert perform(cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)).idle
+    assert execute_operation(
+        cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)
+    ).idle

@@ -12,8 +12,8 @@ from webha.cluster.facts import Cluster
 from webha.cluster.manifest import DAEMONS
 from webha.ground import probe
 
-from ..captured_facts import text
-from ..stubs import NAMES, fake_program, perform
+from ..captured_facts import read_capture
+from ..stubs import NAMES, execute_operation, fake_program
 from .test_cluster import BARE, build_peer, configuration
 from .test_cluster_operations import by_node_name
 
@@ -28,7 +28,7 @@ def read_cluster_fact(folder, cib):
     query = probe.find_command(Cluster().command(), "cib")
     query = query.replace("/var/lib/pacemaker/cib", str(folder))
     output = subprocess.run(["sh", "-c", query], capture_output=True, text=True, check=False).stdout
-    before, rest = text("trixie", "cluster").split("@@webha-begin cib\n")
+    before, rest = read_capture("trixie", "cluster").split("@@webha-begin cib\n")
     return Cluster().process(
         [
             *before.splitlines(),
@@ -95,7 +95,7 @@ def run_on_fake_node(folder, command):
 def test_cib_of_debians_default_cluster_is_backed_up_before_it_is_deleted(tmp_path):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text("theirs")
-    (command,) = perform(
+    (command,) = execute_operation(
         cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(build_peer(**SHIPPED), BARE, BARE)
     ).texts
     assert list(run_on_fake_node(tmp_path, command).values()) == ["theirs"]

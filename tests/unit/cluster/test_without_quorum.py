@@ -7,7 +7,7 @@ import pytest
 
 from webha.cluster.cib import Cib, Clone, DesiredCib, merge_desired_objects
 
-from ..captured_facts import CONVERGED, text
+from ..captured_facts import CONVERGED, read_capture
 from ..stubs import NAMES
 
 WEB = DesiredCib(clones=(Clone("WebServer-clone", "WebServer"),))
@@ -32,7 +32,7 @@ def list_supported_suites() -> list[str]:
 def test_pacemaker_keeps_apache_running_but_not_the_virtual_ip_when_quorum_is_lost(
     tmp_path, monkeypatch, suite, survivor
 ):
-    (tmp_path / "cib.xml").write_text(text(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip())
+    (tmp_path / "cib.xml").write_text(read_capture(suite, "cib").split("\n", 1)[1].rsplit("@@webha-end", 1)[0].strip())
     monkeypatch.setenv("CIB_shadow_dir", str(tmp_path))  # or it works in /var/lib/pacemaker
     lost = [f"--node-fail={name}" for name in NAMES if name != survivor]
     command = ("crm_simulate", "--xml-file", tmp_path / "cib.xml", "--quorum=false", *lost, "--simulate")

@@ -8,7 +8,7 @@ from lab.packet_loss import LossRule, find_rule_handles
 from tests.faults.audit import evaluate_outputs, split_sections
 from tests.faults.scenarios import parse_bootstrap_advice
 from tests.faults.trial import check_status_reports_fault, compute_overlap_after_resume
-from tests.lab.nodes import ADDRESSES, resources_problem
+from tests.lab.nodes import ADDRESSES, find_resource_problem
 from webha.galera.recovery import describe_recovery_options
 from webha.galera.state import GaleraNodeState
 from webha_node.galera.grastate import Grastate
@@ -118,11 +118,11 @@ def test_audit_output_is_split_into_named_sections():
 
 class TestResources:
     def test_apache_on_every_node_and_the_vip_on_one_node_is_healthy(self):
-        assert resources_problem(build_crm_mon_xml()) == ""
+        assert find_resource_problem(build_crm_mon_xml()) == ""
 
     def test_single_apache_is_healthy_only_on_the_node_with_the_vip(self):
-        assert resources_problem(build_crm_mon_xml(web=("nodoha",), cloned=False)) == ""
-        assert "active" in resources_problem(build_crm_mon_xml(web=("nodoha2",), cloned=False))
+        assert find_resource_problem(build_crm_mon_xml(web=("nodoha",), cloned=False)) == ""
+        assert "active" in find_resource_problem(build_crm_mon_xml(web=("nodoha2",), cloned=False))
 
     @pytest.mark.parametrize(
         "shape",
@@ -135,13 +135,13 @@ class TestResources:
         ],
     )
     def test_missing_apache_missing_or_duplicate_vip_or_inactive_node_is_unhealthy(self, shape):
-        assert resources_problem(build_crm_mon_xml(**shape)) != ""
+        assert find_resource_problem(build_crm_mon_xml(**shape)) != ""
 
     def test_resource_check_names_a_failed_pacemaker_resource(self):
-        assert resources_problem(build_crm_mon_xml(failed="true")) == "failed: ['WebServer']"
+        assert find_resource_problem(build_crm_mon_xml(failed="true")) == "failed: ['WebServer']"
 
     def test_resource_check_reports_a_crm_mon_error_as_unhealthy(self):
-        assert resources_problem("crm_mon: Error: cluster is not available") == "crm_mon does not answer"
+        assert find_resource_problem("crm_mon: Error: cluster is not available") == "crm_mon does not answer"
 
 
 def test_fault_benchmark_extracts_the_galera_bootstrap_command_from_the_status_output():

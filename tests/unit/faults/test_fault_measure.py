@@ -11,7 +11,7 @@ from tests.faults.measure import (
     count_per_second,
     find_detection_time,
     subtract_spans,
-    summary,
+    summarize_requests,
 )
 
 
@@ -45,7 +45,7 @@ def test_responses_before_the_fault_do_not_shorten_the_measured_outage():
 
 def test_traffic_summary_reports_read_and_write_outages_separately():
     writes = [make_request(read.begin, kind="write", status=0 if 3 < read.begin < 7 else 200) for read in STEADY]
-    figures = summary([*STEADY, *writes], 0, 10)
+    figures = summarize_requests([*STEADY, *writes], 0, 10)
     assert figures["gap_s"] == figures["read_gap_s"] == 0.1
     assert figures["write_gap_s"] == 4.0
     assert figures["errors"] == 39
@@ -54,7 +54,7 @@ def test_traffic_summary_reports_read_and_write_outages_separately():
 
 
 def test_latency_percentile_is_none_without_a_successful_response():
-    assert summary([make_request(1, status=0)], 0, 10)["p99_ms"] is None
+    assert summarize_requests([make_request(1, status=0)], 0, 10)["p99_ms"] is None
 
 
 def make_responses(*pairs):

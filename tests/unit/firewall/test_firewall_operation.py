@@ -13,7 +13,7 @@ from webha.layers.lists import list_stack_ports
 from webha.run import summary
 from webha_node.system.ssh_ports import replace_ssh_rules
 
-from ..stubs import Host, given, perform
+from ..stubs import Host, execute_operation, get_stdin
 from .test_firewall import CLOSED, VIP, build_rules
 
 ANY_SOURCE = ["0.0.0.0/0", "::/0"]
@@ -48,7 +48,7 @@ def notes(monkeypatch):
 
 def render_rules(state=CLOSED):
     commands, _ = run_firewall_rules(replace(state, rules=None, loaded=False))
-    return given(commands[0])
+    return get_stdin(commands[0])
 
 
 OPEN = replace(CLOSED, rules=None, loaded=False, in_force=None, unit="")
@@ -121,15 +121,18 @@ def test_established_connections_that_new_firewall_rules_forbid_are_closed_and_r
 
 def test_virtual_ip_setup_is_refused_if_the_firewall_blocks_its_web_ports():
     rules = replace(CLOSED, rules=render_rules())
-    assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: rules}).idle
-    assert perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: OPEN}).idle
+    assert execute_operation(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: rules}).idle
+    assert execute_operation(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: OPEN}).idle
     for vip, ports, blocked_port in (
         ("10.0.0.25", list_stack_ports(), "port 80"),
         (VIP, list_stack_ports(https="files"), "port 443"),
     ):
-        refused = perform(assert_web_ports_open, vip, ports, facts={FirewallState: rules}).refused
+        refused = execute_operation(assert_web_ports_open, vip, ports, facts={FirewallState: rules}).refused
         assert f"blocks visitors at {vip}, {blocked_port}: run tasks/firewall.py with the same data first" in refused
-    assert "cannot read" in perform(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: None}).refused
+    assert (
+        "cannot read"
+        in execute_operation(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: None}).refused
+    )
 
 
 def test_foreign_firewall_rules_file_is_not_overwritten():
@@ -149,7 +152,7 @@ def test_ssh_port_update_on_the_node_writes_the_same_firewall_rules_as_a_deploy(
     """Otherwise the next deploy would report a change after sshd has moved to another port."""
     for sources in (ANY_SOURCE, ["10.0.0.1", "fe80::/10"]):
         rules_by_ports = {
-            ports: given(run_firewall_rules(replace(OPEN, ssh=ports), sources=sources)[0][0])
+            ports: get_stdin(run_firewall_rules(replace(OPEN, ssh=ports), sources=sources)[0][0])
             for ports in ((22,), (22, 2222), (2222,))
         }
         for before in rules_by_ports.values():
@@ -159,9 +162,9 @@ def test_ssh_port_update_on_the_node_writes_the_same_firewall_rules_as_a_deploy(
 
 
 def test_firewall_removal_deletes_the_managed_units_and_files_and_does_nothing_if_absent():
-    assert perform(remove_firewall, facts={FirewallState: OPEN}).idle
-    result = perform(remove_firewall, facts={FirewallState: CLOSED})
+    assert execute_operation(remove_firewall, facts={FirewallState: OPEN}).idle
+    result = execute_operation(remove_firewall, facts={FirewallState: CLOSED})
     assert isinstance(result.commands[0], StringCommand)
     assert f"for unit in {SSH_UNIT} {UNIT}; do systemctl -q disable --now $unit" in result.text
     assert f"rm -f {NFTABLES_DROP_IN} {RULES_FILE}" in result.text
-    assert perform(remove_firewall, facts={FirewallState: None}).refused
+    assert execute_operation(remove_firewall, facts={FirewallState: None}).refused

@@ -6,13 +6,13 @@ from pyinfra.api.exceptions import FactProcessError
 from webha.firewall.facts import Connections, FirewallState
 from webha.firewall.state import Listener
 
-from ..captured_facts import text
+from ..captured_facts import read_capture
 from ..prepared import frame_answers
 
 
 def read_listeners(*lines):
     opening = "@@webha-begin sockets\n"
-    output = text("trixie-bare", "firewall").replace(opening, opening + "".join(f"{line}\n" for line in lines))
+    output = read_capture("trixie-bare", "firewall").replace(opening, opening + "".join(f"{line}\n" for line in lines))
     return set(FirewallState().process(output.splitlines()).listeners)
 
 

@@ -8,7 +8,7 @@ import zipfile
 
 import pytest
 
-from tests.unit.site.archives import DRUPAL, below, tar, unpacked
+from tests.unit.site.archives import DRUPAL, prefix_names, unpack_and_read, write_tar
 from webha.formats import normalized_tar
 from webha.site.source.archive import ReleaseError, find_application_root, find_upload_links, read_archive_version
 from webha.site.source.composer import pack_project
@@ -36,27 +36,27 @@ def write_zip(path, files, separator="/", mode=0o644):
 
 @pytest.mark.parametrize("folder", ["mysite/", "./mysite/", "/var/www/mysite/", "var/www/mysite/", "./", "", "web/"])
 def test_site_is_found_in_an_archive_regardless_of_its_enclosing_directories(tmp_path, folder):
-    path = tar(tmp_path / "site.gz", below(folder, DRUPAL))
+    path = write_tar(tmp_path / "site.gz", prefix_names(folder, DRUPAL))
     assert read_archive_version(path) == "11.1.9"
-    assert unpacked(prepare_upload(path)) == DRUPAL
+    assert unpack_and_read(prepare_upload(path)) == DRUPAL
 
 
 @pytest.mark.parametrize("suffix", ["tar", "gz", "bz2", "xz"])
 def test_tar_archive_in_a_format_the_nodes_can_read_is_uploaded_without_repacking(tmp_path, suffix):
-    path = tar(tmp_path / f"site.{suffix}", below("mysite/", DRUPAL))
+    path = write_tar(tmp_path / f"site.{suffix}", prefix_names("mysite/", DRUPAL))
     assert prepare_upload(path) == path
 
 
 def test_zip_archive_of_a_site_is_accepted_with_unix_or_windows_path_separators(tmp_path):
     for number, separator in enumerate("/\\"):
-        path = write_zip(tmp_path / f"site{number}.zip", below("mysite/", DRUPAL), separator)
+        path = write_zip(tmp_path / f"site{number}.zip", prefix_names("mysite/", DRUPAL), separator)
         assert read_archive_version(path) == "11.1.9"
-        assert unpacked(prepare_upload(path)) == DRUPAL
+        assert unpack_and_read(prepare_upload(path)) == DRUPAL
         (tmp_path / "cache" / "sent.tar.unpacked").rename(tmp_path / f"before{number}")
 
 
 def test_executable_file_in_a_zip_archive_stays_executable_after_repacking(tmp_path):
-    path = prepare_upload(write_zip(tmp_path / "site.zip", below("mysite/", DRUPAL)))
+    path = prepare_upload(write_zip(tmp_path / "site.zip", prefix_names("mysite/", DRUPAL)))
     with tarfile.open(path) as archive:
         assert {member.name: member.mode for member in archive if "vendor" in member.name} == {
             "site/vendor/autoload.php": 0o644,
@@ -65,37 +65,41 @@ def test_executable_file_in_a_zip_archive_stays_executable_after_repacking(tmp_p
 
 
 def test_zstd_and_doubly_gzipped_site_archives_are_accepted_unless_truncated(tmp_path):
-    plain = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
+    plain = write_tar(tmp_path / "site.tar", prefix_names("mysite/", DRUPAL))
     twice = tmp_path / "twice.tar.gz"
     twice.write_bytes(gzip.compress(gzip.compress(plain.read_bytes())))
-    assert unpacked(prepare_upload(twice)) == DRUPAL
+    assert unpack_and_read(prepare_upload(twice)) == DRUPAL
     if shutil.which("zstd") is None:
         pytest.skip("no zstd here")
     subprocess.run(["zstd", "-q", plain, "-o", tmp_path / "site.tar.zst"], check=True)
     shutil.rmtree(tmp_path / "cache")
-    assert unpacked(prepare_upload(tmp_path / "site.tar.zst")) == DRUPAL
+    assert unpack_and_read(prepare_upload(tmp_path / "site.tar.zst")) == DRUPAL
     (tmp_path / "cut.tar.zst").write_bytes((tmp_path / "site.tar.zst").read_bytes()[:-30])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
         prepare_upload(tmp_path / "cut.tar.zst")
 
 
 def test_macos_metadata_files_are_removed_from_a_site_archive(tmp_path):
-    files = below("mysite/", DRUPAL)
+    files = prefix_names("mysite/", DRUPAL)
     metadata = {
         "._mysite": "\x00",
         "mysite/web/._index.php": "\x00",
         "mysite/.DS_Store": "x",
         "__MACOSX/mysite/._web": "x",
     }
-    assert unpacked(prepare_upload(tar(tmp_path / "site.gz", metadata | files))) == DRUPAL
+    assert unpack_and_read(prepare_upload(write_tar(tmp_path / "site.gz", metadata | files))) == DRUPAL
     own = {"mysite/web/._kept": "nothing is called kept"}
-    assert "web/._kept" in unpacked(prepare_upload(tar(tmp_path / "own.gz", files | own)))
+    assert "web/._kept" in unpack_and_read(prepare_upload(write_tar(tmp_path / "own.gz", files | own)))
 
 
 def test_hard_link_in_a_site_archive_becomes_a_file_and_is_refused_if_its_target_is_missing(tmp_path):
-    path = tar(tmp_path / "site.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "mysite/web/index.php"})
-    assert unpacked(prepare_upload(path)) == DRUPAL | {"web/again.php": "<?php"}
-    lost = tar(tmp_path / "lost.gz", below("mysite/", DRUPAL), same={"mysite/web/again.php": "elsewhere/index.php"})
+    path = write_tar(
+        tmp_path / "site.gz", prefix_names("mysite/", DRUPAL), same={"mysite/web/again.php": "mysite/web/index.php"}
+    )
+    assert unpack_and_read(prepare_upload(path)) == DRUPAL | {"web/again.php": "<?php"}
+    lost = write_tar(
+        tmp_path / "lost.gz", prefix_names("mysite/", DRUPAL), same={"mysite/web/again.php": "elsewhere/index.php"}
+    )
     with pytest.raises(ReleaseError, match=r"only as a hard link to elsewhere/index\.php"):
         prepare_upload(lost)
 
@@ -109,24 +113,24 @@ def test_sparse_file_in_a_site_archive_is_unpacked_with_its_full_content(tmp_pat
         file.seek(1 << 20)
         file.write(b"end")
     subprocess.run(["tar", "-S", f"--format={form}", "-czf", "site.tgz", "./mysite"], cwd=tmp_path, check=True)
-    assert unpacked(prepare_upload(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
+    assert unpack_and_read(prepare_upload(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
 
 
 def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
-    path = tar(tmp_path / "site.tar", below("mysite/", DRUPAL))
+    path = write_tar(tmp_path / "site.tar", prefix_names("mysite/", DRUPAL))
     (tmp_path / "mysite").mkdir()
     (tmp_path / "mysite" / "composer.json").write_text("newer")
     subprocess.run(["tar", "-rf", path, "mysite/composer.json"], cwd=tmp_path, check=True)
-    assert unpacked(prepare_upload(path)) == DRUPAL | {"composer.json": "newer"}
+    assert unpack_and_read(prepare_upload(path)) == DRUPAL | {"composer.json": "newer"}
 
 
 def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outside_symlinks(tmp_path):
-    files = below("mysite/", DRUPAL)
-    path = tar(
+    files = prefix_names("mysite/", DRUPAL)
+    path = write_tar(
         tmp_path / "site.gz", files, links={"mysite/web/sites/default/files": "/srv/files", "mysite/web/a": "index.php"}
     )
-    assert unpacked(prepare_upload(path)) == DRUPAL | {"web/a": "<?php"}
-    path = tar(tmp_path / "out.gz", files, links={"mysite/web/libraries": "../../shared/libraries"})
+    assert unpack_and_read(prepare_upload(path)) == DRUPAL | {"web/a": "<?php"}
+    path = write_tar(tmp_path / "out.gz", files, links={"mysite/web/libraries": "../../shared/libraries"})
     with pytest.raises(ReleaseError, match=r"web/libraries is a link that leads out of the site, to \.\./\.\./shared"):
         prepare_upload(path)
 
@@ -138,7 +142,7 @@ def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_out
         (folder / name).write_text(text)
     (folder / "web/sites/default/files").symlink_to("/nowhere/files")
     (folder / "web/sites/default/private").symlink_to("/nowhere/private")
-    assert unpacked(prepare_upload(pack_project(folder, tmp_path / "cache"))) == DRUPAL
+    assert unpack_and_read(prepare_upload(pack_project(folder, tmp_path / "cache"))) == DRUPAL
     (folder / "web/libraries").symlink_to("/nowhere/libraries")
     with pytest.raises(ReleaseError, match="web/libraries is a link that leads out of the site, to /nowhere/libraries"):
         pack_project(folder, tmp_path / "cache")
@@ -167,7 +171,7 @@ def test_file_that_is_not_a_supported_archive_is_refused_with_its_detected_type(
 
 
 def test_truncated_or_password_protected_zip_is_refused_with_the_reason(tmp_path):
-    path = write_zip(tmp_path / "site.zip", below("mysite/", DRUPAL))
+    path = write_zip(tmp_path / "site.zip", prefix_names("mysite/", DRUPAL))
     (tmp_path / "cut.zip").write_bytes(path.read_bytes()[:-40])
     with pytest.raises(ReleaseError, match="damaged or not complete"):
         find_application_root(tmp_path / "cut.zip")
@@ -179,7 +183,7 @@ def test_truncated_or_password_protected_zip_is_refused_with_the_reason(tmp_path
 
 
 def test_tar_archive_that_is_truncated_or_has_a_corrupt_header_is_refused_as_damaged(tmp_path):
-    intact = tar(tmp_path / "site.tar", below("mysite/", DRUPAL)).read_bytes()
+    intact = write_tar(tmp_path / "site.tar", prefix_names("mysite/", DRUPAL)).read_bytes()
     for number, content in enumerate((intact[: 512 * 8], intact[: 512 * 8] + b"\xff" * 512 + intact[512 * 9 :])):
         (tmp_path / str(number)).write_bytes(content)
         with pytest.raises(ReleaseError, match="damaged or not complete"):
@@ -202,7 +206,7 @@ def test_tar_archive_that_is_truncated_or_has_a_corrupt_header_is_refused_as_dam
     ],
 )
 def test_wordpress_and_plain_php_sites_are_found_in_an_archive_but_not_accepted_as_drupal(tmp_path, app, files):
-    path = tar(tmp_path / "site.gz", below("./public_html/", files))
-    assert unpacked(prepare_upload(path, app)) == files
+    path = write_tar(tmp_path / "site.gz", prefix_names("./public_html/", files))
+    assert unpack_and_read(prepare_upload(path, app)) == files
     with pytest.raises(ReleaseError, match=r"is (PHP|WordPress)|has no"):
         find_application_root(path)

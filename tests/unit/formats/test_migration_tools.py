@@ -14,7 +14,7 @@ from webha.site.transfer.dumps import prepare_dump
 from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS, App
 
-from ..site.archives import tar
+from ..site.archives import write_tar
 from .test_backups import DUMP, TABLE, WP, list_sent, nest
 
 CODE = (*WP[:-1], "wp-content/plugins/duplicator/installer/dup-installer/main.installer.php")
@@ -28,7 +28,7 @@ def deploy(request, tmp_path):
 
     def list_deployed(names: Iterable[str], app: App) -> set[str]:
         if request.param == "archive":
-            path = tar(tmp_path / "site.gz", dict.fromkeys(names, "a"))
+            path = write_tar(tmp_path / "site.gz", dict.fromkeys(names, "a"))
         else:
             for name in names:
                 (tmp_path / "site" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -155,7 +155,9 @@ def test_deflate64_zip_is_refused_as_unsupported_with_a_command_to_unpack_it(tmp
     ],
 )
 def test_imported_uploads_keep_their_relative_paths(tmp_path, folder, names):
-    assert read_uploads_archive(tar(tmp_path / "f.gz", dict.fromkeys(nest(folder, names), "a"))).held.names == names
+    assert (
+        read_uploads_archive(write_tar(tmp_path / "f.gz", dict.fromkeys(nest(folder, names), "a"))).held.names == names
+    )
 
 
 @pytest.mark.parametrize(
@@ -169,7 +171,7 @@ def test_imported_uploads_keep_their_relative_paths(tmp_path, folder, names):
 )
 def test_uploads_archive_that_may_contain_private_files_or_code_is_refused(tmp_path, names, message):
     with pytest.raises(ReleaseError, match=message):
-        read_uploads_archive(tar(tmp_path / "f.gz", dict.fromkeys(names, "a")))
+        read_uploads_archive(write_tar(tmp_path / "f.gz", dict.fromkeys(names, "a")))
 
 
 WP_MIGRATE_END = b"#\n# Add constraints back in and apply any alter data queries.\n#\n\n"

@@ -10,7 +10,7 @@ from webha.galera.facts import _QUERIED_VARIABLES, Galera
 from webha.galera.state import parse_status
 from webha.run import summary
 
-from ..stubs import NAMES, perform
+from ..stubs import NAMES, execute_operation
 from .test_galera import BARE, synced
 
 
@@ -56,7 +56,9 @@ def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixe
 def test_unsafe_mariadb_setting_is_a_final_note_and_does_not_stop_the_deploy(monkeypatch):
     notes = []
     monkeypatch.setattr(summary, "add_final_note", notes.append)
-    outcome = perform(galera.assert_synced, NAMES, peers=by_node(synced(), build_node_with(wsrep_on="OFF"), synced()))
+    outcome = execute_operation(
+        galera.assert_synced, NAMES, peers=by_node(synced(), build_node_with(wsrep_on="OFF"), synced())
+    )
     assert outcome.idle
     assert notes == find_durability_problems({"nodoha2": build_node_with(wsrep_on="OFF")})
 

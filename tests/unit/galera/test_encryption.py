@@ -15,7 +15,7 @@ from webha.galera.facts import Galera
 from webha.machine.facts import Files, FileState
 from webha.machine.operations import File
 
-from ..stubs import NAMES, perform
+from ..stubs import NAMES, execute_operation
 from .test_galera import BARE, synced
 
 PROVIDER_OPTIONS = {
@@ -101,7 +101,7 @@ def test_status_names_nodes_whose_tls_mode_differs_from_the_galera_tls_setting()
 
 def apply_configuration(*modes, tls=True):
     files = {"/c": FileState(None, None, None)}
-    return perform(
+    return execute_operation(
         galera.configuration_file,
         File("/c", "between"),
         File("/c", "wished"),
@@ -138,7 +138,9 @@ def test_final_galera_configuration_is_written_at_once_if_no_node_is_plaintext_o
     ],
 )
 def test_mariadb_reloads_changed_tls_keys_only_if_it_runs_with_tls(mode, keys, loaded_keys, idle):
-    outcome = perform(galera.reload_tls_keys, facts={Galera: build_tls_node(mode, keys=keys, keys_taken=loaded_keys)})
+    outcome = execute_operation(
+        galera.reload_tls_keys, facts={Galera: build_tls_node(mode, keys=keys, keys_taken=loaded_keys)}
+    )
     assert outcome.idle == idle
     assert idle or "socket_ssl_reload" in outcome.text
-    assert perform(galera.reload_tls_keys, facts={Galera: None}).refused
+    assert execute_operation(galera.reload_tls_keys, facts={Galera: None}).refused

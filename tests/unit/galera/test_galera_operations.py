@@ -6,7 +6,7 @@ from webha.galera import operations as galera
 from webha.galera.facts import AccountGrants, Galera
 from webha_node.galera.grastate import Grastate
 
-from ..stubs import NAMES, execute, fake_program, perform
+from ..stubs import NAMES, execute, execute_operation, fake_program
 from .test_galera import BARE, WAS_MEMBER, build_outdated_node, build_status, stopped, synced
 
 
@@ -15,43 +15,45 @@ def by_node(*members):
 
 
 def test_bootstrap_operation_runs_galera_new_cluster_on_fresh_nodes_and_waits_until_synced():
-    start, wait = perform(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, BARE, BARE)).texts
+    start, wait = execute_operation(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, BARE, BARE)).texts
     assert "galera_new_cluster" in start
     assert "Synced in a primary component of 1 or more" in wait
 
 
 def test_bootstrap_operation_does_nothing_if_a_galera_primary_component_exists():
-    assert perform(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, synced(), BARE)).idle
+    assert execute_operation(galera.bootstrap_cluster, NAMES, peers=by_node(BARE, synced(), BARE)).idle
 
 
 @pytest.mark.parametrize(
     "members", [(None, BARE, BARE), (WAS_MEMBER, BARE, BARE), (synced(cluster="non-Primary"), BARE, BARE)]
 )
 def test_bootstrap_operation_refuses_if_a_galera_node_is_unknown_or_has_a_cluster_history(members):
-    outcome = perform(galera.bootstrap_cluster, NAMES, peers=by_node(*members))
+    outcome = execute_operation(galera.bootstrap_cluster, NAMES, peers=by_node(*members))
     assert outcome.refused
     assert not outcome.text.startswith("sh")
 
 
 def test_galera_join_operation_starts_mariadb_on_a_fresh_node_and_waits_until_synced():
-    start, wait = perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), BARE)).texts
+    start, wait = execute_operation(
+        galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), BARE)
+    ).texts
     assert "systemctl start mariadb.service" in start
     assert "galera_new_cluster" not in start
     assert "primary component of 2 or more" in wait
 
 
 def test_galera_join_operation_does_nothing_on_a_synced_node():
-    assert perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(None, None, synced())).idle
+    assert execute_operation(galera.join_cluster, "nodoha3", NAMES, peers=by_node(None, None, synced())).idle
 
 
 @pytest.mark.parametrize("member", [None, stopped(Grastate("0" * 8, 1, False)), stopped(databases=("own",))])
 def test_galera_join_operation_refuses_a_node_with_unknown_state_or_foreign_data(member):
-    outcome = perform(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), member))
+    outcome = execute_operation(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), member))
     assert "nodoha3" in outcome.refused
 
 
 def test_changed_galera_configuration_restarts_mariadb_and_waits_for_the_full_cluster():
-    start, wait = perform(
+    start, wait = execute_operation(
         galera.activate_configuration, "nodoha2", NAMES, peers=by_node(synced(), build_outdated_node(), synced())
     ).texts
     assert start == "systemctl restart mariadb.service"
@@ -59,16 +61,16 @@ def test_changed_galera_configuration_restarts_mariadb_and_waits_for_the_full_cl
 
 
 def test_mariadb_is_not_restarted_if_its_configuration_is_current_or_another_node_is_down():
-    assert perform(galera.activate_configuration, "nodoha", NAMES, peers=by_node(synced(), None, BARE)).idle
-    outcome = perform(
+    assert execute_operation(galera.activate_configuration, "nodoha", NAMES, peers=by_node(synced(), None, BARE)).idle
+    outcome = execute_operation(
         galera.activate_configuration, "nodoha", NAMES, peers=by_node(build_outdated_node(), BARE, synced())
     )
     assert "nodoha2 is not Synced" in outcome.refused
 
 
 def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_nodes():
-    assert perform(galera.assert_synced, NAMES, peers=by_node(synced(), synced(), synced())).idle
-    refused = perform(galera.assert_synced, NAMES, peers=by_node(synced(), None, BARE)).refused
+    assert execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), synced(), synced())).idle
+    refused = execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), None, BARE)).refused
     assert "nodoha2: state unknown" in refused
     assert "nodoha3: not Synced" in refused
 
@@ -85,14 +87,14 @@ def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_node
     ],
 )
 def test_mariadb_account_with_sufficient_grants_is_not_changed(current_grants, grants):
-    assert perform(
+    assert execute_operation(
         galera.account, "mysql", grants, facts={Galera: synced(), AccountGrants: frozenset(current_grants)}
     ).idle
 
 
 @pytest.mark.parametrize("current_grants", [set(), {"USAGE"}, {"RELOAD"}, {"RELOAD", "PROCESS ON `shop`.*"}])
 def test_mariadb_account_with_insufficient_grants_is_given_the_missing_ones(current_grants):
-    (command,) = perform(
+    (command,) = execute_operation(
         galera.account, "mysql", "RELOAD, PROCESS", facts={Galera: synced(), AccountGrants: current_grants}
     ).texts
     assert "CREATE USER IF NOT EXISTS" in command
@@ -102,17 +104,21 @@ def test_mariadb_account_with_insufficient_grants_is_given_the_missing_ones(curr
 
 @pytest.mark.parametrize("member", [None, BARE, synced(cluster="non-Primary"), synced(comment="Joining")])
 def test_mariadb_account_is_not_created_on_a_node_that_is_not_synced(member):
-    assert perform(galera.account, "mysql", "USAGE", facts={Galera: member, AccountGrants: None}).refused
+    assert execute_operation(galera.account, "mysql", "USAGE", facts={Galera: member, AccountGrants: None}).refused
 
 
 def test_mariadb_account_is_created_if_absent_but_refused_if_its_grants_are_unreadable():
-    assert not perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}).idle
-    assert perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: None}).refused
+    assert not execute_operation(
+        galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}
+    ).idle
+    assert execute_operation(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: None}).refused
 
 
 def test_create_user_statement_reaches_mariadb_with_the_account_name_filled_in(tmp_path):
     fake_program(tmp_path, "mariadb", f'printf "%s\\n" "$@" > {tmp_path}/said')
-    (command,) = perform(galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}).commands
+    (command,) = execute_operation(
+        galera.account, "www-data", "USAGE", facts={Galera: synced(), AccountGrants: set()}
+    ).commands
     assert execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}).returncode == 0
     assert (tmp_path / "said").read_text().splitlines()[-1] == (
         "CREATE USER IF NOT EXISTS 'www-data'@localhost IDENTIFIED VIA unix_socket; "

@@ -10,7 +10,7 @@ from webha.galera.state import GaleraNodeState
 from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 from webha_node.galera.grastate import parse_start_position as parse_position
 
-from ..captured_facts import text
+from ..captured_facts import read_capture
 
 OURS = "772159c2-e6ae-11f1-b424-5a194bf1f37b"
 OTHER = "0a0a0a0a-e6ae-11f1-b424-5a194bf1f37b"
@@ -110,7 +110,7 @@ def test_wsrep_start_position_parser_reads_uuid_and_seqno(line, position):
 def parse_with_answer(query, output):
     """Parse a converged node's captured output, with the answer to ``query`` replaced by ``output``."""
     return Galera().process(
-        re.sub(_FRAME.format(query), rf"\g<1>{output}\n\g<2>", text(CONVERGED, "galera")).splitlines()
+        re.sub(_FRAME.format(query), rf"\g<1>{output}\n\g<2>", read_capture(CONVERGED, "galera")).splitlines()
     )
 
 
@@ -120,7 +120,7 @@ def test_galera_fact_reads_the_start_position_and_the_recovery_services_last_mes
 
 
 def test_galera_fact_tolerates_output_without_start_position_and_recovery_service_message():
-    capture = text(CONVERGED, "galera")
+    capture = read_capture(CONVERGED, "galera")
     for query in ("position", "keeper"):
         capture = re.sub(_FRAME.format(query), "", capture)
     member = Galera().process(capture.splitlines())

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests.unit.status.healthy_stack import expecting
+from tests.unit.status.healthy_stack import build_expected_stack
 from webha.galera import operations as galera
 from webha.galera.decisions import (
     decide_bootstrap,
@@ -21,8 +21,8 @@ from webha.status.decisions import _check_galera
 from webha.status.state import NodeStatus
 from webha_node.galera.grastate import Grastate
 
-from ..captured_facts import CONVERGED, text
-from ..stubs import perform
+from ..captured_facts import CONVERGED, read_capture
+from ..stubs import execute_operation
 from .test_galera import OURS, build_status, stopped, synced
 
 NAMES = ("a", "b", "c")
@@ -67,16 +67,20 @@ def test_denied_mariadb_root_login_blocks_join_restart_health_check_and_account_
         "root cannot log in" in problem
         for problem in find_cluster_problems(by_node(synced(), ROOT_DENIED_WITH_FALLBACK, synced()))
     )
-    refused = perform(galera.account, "mysql", "USAGE", facts={Galera: ROOT_DENIED, AccountGrants: None}).refused
+    refused = execute_operation(
+        galera.account, "mysql", "USAGE", facts={Galera: ROOT_DENIED, AccountGrants: None}
+    ).refused
     assert "root cannot log in to MariaDB through the socket on this node" in refused
 
 
 def test_status_reports_a_denied_mariadb_root_login_instead_of_a_lost_primary_component():
-    layer = _check_galera({name: NodeStatus(galera=ROOT_DENIED) for name in NAMES}, expecting(galera_tls=False))
+    layer = _check_galera(
+        {name: NodeStatus(galera=ROOT_DENIED) for name in NAMES}, build_expected_stack(galera_tls=False)
+    )
     assert len(layer.problems) == 3
     assert all("root cannot log in" in problem for problem in layer.problems)
     fallback_layer = _check_galera(
-        {name: NodeStatus(galera=ROOT_DENIED_WITH_FALLBACK) for name in NAMES}, expecting(galera_tls=False)
+        {name: NodeStatus(galera=ROOT_DENIED_WITH_FALLBACK) for name in NAMES}, build_expected_stack(galera_tls=False)
     )
     assert fallback_layer.state == "primary component of 3"
     assert not fallback_layer.healthy
@@ -85,12 +89,12 @@ def test_status_reports_a_denied_mariadb_root_login_instead_of_a_lost_primary_co
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_galera_fact_parses_the_root_login_error_and_the_status_from_the_fallback_account(suite):
     begin = "@@webha-begin status\n"
-    answer = text(suite, "galera").replace(begin, f"{begin}{DENIED}\n")
+    answer = read_capture(suite, "galera").replace(begin, f"{begin}{DENIED}\n")
     state = Galera().process(answer.splitlines())
     assert state.shut_out == DENIED
     assert state.is_synced
     assert not any("error" in key for key in state.status)
-    assert Galera().process(text(suite, "galera").splitlines()).shut_out is None
+    assert Galera().process(read_capture(suite, "galera").splitlines()).shut_out is None
 
 
 def build_running_node(name="warner", addresses="10.0.0.1,10.0.0.2:4567,10.0.0.3?pc.wait_prim=no", **changes):

@@ -4,16 +4,16 @@ from dataclasses import replace
 
 import pytest
 
-from tests.unit.status.healthy_stack import expecting
+from tests.unit.status.healthy_stack import build_expected_stack
 from webha.galera import operations as galera
 from webha.galera.components import describe_split_brain
 from webha.galera.decisions import decide_join, decide_restart, find_cluster_problems, find_deploy_blockers
 from webha.status.decisions import _check_galera
 from webha.status.state import NodeStatus
 
-from ..captured_facts import CONVERGED, fact
+from ..captured_facts import CONVERGED, parse_capture
 from ..stubs import NAMES as NODES
-from ..stubs import perform
+from ..stubs import execute_operation
 from .test_galera import BARE, OTHER, build_outdated_node, synced
 
 NAMES = ("a", "b", "c")
@@ -52,7 +52,8 @@ def test_galera_split_brain_message_names_the_smaller_side_and_the_writes_it_los
 def test_galera_split_brain_is_reported_once_instead_of_each_nodes_cluster_size():
     assert find_cluster_problems(SPLIT_CLUSTER) == [SPLIT_MESSAGE]
     layer = _check_galera(
-        {name: NodeStatus(galera=member) for name, member in SPLIT_CLUSTER.items()}, expecting(galera_tls=False)
+        {name: NodeStatus(galera=member) for name, member in SPLIT_CLUSTER.items()},
+        build_expected_stack(galera_tls=False),
     )
     assert layer.problems == (SPLIT_MESSAGE,)
 
@@ -96,10 +97,16 @@ def test_galera_split_brain_blocks_deploy_join_and_restart():
     assert (
         decide_restart("b", by_node(build_primary_node("ab"), outdated, build_primary_node("abc"))).action == "restart"
     )
-    refused = perform(galera.assert_synced, NODES, peers=by_node(*SPLIT_CLUSTER.values(), names=NODES)).refused
+    refused = execute_operation(
+        galera.assert_synced, NODES, peers=by_node(*SPLIT_CLUSTER.values(), names=NODES)
+    ).refused
     assert refused.startswith("2 primary components: nodoha, nodoha2 (2 nodes) and nodoha3 (1 node)")
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_galera_fact_reads_the_member_addresses_from_captured_output(suite):
-    assert fact(suite, "galera").component_addresses == {"10.0.0.133:3306", "10.0.0.134:3306", "10.0.0.135:3306"}
+    assert parse_capture(suite, "galera").component_addresses == {
+        "10.0.0.133:3306",
+        "10.0.0.134:3306",
+        "10.0.0.135:3306",
+    }

@@ -27,7 +27,7 @@ def make_pool(*names):
     return tuple(PoolMember(name if isinstance(name, tuple) else (name,), True, "3") for name in names)
 
 
-def store(**changes):
+def make_node_state(**changes):
     return GlusterNodeState(**{"installed": True, "glusterd": "active", "pool": (), "volumes": ()} | changes)
 
 
@@ -117,20 +117,22 @@ def by_node(*states):
 
 
 def test_gluster_volume_is_created_if_the_brick_directories_are_empty_or_missing():
-    states = by_node(store(brick="absent"), store(brick="empty"), store(brick="empty"))
+    states = by_node(make_node_state(brick="absent"), make_node_state(brick="empty"), make_node_state(brick="empty"))
     assert decide_volume_creation("fs_ha", BRICKS, states).action == "create"
 
 
 def test_gluster_volume_is_created_even_if_a_volume_with_another_name_exists():
     other_volume = Volume("other", "Started", 1, ("a:/x",))
     assert (
-        decide_volume_creation("fs_ha", BRICKS, by_node(store(volumes=(other_volume,)), store(), store())).action
+        decide_volume_creation(
+            "fs_ha", BRICKS, by_node(make_node_state(volumes=(other_volume,)), make_node_state(), make_node_state())
+        ).action
         == "create"
     )
 
 
-@pytest.mark.parametrize("unknown_state", [None, store(volumes=None)])
-@pytest.mark.parametrize("known_state", [store(), store(volumes=(make_volume(),), brick="used")])
+@pytest.mark.parametrize("unknown_state", [None, make_node_state(volumes=None)])
+@pytest.mark.parametrize("known_state", [make_node_state(), make_node_state(volumes=(make_volume(),), brick="used")])
 def test_gluster_volume_is_neither_created_nor_started_while_a_node_does_not_answer(unknown_state, known_state):
     verdict = decide_volume_creation("fs_ha", BRICKS, by_node(known_state, unknown_state, known_state))
     assert verdict.action == "refuse"
@@ -139,13 +141,15 @@ def test_gluster_volume_is_neither_created_nor_started_while_a_node_does_not_ans
 
 @pytest.mark.parametrize(("status", "action"), [("Started", "nothing"), ("Stopped", "start"), ("Created", "start")])
 def test_existing_gluster_volume_is_started_only_if_it_is_not_running(status, action):
-    state = store(volumes=(make_volume(status, tuple(reversed(BRICKS))),), brick="used")
+    state = make_node_state(volumes=(make_volume(status, tuple(reversed(BRICKS))),), brick="used")
     assert decide_volume_creation("fs_ha", BRICKS, by_node(state, state, state)).action == action
 
 
 def test_gluster_volume_known_to_only_one_node_is_not_created_again():
     assert (
-        decide_volume_creation("fs_ha", BRICKS, by_node(store(), store(), store(volumes=(make_volume(),)))).action
+        decide_volume_creation(
+            "fs_ha", BRICKS, by_node(make_node_state(), make_node_state(), make_node_state(volumes=(make_volume(),)))
+        ).action
         == "nothing"
     )
 
@@ -154,7 +158,9 @@ def test_gluster_volume_known_to_only_one_node_is_not_created_again():
     "other_volume", [make_volume(bricks=BRICKS[:2]), make_volume(bricks=("x:/b", *BRICKS[1:])), make_volume(replica=1)]
 )
 def test_existing_gluster_volume_with_different_bricks_is_refused(other_volume):
-    verdict = decide_volume_creation("fs_ha", BRICKS, by_node(store(volumes=(other_volume,)), store(), store()))
+    verdict = decide_volume_creation(
+        "fs_ha", BRICKS, by_node(make_node_state(volumes=(other_volume,)), make_node_state(), make_node_state())
+    )
     assert verdict.action == "refuse"
     assert "exists with other bricks" in verdict.reason
 
@@ -164,7 +170,9 @@ def test_existing_gluster_volume_with_different_bricks_is_refused(other_volume):
 )
 def test_gluster_volume_creation_is_refused_if_a_brick_directory_has_files(brick, message):
     verdict = decide_volume_creation(
-        "fs_ha", BRICKS, by_node(store(brick="empty"), store(brick="empty"), store(brick=brick))
+        "fs_ha",
+        BRICKS,
+        by_node(make_node_state(brick="empty"), make_node_state(brick="empty"), make_node_state(brick=brick)),
     )
     assert verdict.action == "refuse"
     assert "the brick directory on c " in verdict.reason

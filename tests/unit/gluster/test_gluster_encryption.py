@@ -10,8 +10,8 @@ from webha.gluster.encryption import build_tls_options, describe_tls_mismatches,
 from webha.gluster.facts import PLAINTEXT_BRICKS_PATH
 from webha.gluster.rolling_restart import _VOLFILE_FILTER_SCRIPT
 
-from ..stubs import NAMES, perform
-from .test_gluster import make_volume, store
+from ..stubs import NAMES, execute_operation
+from .test_gluster import make_node_state, make_volume
 
 TLS_OPTIONS = build_tls_options(NAMES, tls=True)
 BRICKS = tuple(f"{name}:/gluster" for name in NAMES)
@@ -20,7 +20,7 @@ PATHS = {"brick": "/gluster", "root": "/srv/www"}
 
 
 def make_deployed_node(*, tls, **changes):
-    return store(
+    return make_node_state(
         volumes=(make_volume(bricks=BRICKS, **(TLS_OPTIONS if tls else {})),),
         known=VOLUME_IDS,
         management=tls,
@@ -42,7 +42,7 @@ def test_gluster_tls_options_encrypt_both_sides_and_allow_only_the_cluster_nodes
 
 @pytest.mark.parametrize("tls", [True, False])
 def test_new_nodes_glusterd_uses_the_same_tls_mode_as_the_nodes_that_have_the_volume(tls):
-    new_node = store(brick="absent")
+    new_node = make_node_state(brick="absent")
     assert needs_management_tls(by_node(new_node, new_node, new_node), tls=tls) == tls
     assert needs_management_tls(by_node(None, new_node, new_node), tls=tls) == tls
     assert (
@@ -73,7 +73,7 @@ def test_gluster_tls_mismatches_are_reported_and_unreachable_nodes_are_skipped()
 
 
 def run_volume_tls(*states, tls=True):
-    return perform(
+    return execute_operation(
         gluster.volume_tls, volume="fs_ha", nodes=NAMES, unit="u.mount", vip="10.0.0.250", options=TLS_OPTIONS, tls=tls,
         peers=by_node(*states), **PATHS,
     )  # fmt: skip
@@ -89,7 +89,7 @@ def test_gluster_tls_switch_does_nothing_if_already_set_and_refuses_if_a_node_do
 
 def test_gluster_key_activation_does_nothing_without_stale_tls_processes_and_refuses_unknown_nodes():
     def run_key_activation(*states):
-        return perform(
+        return execute_operation(
             gluster.activate_tls_keys,
             volume="fs_ha",
             nodes=NAMES,
@@ -107,14 +107,14 @@ def test_gluster_key_activation_does_nothing_without_stale_tls_processes_and_ref
 
 
 def run_management_tls(local_state, *others, tls=True):
-    return perform(gluster.management_tls, NAMES, tls=tls, peers=by_node(local_state, *others), **PATHS)
+    return execute_operation(gluster.management_tls, NAMES, tls=tls, peers=by_node(local_state, *others), **PATHS)
 
 
 def test_glusterd_tls_is_configured_per_node_only_before_the_node_has_a_volume():
-    new_node = store(brick="absent", glusterd="inactive")
+    new_node = make_node_state(brick="absent", glusterd="inactive")
     assert "secure-access" in run_management_tls(new_node, new_node, new_node).text
     assert "restart" not in run_management_tls(new_node, new_node, new_node).text
-    running = store(brick="absent", glusterd="active")
+    running = make_node_state(brick="absent", glusterd="active")
     assert "restart glusterd" in run_management_tls(running, new_node, new_node).text
     assert run_management_tls(
         make_deployed_node(tls=False), make_deployed_node(tls=False), make_deployed_node(tls=False)

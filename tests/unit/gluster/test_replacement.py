@@ -13,8 +13,8 @@ from webha.gluster.state import PoolMember
 from webha.ground import probe
 from webha.run.remote import NodeRunner
 
-from ..stubs import NAMES, execute, fake_program, perform
-from .test_gluster import make_volume, store
+from ..stubs import NAMES, execute, execute_operation, fake_program
+from .test_gluster import make_node_state, make_volume
 
 A, B, C = NAMES
 UUIDS = dict(zip(NAMES, ("aaaa", "bbbb", "cccc"), strict=True))
@@ -22,9 +22,9 @@ BRICKS = tuple(f"{name}:/gluster" for name in NAMES)
 PATHS = {"brick": "/gluster", "root": "/srv/www"}
 
 
-def member(name, **changes):
+def make_member_state(name, **changes):
     peers = tuple(PoolMember((peer,), True, "3", uuid) for peer, uuid in UUIDS.items() if peer != name)
-    healthy = store(
+    healthy = make_node_state(
         pool=peers,
         uuid=UUIDS[name],
         operating="110000",
@@ -35,18 +35,18 @@ def member(name, **changes):
     return replace(healthy, **changes)
 
 
-NEW_MACHINE = store(glusterd="inactive", pool=None, volumes=None, brick="absent")
+NEW_MACHINE = make_node_state(glusterd="inactive", pool=None, volumes=None, brick="absent")
 
 
 def make_cluster_states(**changes):
-    return {name: member(name) for name in NAMES} | changes
+    return {name: make_member_state(name) for name in NAMES} | changes
 
 
 def test_healthy_gluster_pool_reports_no_replacement_machine():
     assert identity.describe_replacement_machines(make_cluster_states()) == []
 
 
-@pytest.mark.parametrize("new_state", [NEW_MACHINE, store(uuid="dddd"), member(B, replacing=True)])
+@pytest.mark.parametrize("new_state", [NEW_MACHINE, make_node_state(uuid="dddd"), make_member_state(B, replacing=True)])
 def test_new_machine_with_a_gluster_peers_name_is_reported_with_the_replace_command(new_state):
     (message,) = identity.describe_replacement_machines(make_cluster_states(nodoha2=new_state))
     assert message.startswith("nodoha2 is a new machine")
@@ -55,11 +55,16 @@ def test_new_machine_with_a_gluster_peers_name_is_reported_with_the_replace_comm
 
 def test_nodes_of_an_interrupted_first_deploy_are_not_reported_as_replacement_machines():
     """A probed node has the UUID that the pool knows, and the pool does not know a node that was not probed."""
-    first = store(uuid="aaaa", pool=(PoolMember((B,), True, "3", "bbbb"),))
-    assert identity.describe_replacement_machines({A: first, B: store(uuid="bbbb"), C: store(brick="absent")}) == []
+    first = make_node_state(uuid="aaaa", pool=(PoolMember((B,), True, "3", "bbbb"),))
+    assert (
+        identity.describe_replacement_machines(
+            {A: first, B: make_node_state(uuid="bbbb"), C: make_node_state(brick="absent")}
+        )
+        == []
+    )
 
 
-@pytest.mark.parametrize("unreachable", [None, store(pool=None, volumes=None)])
+@pytest.mark.parametrize("unreachable", [None, make_node_state(pool=None, volumes=None)])
 def test_unreachable_node_is_not_reported_as_a_replacement_machine(unreachable):
     assert identity.describe_replacement_machines({A: unreachable, B: unreachable, C: unreachable}) == []
 
@@ -78,9 +83,9 @@ def test_existing_gluster_peer_keeps_its_uuid():
     ("changes", "message"),
     [
         ({B: None}, "cannot read the state of glusterd on nodoha2"),
-        ({C: member(C, pool=None)}, "glusterd on nodoha3 does not answer"),
-        ({B: store(uuid="dddd", known={"theirs": "9"})}, "belongs to another Gluster pool"),
-        ({C: member(C, pool=(PoolMember((B,), True, "3", "eeee"),))}, "by different UUIDs"),
+        ({C: make_member_state(C, pool=None)}, "glusterd on nodoha3 does not answer"),
+        ({B: make_node_state(uuid="dddd", known={"theirs": "9"})}, "belongs to another Gluster pool"),
+        ({C: make_member_state(C, pool=(PoolMember((B,), True, "3", "eeee"),))}, "by different UUIDs"),
     ],
 )
 def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_has_another_pool(changes, message):
@@ -91,7 +96,7 @@ def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_h
 
 def test_gluster_uuid_adoption_writes_the_info_and_peer_files_in_glusterds_format(tmp_path, monkeypatch):
     paths = {**PATHS, "brick": f"{tmp_path}/brick"}
-    (command,) = perform(
+    (command,) = execute_operation(
         replacement.adopt_peer_uuid, NAMES, on=B, peers=make_cluster_states(nodoha2=NEW_MACHINE), **paths
     ).commands
     for name in ("systemctl", "sync"):
@@ -120,12 +125,12 @@ def runner(monkeypatch):
 
 @pytest.mark.parametrize("brick", ["absent", "empty"])
 def test_empty_brick_is_reset_after_glusterd_restarts_and_all_peers_reconnect(runner, brick):
-    restart, wait, reset = perform(
+    restart, wait, reset = execute_operation(
         replacement.reset_empty_brick,
         "fs_ha",
         NAMES,
         on=B,
-        peers=make_cluster_states(nodoha2=member(B, brick=brick)),
+        peers=make_cluster_states(nodoha2=make_member_state(B, brick=brick)),
         **PATHS,
     ).commands
     assert "systemctl restart glusterd.service" in restart.get_raw_value()
@@ -140,21 +145,23 @@ def test_empty_brick_is_reset_after_glusterd_restarts_and_all_peers_reconnect(ru
 
 @pytest.mark.usefixtures("runner")
 def test_brick_in_use_is_reset_only_if_its_replacement_was_interrupted():
-    assert perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(), **PATHS).idle
-    interrupted = make_cluster_states(nodoha2=member(B, replacing=True))
-    outcome = perform(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=interrupted, **PATHS)
+    assert execute_operation(
+        replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(), **PATHS
+    ).idle
+    interrupted = make_cluster_states(nodoha2=make_member_state(B, replacing=True))
+    outcome = execute_operation(replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=interrupted, **PATHS)
     assert "reset-brick" in outcome.commands[-1].get_raw_value()
 
 
-@pytest.mark.parametrize("new_state", [None, member(B, brick="foreign")])
+@pytest.mark.parametrize("new_state", [None, make_member_state(B, brick="foreign")])
 def test_brick_reset_is_refused_if_the_directory_has_foreign_files_or_cannot_be_read(new_state):
-    assert perform(
+    assert execute_operation(
         replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(nodoha2=new_state), **PATHS
     ).refused
 
 
 def run_wait_for_heal(**pending_heals):
-    return perform(
+    return execute_operation(
         replacement.wait_for_heal, "fs_ha", NAMES, "/gluster", peers={name: {} for name in NAMES} | pending_heals
     )
 
@@ -219,7 +226,7 @@ def test_removed_nodes_brick_moves_to_a_node_without_a_brick_or_is_dropped(names
 def test_nodes_that_lack_the_existing_gluster_volume_are_listed_as_nodes_to_add():
     assert identity.find_nodes_to_add("fs_ha", make_cluster_states(nodoha2=NEW_MACHINE)) == [B]
     assert identity.find_nodes_to_add(
-        "fs_ha", make_cluster_states(nodoha2=member(B, replacing=True), nodoha3=None)
+        "fs_ha", make_cluster_states(nodoha2=make_member_state(B, replacing=True), nodoha3=None)
     ) == [B]
     assert (
         identity.find_nodes_to_add("fs_ha", make_cluster_states())
@@ -229,7 +236,7 @@ def test_nodes_that_lack_the_existing_gluster_volume_are_listed_as_nodes_to_add(
 
 
 def test_brick_reset_skips_a_node_that_only_mounts_the_volume():
-    four_nodes = make_cluster_states(d=member(B, brick="absent"))
+    four_nodes = make_cluster_states(d=make_member_state(B, brick="absent"))
     assert identity.decide_brick_reset("d", "fs_ha", "/gluster", four_nodes).action == "nothing"
 
 
@@ -248,7 +255,7 @@ def run_peer_removal(monkeypatch, nodes, peers, output="committed"):
     runner = RecordingRunner(output)
     monkeypatch.setattr(replacement, "NodeRunner", lambda: runner)
     options = {"auth.ssl-allow": "all"}
-    outcome = perform(
+    outcome = execute_operation(
         replacement.remove_departed_peers,
         volume="fs_ha",
         nodes=nodes,
@@ -265,7 +272,11 @@ def run_peer_removal(monkeypatch, nodes, peers, output="committed"):
 
 def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_gluster_pool(monkeypatch):
     encrypted = make_volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
-    states = {A: member(A, volumes=(encrypted,)), C: member(C, volumes=(encrypted,)), "d": NEW_MACHINE}
+    states = {
+        A: make_member_state(A, volumes=(encrypted,)),
+        C: make_member_state(C, volumes=(encrypted,)),
+        "d": NEW_MACHINE,
+    }
     _, commands = run_peer_removal(monkeypatch, (A, "d", C), states)
     allow_command, prepare_command, probe_command, wait_command, move_command, unmark_command, *detach_commands = (
         commands
@@ -282,7 +293,9 @@ def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_glust
 
 
 def test_half_failed_replace_brick_keeps_the_replacement_marker_on_the_new_node(monkeypatch):
-    _, commands = run_peer_removal(monkeypatch, (A, "d", C), {A: member(A), C: member(C), "d": NEW_MACHINE}, output="")
+    _, commands = run_peer_removal(
+        monkeypatch, (A, "d", C), {A: make_member_state(A), C: make_member_state(C), "d": NEW_MACHINE}, output=""
+    )
     (prepare,) = [text for name, text in commands if name == "d" and replacement.REPLACING_MARKER_PATH in text]
     assert f": > {replacement.REPLACING_MARKER_PATH}" in prepare
 
@@ -290,8 +303,8 @@ def test_half_failed_replace_brick_keeps_the_replacement_marker_on_the_new_node(
 def test_gluster_server_quorum_is_suspended_while_a_lost_nodes_brick_is_replaced(monkeypatch):
     with_server_quorum = make_volume(bricks=BRICKS, **{"cluster.server-quorum-type": "server"})
     states = {
-        A: member(A, volumes=(with_server_quorum,)),
-        C: member(C, volumes=(with_server_quorum,)),
+        A: make_member_state(A, volumes=(with_server_quorum,)),
+        C: make_member_state(C, volumes=(with_server_quorum,)),
         "d": NEW_MACHINE,
     }
     _, (first, *_, last) = run_peer_removal(monkeypatch, (A, "d", C), states)
@@ -301,7 +314,7 @@ def test_gluster_server_quorum_is_suspended_while_a_lost_nodes_brick_is_replaced
 
 def test_next_run_detaches_a_removed_gluster_peer_that_one_node_still_knows(monkeypatch):
     moved = make_volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
-    states = {A: member(A, volumes=(moved,), pool=()), C: member(C, volumes=(moved,))}
+    states = {A: make_member_state(A, volumes=(moved,), pool=()), C: make_member_state(C, volumes=(moved,))}
     _, commands = run_peer_removal(monkeypatch, (A, C), states)
     assert [name for name, text in commands if text.endswith("webha nodoha2")] == [A, C]
 

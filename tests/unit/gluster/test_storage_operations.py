@@ -7,9 +7,9 @@ from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, Gluster, PoolPeers
 from webha.gluster.state import PoolMember
 from webha.ground import shell
 
-from ..captured_facts import CONVERGED, fact
-from ..stubs import NAMES, execute, fake_program, perform
-from .test_gluster import make_pool, make_volume, store
+from ..captured_facts import CONVERGED, parse_capture
+from ..stubs import NAMES, execute, execute_operation, fake_program
+from .test_gluster import make_node_state, make_pool, make_volume
 
 ALIASES = {name: (f"10.0.0.{133 + i}",) for i, name in enumerate(NAMES)}
 PATHS = {"brick": "/gluster", "root": "/srv/www"}
@@ -18,7 +18,7 @@ FULL_POOL = make_pool("nodoha2", "nodoha3")
 
 
 def run_peers(pool, on="nodoha"):
-    return perform(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: pool})
+    return execute_operation(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: pool})
 
 
 def test_missing_gluster_peers_are_probed_by_name_and_awaited():
@@ -48,11 +48,11 @@ def test_gluster_peers_operation_refuses_an_unreadable_pool_or_a_foreign_peer(po
 
 def run_volume(*states, options=None):
     states_by_node = dict(zip(NAMES, states, strict=True))
-    return perform(gluster.volume, "fs_ha", NAMES, options=options or {}, peers=states_by_node, **PATHS)
+    return execute_operation(gluster.volume, "fs_ha", NAMES, options=options or {}, peers=states_by_node, **PATHS)
 
 
 def test_gluster_volume_is_created_then_configured_then_started():
-    state = store(brick="empty")
+    state = make_node_state(brick="empty")
     create, options, start = run_volume(state, state, state, options={"b": "2", "a": "1"}).texts
     assert create.endswith(f"webha fs_ha replica 3 {' '.join(BRICKS)}")
     assert options.endswith("webha fs_ha a 1 b 2")
@@ -60,36 +60,45 @@ def test_gluster_volume_is_created_then_configured_then_started():
 
 
 def test_only_gluster_volume_options_that_differ_are_set():
-    state = store(volumes=(make_volume(bricks=BRICKS, a="1", b="2"),))
+    state = make_node_state(volumes=(make_volume(bricks=BRICKS, a="1", b="2"),))
     (command,) = run_volume(state, state, state, options={"a": "1", "b": "3"}).texts
     assert command.endswith("webha fs_ha b 3")
     assert run_volume(state, state, state, options={"a": "1", "b": "2"}).idle
 
 
 def test_stopped_gluster_volume_is_started_and_a_running_one_is_unchanged():
-    stopped = store(volumes=(make_volume("Stopped", BRICKS),))
+    stopped = make_node_state(volumes=(make_volume("Stopped", BRICKS),))
     (command,) = run_volume(stopped, stopped, stopped).texts
     assert "volume start" in command
-    assert run_volume(*[store(volumes=(make_volume(bricks=BRICKS),))] * 3).idle
+    assert run_volume(*[make_node_state(volumes=(make_volume(bricks=BRICKS),))] * 3).idle
 
 
 @pytest.mark.parametrize(
-    "state", [None, store(volumes=None), store(brick="foreign"), store(brick="used"), store(volumes=(make_volume(),))]
+    "state",
+    [
+        None,
+        make_node_state(volumes=None),
+        make_node_state(brick="foreign"),
+        make_node_state(brick="used"),
+        make_node_state(volumes=(make_volume(),)),
+    ],
 )
 def test_gluster_volume_operation_refuses_unknown_nodes_and_foreign_data(state):
-    assert run_volume(store(brick="empty"), store(brick="empty"), state).refused
+    assert run_volume(make_node_state(brick="empty"), make_node_state(brick="empty"), state).refused
 
 
 @pytest.mark.parametrize(("brick", "idle"), [("absent", False), ("empty", True), ("used", True), ("foreign", True)])
 def test_brick_directory_is_created_only_if_it_is_missing(brick, idle):
-    outcome = perform(gluster.brick_directory, facts={Gluster: store(brick=brick)}, **PATHS)
+    outcome = execute_operation(gluster.brick_directory, facts={Gluster: make_node_state(brick=brick)}, **PATHS)
     assert outcome.idle is idle
     assert idle or "mkdir" in outcome.text
 
 
 def test_brick_directory_is_created_with_its_parents_and_mode_755(tmp_path):
-    (command,) = perform(
-        gluster.brick_directory, facts={Gluster: store(brick="absent")}, **PATHS | {"brick": str(tmp_path / "a/b/c")}
+    (command,) = execute_operation(
+        gluster.brick_directory,
+        facts={Gluster: make_node_state(brick="absent")},
+        **PATHS | {"brick": str(tmp_path / "a/b/c")},
     ).commands
     result = execute(command)
     assert (result.returncode, result.stderr) == (0, "")
@@ -97,22 +106,22 @@ def test_brick_directory_is_created_with_its_parents_and_mode_755(tmp_path):
 
 
 def run_immutable_mountpoint(state, **paths):
-    return perform(gluster.immutable_mountpoint, facts={Gluster: state}, **PATHS | paths)
+    return execute_operation(gluster.immutable_mountpoint, facts={Gluster: state}, **PATHS | paths)
 
 
 def test_mount_point_that_is_already_immutable_is_unchanged():
-    assert run_immutable_mountpoint(store(sealed=True)).idle
-    assert run_immutable_mountpoint(store(sealed=True, mounted="fuse.glusterfs")).idle
+    assert run_immutable_mountpoint(make_node_state(sealed=True)).idle
+    assert run_immutable_mountpoint(make_node_state(sealed=True, mounted="fuse.glusterfs")).idle
 
 
 def test_mount_point_in_use_is_made_immutable_through_a_bind_mount():
-    assert "mount --bind" in run_immutable_mountpoint(store(sealed=False, mounted="fuse.glusterfs")).text
-    assert "mount --bind" not in run_immutable_mountpoint(store(sealed=None)).text
+    assert "mount --bind" in run_immutable_mountpoint(make_node_state(sealed=False, mounted="fuse.glusterfs")).text
+    assert "mount --bind" not in run_immutable_mountpoint(make_node_state(sealed=None)).text
 
 
 def test_files_in_the_unmounted_docroot_cause_a_refusal_and_are_kept(tmp_path):
     (tmp_path / "precious").write_text("x")
-    (command,) = run_immutable_mountpoint(store(sealed=False), root=str(tmp_path)).commands
+    (command,) = run_immutable_mountpoint(make_node_state(sealed=False), root=str(tmp_path)).commands
     result = execute(command)
     assert result.returncode == 1
     assert f"refused: {tmp_path} has files that exist on this node only" in result.stderr
@@ -120,34 +129,37 @@ def test_files_in_the_unmounted_docroot_cause_a_refusal_and_are_kept(tmp_path):
 
 
 def run_mount_volume(state):
-    return perform(gluster.mount_volume, "srv-www.mount", facts={Gluster: state}, **PATHS)
+    return execute_operation(gluster.mount_volume, "srv-www.mount", facts={Gluster: state}, **PATHS)
 
 
 def test_working_gluster_mount_is_unchanged():
-    assert run_mount_volume(store(mounted="fuse.glusterfs", reachable=True)).idle
+    assert run_mount_volume(make_node_state(mounted="fuse.glusterfs", reachable=True)).idle
 
 
 @pytest.mark.parametrize(("file_system", "detached"), [("fuse.glusterfs", True), (None, False)])
 def test_dead_gluster_mount_is_lazily_unmounted_and_mounted_again(file_system, detached):
-    outcome = run_mount_volume(store(mounted=file_system, reachable=False))
+    outcome = run_mount_volume(make_node_state(mounted=file_system, reachable=False))
     assert ("umount -l /srv/www" in outcome.text) is detached
     assert "systemctl start" in outcome.texts[1]
 
 
 @pytest.mark.parametrize("file_system", ["ext4", "nfs4"])
 def test_gluster_mount_is_refused_if_another_file_system_is_mounted_at_the_docroot(file_system):
-    assert f"is a mount of type {file_system}" in run_mount_volume(store(mounted=file_system, reachable=True)).refused
+    assert (
+        f"is a mount of type {file_system}"
+        in run_mount_volume(make_node_state(mounted=file_system, reachable=True)).refused
+    )
 
 
 @pytest.mark.parametrize("operation", [gluster.brick_directory, gluster.immutable_mountpoint])
 def test_brick_and_mount_operations_refuse_if_the_gluster_state_cannot_be_read(operation):
-    assert perform(operation, facts={Gluster: None}, **PATHS).refused
+    assert execute_operation(operation, facts={Gluster: None}, **PATHS).refused
     assert run_mount_volume(None).refused
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_gluster_operations_change_nothing_on_a_fully_deployed_node(suite):
-    state = fact(suite, "gluster")
+    state = parse_capture(suite, "gluster")
     assert run_peers(state.pool).idle
     assert run_immutable_mountpoint(state).idle
     assert run_mount_volume(state).idle

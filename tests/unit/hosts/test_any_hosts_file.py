@@ -17,7 +17,7 @@ from webha.hosts.decisions import (
 )
 from webha.hosts.facts import HostsFiles
 
-from ..stubs import execute, perform
+from ..stubs import execute, execute_operation
 from .test_hosts import BLOCK, NODES
 
 limit_examples = settings(max_examples=150, deadline=None)
@@ -109,7 +109,7 @@ def test_hosts_file_that_is_not_utf8_is_refused_instead_of_rewritten(tmp_path):
     result = execute(StringCommand(command))
     with pytest.raises(FactProcessError, match="iconv"):
         HostsFiles().process(result.stdout.splitlines())
-    refused = perform(operations.node_entries, NODES, facts={HostsFiles: None}).refused
+    refused = execute_operation(operations.node_entries, NODES, facts={HostsFiles: None}).refused
     assert "iconv -f latin1 -t utf-8 /etc/hosts" in refused
 
 

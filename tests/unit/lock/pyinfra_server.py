@@ -16,7 +16,7 @@ from pyinfra_cli.main import main
 
 import webha.run.context
 import webha.run.deploy_lock  # noqa: F401
-from tests.unit.fast_pyinfra import quick
+from tests.unit.fast_pyinfra import speed_up_pyinfra
 
 fork, waitpid = get_original("os", "fork"), get_original("os", "waitpid")
 
@@ -60,5 +60,5 @@ if __name__ == "__main__":
     os.chdir(request["folder"])
     os.environ["NODES"] = request["nodes"]
     sys.argv = ["pyinfra", *request["words"]]
-    with quick():
+    with speed_up_pyinfra():
         sys.exit(main())

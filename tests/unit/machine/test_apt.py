@@ -13,7 +13,7 @@ from webha.machine import apt, operations
 from webha.machine.facts import INSTALLED_PACKAGES_FILE, POLICY_RC_FILE, Packages, PackageState
 from webha.reset.decisions import find_managed_packages
 
-from ..stubs import execute, fake_program, perform
+from ..stubs import execute, execute_operation, fake_program
 
 APT_GET = """
 echo "$*" >> "$TOP/apt"
@@ -81,5 +81,7 @@ def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tm
     ],
 )
 def test_php_extensions_are_installed_in_an_apt_run_before_php_itself(missing, transactions):
-    outcome = perform(operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)})
+    outcome = execute_operation(
+        operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)}
+    )
     assert [command.rpartition(" webha ")[2] for command in outcome.texts] == transactions

@@ -16,14 +16,14 @@ from webha.machine.facts import Daemon, DaemonState
 from webha.programs import rights
 from webha.programs.archive import build_zipapp
 
-from ..stubs import execute, fake_program, perform
+from ..stubs import execute, execute_operation, fake_program
 
 UNIT, PROGRAM = "webha-ready.service", "ready"
 RUNNING = DaemonState("active", "enabled", "a" * 64, "a" * 64)
 
 
 def apply_daemon(state):
-    return perform(node.daemon, UNIT, PROGRAM, facts={Daemon: state})
+    return execute_operation(node.daemon, UNIT, PROGRAM, facts={Daemon: state})
 
 
 def build_state(**changes):

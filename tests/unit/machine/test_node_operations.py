@@ -19,7 +19,7 @@ from webha.reset import decisions as reset_state
 from webha.reset import operations as reset
 from webha.reset.facts import LayerLeftovers
 
-from ..stubs import execute, fake_program, perform
+from ..stubs import execute, execute_operation, fake_program
 
 ABSENT = FileState(None, None, None)
 PLAIN = File("/etc/plain", "text")
@@ -36,7 +36,7 @@ def build_file_facts(plain=None, secret=None):
 
 
 def test_managed_files_that_are_up_to_date_are_not_rewritten():
-    assert perform(node.managed_files, [PLAIN, SECRET], facts=build_file_facts()).idle
+    assert execute_operation(node.managed_files, [PLAIN, SECRET], facts=build_file_facts()).idle
 
 
 @pytest.mark.parametrize(
@@ -49,7 +49,7 @@ def test_managed_files_that_are_up_to_date_are_not_rewritten():
     ],
 )
 def test_only_the_outdated_file_is_written_and_its_content_is_not_on_the_command_line(state):
-    result = perform(node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=state))
+    result = execute_operation(node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=state))
     assert len(result.commands) == 1
     assert SECRET.path in result.text
     assert "440 root:www-data" in result.text
@@ -59,17 +59,17 @@ def test_only_the_outdated_file_is_written_and_its_content_is_not_on_the_command
 
 
 def test_managed_file_is_not_written_if_its_current_state_is_unreadable():
-    assert PLAIN.path in perform(node.managed_files, [PLAIN], facts={Files: None}).refused
+    assert PLAIN.path in execute_operation(node.managed_files, [PLAIN], facts={Files: None}).refused
 
 
 def test_foreign_file_at_a_managed_path_is_not_overwritten():
     foreign = build_file_state(SECRET, sha256="0" * 64, ours=False)
-    result = perform(node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=foreign))
+    result = execute_operation(node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=foreign))
     assert result.refused.startswith("/etc/secret exists, but was not written by pyinfra-webha")
-    assert perform(
+    assert execute_operation(
         node.managed_files, [PLAIN, replace(SECRET, shipped=True)], facts=build_file_facts(secret=foreign)
     ).commands
-    assert perform(
+    assert execute_operation(
         node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=build_file_state(SECRET, ours=False))
     ).idle
 
@@ -97,9 +97,11 @@ def test_failed_file_write_keeps_the_old_file_and_leaves_no_temporary_file(tmp_p
 
 def test_systemd_is_reloaded_only_after_a_unit_file_was_written():
     drop_in = File("/etc/systemd/system/x.service.d/webha.conf", "[Service]\n")
-    result = perform(node.managed_files, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: ABSENT}})
+    result = execute_operation(
+        node.managed_files, [PLAIN, drop_in], facts={Files: {PLAIN.path: ABSENT, drop_in.path: ABSENT}}
+    )
     assert result.texts[-1] == "systemctl daemon-reload"
-    result = perform(
+    result = execute_operation(
         node.managed_files,
         [PLAIN, drop_in],
         facts={Files: {PLAIN.path: ABSENT, drop_in.path: build_file_state(drop_in)}},
@@ -111,7 +113,7 @@ def test_new_unit_file_is_enabled_when_first_written_with_a_single_systemd_reloa
     new, old = (File(f"/etc/systemd/system/{name}.timer", "[Timer]\n", at_boot=True) for name in ("new", "old"))
     plain = File("/etc/systemd/system/new.service", "[Service]\n")
     file_states = {new.path: ABSENT, old.path: build_file_state(old, sha256="0" * 64), plain.path: ABSENT}
-    result = perform(node.managed_files, [new, old, plain], facts={Files: file_states})
+    result = execute_operation(node.managed_files, [new, old, plain], facts={Files: file_states})
     assert result.texts[3:] == ["systemctl --no-reload -q enable -- new.timer", "systemctl daemon-reload"]
 
 
@@ -126,7 +128,7 @@ def test_new_unit_file_is_enabled_when_first_written_with_a_single_systemd_reloa
     ids=["one", "both", "dpkg interrupted", "block left behind"],
 )
 def test_missing_packages_are_installed_with_service_starts_blocked(state, missing):
-    (command,) = perform(node.packages, ["apache2", "php"], facts={Packages: state}).texts
+    (command,) = execute_operation(node.packages, ["apache2", "php"], facts={Packages: state}).texts
     assert command.endswith(f" webha {missing}".rstrip())
     assert "policy-rc.d" in command
     assert "--no-install-recommends" in command
@@ -134,8 +136,8 @@ def test_missing_packages_are_installed_with_service_starts_blocked(state, missi
 
 def test_package_installation_skips_installed_packages_and_refuses_if_dpkg_is_unreadable():
     state = PackageState(frozenset({"apache2", "php", "more"}), False, False)
-    assert perform(node.packages, ["apache2", "php"], facts={Packages: state}).idle
-    assert perform(node.packages, ["apache2"], facts={Packages: None}).refused
+    assert execute_operation(node.packages, ["apache2", "php"], facts={Packages: state}).idle
+    assert execute_operation(node.packages, ["apache2"], facts={Packages: None}).refused
 
 
 RUNNING = UnitState(True, "active", "enabled", False)
@@ -143,7 +145,7 @@ STOPPED = UnitState(True, "inactive", "disabled", False)
 
 
 def apply_unit(state, **arguments):
-    return perform(node.unit, "x.service", facts={Units: {"x.service": state}}, **arguments)
+    return execute_operation(node.unit, "x.service", facts={Units: {"x.service": state}}, **arguments)
 
 
 @pytest.mark.parametrize(
@@ -181,7 +183,7 @@ def test_systemd_unit_is_enabled_reloaded_started_or_stopped_in_order_but_never_
 
 @pytest.mark.parametrize("build_file_facts", [None, {}])
 def test_systemd_unit_whose_state_is_unreadable_is_refused(build_file_facts):
-    assert "x.service" in perform(node.unit, "x.service", facts={Units: build_file_facts}).refused
+    assert "x.service" in execute_operation(node.unit, "x.service", facts={Units: build_file_facts}).refused
 
 
 @pytest.mark.parametrize("arguments", [{}, {"running": None}, {"enabled": None}])
@@ -205,12 +207,15 @@ def test_systemd_unit_that_fails_to_start_shows_its_last_journal_lines(tmp_path)
 
 def test_file_removal_deletes_managed_files_and_keeps_foreign_ones():
     managed, foreign = FileState("600", "root:root", "0"), FileState("600", "root:root", "0", ours=False)
-    assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": ABSENT}}).idle
-    assert perform(node.remove_managed_files, ("/a",), facts={Files: {"/a": foreign}}).idle
-    assert perform(node.remove_managed_files, ("/a", "/b"), facts={Files: {"/a": managed, "/b": foreign}}).texts == [
-        "rm -f -- /a"
-    ]
-    assert "cannot read the state of /a" in perform(node.remove_managed_files, ("/a",), facts={Files: None}).refused
+    assert execute_operation(node.remove_managed_files, ("/a",), facts={Files: {"/a": ABSENT}}).idle
+    assert execute_operation(node.remove_managed_files, ("/a",), facts={Files: {"/a": foreign}}).idle
+    assert execute_operation(
+        node.remove_managed_files, ("/a", "/b"), facts={Files: {"/a": managed, "/b": foreign}}
+    ).texts == ["rm -f -- /a"]
+    assert (
+        "cannot read the state of /a"
+        in execute_operation(node.remove_managed_files, ("/a",), facts={Files: None}).refused
+    )
 
 
 NODES = (Node("nodoha", "10.0.0.133", "nodoha.example.org"), Node("nodoha2", "10.0.0.134", "nodoha2.example.org"))
@@ -218,28 +223,33 @@ ORIGINAL_HOSTS = "127.0.0.1 localhost\n127.0.1.1 nodoha\n"
 
 
 def test_etc_hosts_is_not_rewritten_if_up_to_date_and_is_refused_if_unreadable():
-    assert perform(
+    assert execute_operation(
         hosts.node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(ORIGINAL_HOSTS, NODES), None)}
     ).idle
-    assert perform(hosts.node_entries, NODES, present=False, facts={HostsFiles: HostsState(ORIGINAL_HOSTS, None)}).idle
-    assert perform(hosts.node_entries, NODES, facts={HostsFiles: None}).refused
+    assert execute_operation(
+        hosts.node_entries, NODES, present=False, facts={HostsFiles: HostsState(ORIGINAL_HOSTS, None)}
+    ).idle
+    assert execute_operation(hosts.node_entries, NODES, facts={HostsFiles: None}).refused
 
 
 def test_conflicting_etc_hosts_entry_blocks_adding_node_entries_but_not_removing_them():
     foreign = HostsState(add_node_entries(f"10.9.9.9 nodoha2\n{ORIGINAL_HOSTS}", NODES), None)
-    assert "nodoha2 is 10.9.9.9" in perform(hosts.node_entries, NODES, facts={HostsFiles: foreign}).refused
-    assert "nodoha2 is 10.9.9.9" in perform(hosts.assert_node_entries, NODES, facts={HostsFiles: foreign}).refused
-    assert perform(hosts.node_entries, NODES, present=False, facts={HostsFiles: foreign}).refused is None
-    assert perform(
+    assert "nodoha2 is 10.9.9.9" in execute_operation(hosts.node_entries, NODES, facts={HostsFiles: foreign}).refused
+    assert (
+        "nodoha2 is 10.9.9.9"
+        in execute_operation(hosts.assert_node_entries, NODES, facts={HostsFiles: foreign}).refused
+    )
+    assert execute_operation(hosts.node_entries, NODES, present=False, facts={HostsFiles: foreign}).refused is None
+    assert execute_operation(
         hosts.assert_node_entries, NODES, facts={HostsFiles: HostsState(add_node_entries(ORIGINAL_HOSTS, NODES), None)}
     ).idle
 
 
 def test_missing_etc_hosts_entries_are_added_and_cloud_init_is_configured_only_if_present():
-    result = perform(hosts.node_entries, NODES, facts={HostsFiles: HostsState(ORIGINAL_HOSTS, None)})
+    result = execute_operation(hosts.node_entries, NODES, facts={HostsFiles: HostsState(ORIGINAL_HOSTS, None)})
     assert len(result.commands) == 1
     assert result.stdin == b64encode(add_node_entries(ORIGINAL_HOSTS, NODES).encode()).decode()
-    result = perform(
+    result = execute_operation(
         hosts.node_entries,
         NODES,
         facts={HostsFiles: HostsState(add_node_entries(ORIGINAL_HOSTS, NODES), ORIGINAL_HOSTS)},
@@ -251,7 +261,7 @@ def test_missing_etc_hosts_entries_are_added_and_cloud_init_is_configured_only_i
 
 def test_node_entries_are_removed_from_etc_hosts_along_with_the_cloud_init_file():
     facts = {HostsFiles: HostsState(add_node_entries(ORIGINAL_HOSTS, NODES), add_node_entries(ORIGINAL_HOSTS, NODES))}
-    result = perform(hosts.node_entries, NODES, present=False, facts=facts)
+    result = execute_operation(hosts.node_entries, NODES, present=False, facts=facts)
     assert b64encode(ORIGINAL_HOSTS.encode()).decode() in result.stdin
     assert "rm -f /etc/cloud/cloud.cfg.d/99-webha-hosts.cfg" in result.texts
 
@@ -266,9 +276,9 @@ def test_reset_removes_a_component_only_if_leftovers_of_it_exist():
         folders=("/var/a", "/b"),
     )
     nothing, leftovers = reset_state.Leftovers((), ()), reset_state.Leftovers(("php",), ("/etc/php",))
-    assert perform(reset.remove_part, part, ["php"], facts={LayerLeftovers: nothing}).idle
-    assert perform(reset.remove_part, part, ["php"], facts={LayerLeftovers: None}).refused
-    result = perform(reset.remove_part, part, ["php", "apache2"], facts={LayerLeftovers: leftovers})
+    assert execute_operation(reset.remove_part, part, ["php"], facts={LayerLeftovers: nothing}).idle
+    assert execute_operation(reset.remove_part, part, ["php"], facts={LayerLeftovers: None}).refused
+    result = execute_operation(reset.remove_part, part, ["php", "apache2"], facts={LayerLeftovers: leftovers})
     stop_command, paths = result.text.rsplit(" webha ", 1)[1].split(" php '/var/a /b' ")
     assert stop_command == "'systemctl -q disable --now x.timer || :; stop it'"
     assert paths.split() == [

@@ -5,19 +5,19 @@ import subprocess
 from webha.machine import operations as node
 from webha.machine.facts import ManagedPrograms
 
-from ..stubs import perform
+from ..stubs import execute_operation
 
 
 def test_obsolete_units_and_programs_of_another_webha_version_are_stopped_and_removed():
     known = ("/usr/local/lib/webha/ready", "/etc/systemd/system/webha-ready.service")
     users = {known[0]: ("webha-ready.service",), known[1]: ()}
-    assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: users}).idle
-    assert perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: None}).refused
+    assert execute_operation(node.remove_obsolete_programs, known, facts={ManagedPrograms: users}).idle
+    assert execute_operation(node.remove_obsolete_programs, known, facts={ManagedPrograms: None}).refused
     with_obsolete = users | {
         "/usr/local/lib/webha/older": ("webha-older.service",),
         "/etc/systemd/system/webha-older.service": (),
     }
-    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: with_obsolete}).texts
+    stop, remove = execute_operation(node.remove_obsolete_programs, known, facts={ManagedPrograms: with_obsolete}).texts
     assert stop.endswith("webha webha-older.service")
     assert remove.endswith("webha /usr/local/lib/webha/older /etc/systemd/system/webha-older.service")
 
@@ -33,7 +33,7 @@ def test_obsolete_program_is_kept_while_a_remaining_unit_still_runs_it():
         "/etc/systemd/system/webha-reaper@.service": (),
         known[0]: (),
     }
-    stop, remove = perform(node.remove_obsolete_programs, known, facts={ManagedPrograms: installed}).texts
+    stop, remove = execute_operation(node.remove_obsolete_programs, known, facts={ManagedPrograms: installed}).texts
     assert stop.endswith("webha webha-reaper.socket webha-reaper@.service")
     assert "/usr/local/lib/webha/aside" not in remove
     assert remove.endswith(

@@ -7,7 +7,7 @@ from webha.machine.openpgp import read_fingerprints
 from webha.machine.operations import File
 from webha.machine.repository import repository
 
-from ..stubs import perform
+from ..stubs import execute_operation
 from .test_node_operations import ABSENT, build_file_state
 
 KEY = """-----BEGIN PGP PUBLIC KEY BLOCK-----
@@ -42,14 +42,16 @@ def apply_repository(tmp_path):
         path = tmp_path / "key.asc"
         if key is not None:
             path.write_text(key)
-        return perform(repository, "mariadb", "https://x", "trixie", str(path), fingerprint, facts={Files: files})
+        return execute_operation(
+            repository, "mariadb", "https://x", "trixie", str(path), fingerprint, facts={Files: files}
+        )
 
     return perform_with
 
 
 def test_apt_repository_is_refused_if_its_key_file_is_missing_on_the_control_machine(apply_repository):
     assert "no such key file on the control machine" in apply_repository(None).refused
-    outcome = perform(repository, "mariadb", "https://x", "trixie", None, None, facts={Files: NO_FILES})
+    outcome = execute_operation(repository, "mariadb", "https://x", "trixie", None, None, facts={Files: NO_FILES})
     assert "no such key file on the control machine" in outcome.refused
 
 
@@ -75,7 +77,9 @@ def test_apt_repository_is_installed_with_its_key_and_apt_update_runs_only_after
 def test_binary_or_windows_formatted_apt_key_is_installed_as_ascii_armour(tmp_path, monkeypatch, raw):
     (tmp_path / "key.gpg").write_bytes(raw)
     monkeypatch.setenv("HOME", str(tmp_path))
-    outcome = perform(repository, "mariadb", "https://x", "trixie", "~/key.gpg", FINGERPRINT, facts={Files: NO_FILES})
+    outcome = execute_operation(
+        repository, "mariadb", "https://x", "trixie", "~/key.gpg", FINGERPRINT, facts={Files: NO_FILES}
+    )
     sent = b64decode(outcome.stdin.split()[0])
     assert sent.startswith(b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n")
     assert read_fingerprints(sent) == [FINGERPRINT]

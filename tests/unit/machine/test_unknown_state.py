@@ -13,15 +13,15 @@ from webha.machine.facts import Files, Packages, Units
 from webha.machine.state import PackageState
 from webha.reset.facts import LayerLeftovers
 
-from ..captured_facts import CONVERGED, text
-from ..stubs import perform
+from ..captured_facts import CONVERGED, read_capture
+from ..stubs import execute_operation
 
 NO_SYSTEMD = "System has not been booted with systemd as init system (PID 1). Can't operate."
 
 
 def replace_answer(suite, name, query, output, status):
     """Return the captured output with the answer to ``query`` replaced."""
-    before, _, rest = text(suite, name).partition(f"{BEGIN_MARKER} {query}\n")
+    before, _, rest = read_capture(suite, name).partition(f"{BEGIN_MARKER} {query}\n")
     after = rest.partition(f"{END_MARKER} {query} ")[2].partition("\n")[2]
     return f"{before}{BEGIN_MARKER} {query}\n{output}\n{END_MARKER} {query} {status}\n{after}".splitlines()
 
@@ -65,5 +65,5 @@ def test_single_package_unit_or_path_given_as_a_string_is_not_split_into_charact
     assert to_tuple("bash") == to_tuple(["bash"]) == to_tuple(iter(("bash",))) == ("bash",)
     for fact, argument in ((Packages, "names"), (Units, "names"), (Files, "paths")):
         assert fact().command(**{argument: "bash"}) == fact().command(**{argument: ("bash",)})
-    outcome = perform(node.packages, "bash", facts={Packages: PackageState(frozenset(), False, False)})
+    outcome = execute_operation(node.packages, "bash", facts={Packages: PackageState(frozenset(), False, False)})
     assert outcome.text.endswith("webha bash")

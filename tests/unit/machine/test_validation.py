@@ -12,7 +12,7 @@ from webha.machine.facts import Files, FileState
 from webha.machine.operations import File
 from webha.machine.validation import ConfigValidator, build_validation_command, validate_config
 
-from ..stubs import execute, fake_program, perform
+from ..stubs import execute, execute_operation, fake_program
 
 ABSENT = FileState(None, None, None)
 FAKE_VALIDATOR = ConfigValidator(
@@ -43,10 +43,10 @@ def test_validation_of_a_rejected_configuration_fails_with_the_daemons_error_and
 def test_configuration_is_validated_only_if_it_differs_from_the_installed_file():
     file = File(FAKE_VALIDATOR.path, "")
     installed = FileState("644", "root:root", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
-    (command,) = perform(validate_config, file, FAKE_VALIDATOR, facts={Files: {file.path: ABSENT}}).texts
+    (command,) = execute_operation(validate_config, file, FAKE_VALIDATOR, facts={Files: {file.path: ABSENT}}).texts
     assert "refuses this configuration" in command
-    assert perform(validate_config, file, FAKE_VALIDATOR, facts={Files: {file.path: installed}}).idle
-    assert perform(validate_config, file, FAKE_VALIDATOR, facts={Files: None}).idle
+    assert execute_operation(validate_config, file, FAKE_VALIDATOR, facts={Files: {file.path: installed}}).idle
+    assert execute_operation(validate_config, file, FAKE_VALIDATOR, facts={Files: None}).idle
 
 
 def test_corosync_validation_checks_the_candidate_file_instead_of_the_installed_one(tmp_path):

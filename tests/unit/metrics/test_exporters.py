@@ -20,7 +20,7 @@ from webha.metrics.units import build_exporter_unit
 from webha.programs import rights
 
 from ..prepared import prepare
-from ..stubs import NAMES, perform
+from ..stubs import NAMES, execute_operation
 
 UNITS = [exporter.unit for exporter in EXPORTERS]
 RUNNING = ExporterState("active", "enabled", "abc")
@@ -78,22 +78,24 @@ def test_only_a_failed_disabled_or_outdated_exporter_is_restarted(state):
     states = dict.fromkeys(UNITS, RUNNING) | {CLUSTER_EXPORTER.unit: state}
     assert find_units_to_restart(states, digests) == [CLUSTER_EXPORTER.unit]
     exporters = [SimpleNamespace(unit=unit, digest="abc") for unit in UNITS]
-    outcome = perform(operations.exporter_services, exporters, facts={Exporters: states})
+    outcome = execute_operation(operations.exporter_services, exporters, facts={Exporters: states})
     assert CLUSTER_EXPORTER.unit in outcome.text
     assert NODE_EXPORTER.unit not in outcome.text
-    assert perform(operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, RUNNING)}).idle
+    assert execute_operation(
+        operations.exporter_services, exporters, facts={Exporters: dict.fromkeys(UNITS, RUNNING)}
+    ).idle
 
 
 def test_masked_exporter_is_left_alone_and_an_unreadable_exporter_state_is_an_error():
     exporters = [SimpleNamespace(unit=NODE_EXPORTER.unit, digest="abc")]
     masked = {NODE_EXPORTER.unit: ExporterState("inactive", "masked", "")}
-    assert perform(operations.exporter_services, exporters, facts={Exporters: masked}).idle
-    assert "cannot read" in perform(operations.exporter_services, exporters, facts={Exporters: None}).refused
+    assert execute_operation(operations.exporter_services, exporters, facts={Exporters: masked}).idle
+    assert "cannot read" in execute_operation(operations.exporter_services, exporters, facts={Exporters: None}).refused
 
 
 def disable_exporters(state, account={"USAGE"}, synced=True):  # noqa: B006 (never mutated)
     facts = {Files: dict.fromkeys(DROP_INS, state), Galera: SimpleNamespace(is_synced=synced), AccountGrants: account}
-    return perform(operations.disable_exporters, facts=facts)
+    return execute_operation(operations.disable_exporters, facts=facts)
 
 
 def test_disabling_metrics_does_nothing_without_managed_exporter_drop_ins():

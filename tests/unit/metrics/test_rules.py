@@ -11,7 +11,7 @@ import pytest
 from webha_node.monitor import metrics
 
 from ..stubs import ROOT
-from ..test_docs import anchors
+from ..test_docs import list_anchors
 
 MONITORING = ROOT / "monitoring"
 RULES = (MONITORING / "rules.yml").read_text()
@@ -48,7 +48,7 @@ def test_every_prometheus_alert_has_a_summary_and_a_valid_link_to_the_manual() -
     assert len(links) == len(re.findall(r"^ +summary: \".+\.\"$", RULES, re.MULTILINE)) == alerts
     for link in links:
         page, _, anchor = link.partition("#")
-        assert not anchor or anchor in anchors(ROOT / page), link
+        assert not anchor or anchor in list_anchors(ROOT / page), link
 
 
 @needs_promtool

@@ -23,7 +23,7 @@ from pyinfra.context import ctx_host
 from webha.cloud import operations as cloud
 
 from .. import prepared
-from ..captured_facts import FACTS, text
+from ..captured_facts import FACTS, read_capture
 from ..stubs import NAMES, ROOT
 
 BARE, CONVERGED = "trixie-bare", "trixie"
@@ -40,7 +40,7 @@ AnswersByNode = Mapping[str, Sequence[str]]  # node name to the answers that rep
 
 @cache
 def _load_captured(suite: str) -> dict[Questions, str]:
-    answers = [text(suite, name) for name in FACTS]
+    answers = [read_capture(suite, name) for name in FACTS]
     answers += map(prepared.frame_answers, prepared.PLAIN_SITE)
     answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER, {"paths": ""}))
     return {tuple(_ANSWER_NAME.findall(output)): output for output in answers}
@@ -54,7 +54,7 @@ def answer(
     Write ``_`` for a space in a query's name. ``within`` names the nested probe that has the queries. ``instead`` is an
     already modified output to start from.
     """
-    result, margin = instead or text(suite, fact), "|" if within else ""
+    result, margin = instead or read_capture(suite, fact), "|" if within else ""
     inner = "|" if fact in ("status", "belongings") else ""  # these facts prefix each line, as for nested probes
     begin = result.index(f"@@webha-begin {within}\n") if within else 0
     for question, value in changed.items():

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from ..captured_facts import text
+from ..captured_facts import read_capture
 from .nodes import CONTROL, CONVERGED, answer, refused
 
-PROJECT = json.loads(next(line for line in text(CONVERGED, "project").splitlines() if line.startswith("{")))
+PROJECT = json.loads(next(line for line in read_capture(CONVERGED, "project").splitlines() if line.startswith("{")))
 for port in PROJECT["ports"]:
     port["allowed_address_pairs"] = [
         {**pair, "ip_address": pair["ip_address"].removesuffix("/32")} for pair in port["allowed_address_pairs"]

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.unit.cluster.test_membership_changes import configuration
-from tests.unit.status.healthy_stack import MEMBER, peer
+from tests.unit.status.healthy_stack import MEMBER, build_cluster_peer
 from webha.cluster.state import CrmNode
 from webha.galera.state import GaleraNodeState
 from webha.gluster.state import PoolMember
@@ -13,7 +13,7 @@ from webha.ground.inventory import Node
 from webha.replace import preflight
 from webha.replace.decisions import Membership, describe_node_changes, find_node_change_problems
 
-from ..gluster.test_replacement import A, B, C, member, store
+from ..gluster.test_replacement import A, B, C, make_member_state, store
 from ..stubs import NAMES
 
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
@@ -21,11 +21,13 @@ WITHOUT_LOST_NODE = tuple(CrmNode(name, name != B) for name in NAMES)
 
 
 def build_healthy_view(name, **changes):
-    others = tuple(replace(pool_member, connected=pool_member.hostnames != (B,)) for pool_member in member(name).pool)
+    others = tuple(
+        replace(pool_member, connected=pool_member.hostnames != (B,)) for pool_member in make_member_state(name).pool
+    )
     view = Membership(
         galera=replace(MEMBER, status=MEMBER.status | {"wsrep_incoming_addresses": "10.0.0.133,10.0.0.135"}),
-        cluster=peer(nodes=WITHOUT_LOST_NODE),
-        gluster=member(name, pool=others),
+        cluster=build_cluster_peer(nodes=WITHOUT_LOST_NODE),
+        gluster=make_member_state(name, pool=others),
         debts={B: 12},
         serves=True,
         answering=("10.0.0.134 02:00:0a:00:00:86",),
@@ -36,7 +38,7 @@ def build_healthy_view(name, **changes):
 
 BARE = Membership(
     galera=GaleraNodeState(False, "inactive"),
-    cluster=replace(peer(), corosync="inactive", pacemaker="inactive", status=None),
+    cluster=replace(build_cluster_peer(), corosync="inactive", pacemaker="inactive", status=None),
     gluster=store(installed=False, glusterd="inactive", pool=None, volumes=None, brick="absent"),
 )
 
@@ -63,7 +65,7 @@ def test_fresh_machine_may_replace_a_lost_node_if_the_other_nodes_are_healthy():
 
 
 def test_interrupted_node_replacement_can_be_resumed():
-    half_joined = replace(BARE, galera=MEMBER, gluster=member(B, replacing=True, brick="empty"))
+    half_joined = replace(BARE, galera=MEMBER, gluster=make_member_state(B, replacing=True, brick="empty"))
     assert describe_problems(nodoha2=half_joined) == ""
     _, database, files, _ = describe_plan(nodoha2=half_joined)
     assert "it is a member" in database
@@ -89,7 +91,7 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
 @pytest.mark.parametrize(
     ("changes", "fragment"),
     [
-        ({"cluster": peer(nodes=ONLINE)}, "nodoha sees it in Corosync"),
+        ({"cluster": build_cluster_peer(nodes=ONLINE)}, "nodoha sees it in Corosync"),
         (
             {
                 "galera": replace(
@@ -98,7 +100,7 @@ CONNECTED = tuple(PoolMember((name,), True, "3", name) for name in (B, C))
             },
             "sees it in Galera",
         ),
-        ({"gluster": member(A, pool=CONNECTED)}, "sees it in Gluster"),
+        ({"gluster": make_member_state(A, pool=CONNECTED)}, "sees it in Gluster"),
         ({"answering": ("10.0.0.134 02:00:0a:00:00:86", "10.0.0.134 52:54:00:00:00:01")}, "both answer for 10.0.0.134"),
     ],
 )
@@ -112,8 +114,8 @@ def test_node_replacement_is_refused_while_the_old_machine_is_still_running(chan
     ("changes", "fragment"),
     [
         ({"galera": replace(MEMBER, status=MEMBER.status | {"wsrep_local_state_comment": "Joined"})}, "not Synced"),
-        ({"cluster": peer(nodes=WITHOUT_LOST_NODE, quorate=False)}, "no quorum"),
-        ({"gluster": member(C, volumes=())}, "the volume fs_ha is not known"),
+        ({"cluster": build_cluster_peer(nodes=WITHOUT_LOST_NODE, quorate=False)}, "no quorum"),
+        ({"gluster": make_member_state(C, volumes=())}, "the volume fs_ha is not known"),
         ({"serves": False}, "its brick does not run"),
         ({"debts": {A: 3}}, "nodoha lacks 3 files that nodoha3 has"),
         ({"debts": None}, "cannot tell"),
@@ -164,7 +166,7 @@ class TestOtherNodes:
     def test_replacement_with_a_new_address_is_refused_while_the_old_machine_is_online(self):
         nodes = ADDRESSES | {B: "10.0.0.200"}
         assert find_node_change_problems([B], nodes, build_views(), "fs_ha") == []
-        online = build_healthy_view(A, cluster=peer(nodes=ONLINE))
+        online = build_healthy_view(A, cluster=build_cluster_peer(nodes=ONLINE))
         assert (
             "the old machine nodoha2 is still on"
             in find_node_change_problems([B], nodes, build_views(nodoha=online), "fs_ha")[0]
@@ -172,7 +174,10 @@ class TestOtherNodes:
 
     def test_fourth_and_fifth_node_mount_the_gluster_volume_without_getting_a_brick(self):
         nodes = ADDRESSES | {D: "10.0.0.136", E: "10.0.0.137"}
-        views = {name: build_healthy_view(name, cluster=peer(), debts={}) for name in NAMES} | {D: BARE, E: BARE}
+        views = {name: build_healthy_view(name, cluster=build_cluster_peer(), debts={}) for name in NAMES} | {
+            D: BARE,
+            E: BARE,
+        }
         assert find_node_change_problems([D, E], nodes, views, "fs_ha") == []
         lines = describe_node_changes([D, E], nodes, views, "fs_ha")
         assert len(lines) == 6
@@ -181,7 +186,7 @@ class TestOtherNodes:
     def test_node_cannot_be_removed_from_the_cluster_while_it_is_online(self):
         nodes = {A: "10.0.0.133", C: "10.0.0.135", D: "10.0.0.136"}
         views = {
-            A: build_healthy_view(A, cluster=peer(nodes=ONLINE)),
+            A: build_healthy_view(A, cluster=build_cluster_peer(nodes=ONLINE)),
             C: build_healthy_view(C),
             D: build_healthy_view(C),
         }
@@ -191,7 +196,9 @@ class TestOtherNodes:
     @pytest.mark.parametrize(("name", "address"), [("web2", "10.0.0.134"), (B, "10.0.0.200")])
     def test_changing_the_name_or_address_of_a_running_node_is_refused(self, name, address):
         nodes = {A: "10.0.0.133", name: address, C: "10.0.0.135"}
-        views = {node_name: build_healthy_view(A, cluster=peer(nodes=ONLINE), debts={}) for node_name in nodes}
+        views = {
+            node_name: build_healthy_view(A, cluster=build_cluster_peer(nodes=ONLINE), debts={}) for node_name in nodes
+        }
         (problem,) = find_node_change_problems([], nodes, views, "fs_ha")
         assert problem.startswith(f"{name} ({address}) runs as nodoha2 (10.0.0.134): a node keeps its name")
 

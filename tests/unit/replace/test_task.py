@@ -4,7 +4,7 @@ import pytest
 
 from webha.replace import preflight
 
-from ..prepared import planned, prepare
+from ..prepared import get_cached_plan, prepare
 
 NODE_CHANGE_STEPS = [  # the steps that a node change adds to a normal deploy
     "Nodes: no node is shut out",
@@ -23,7 +23,9 @@ def test_adding_or_replacing_a_node_runs_a_full_deploy_and_then_waits_until_it_i
     monkeypatch.setattr(preflight, "make_node_change_check", lambda *_: lambda _places: [])
     operations = prepare(f"tasks/{task}.py", **data).operations
     assert [name for name in operations if name in NODE_CHANGE_STEPS] == NODE_CHANGE_STEPS
-    assert [name for name in operations[:-2] if name not in NODE_CHANGE_STEPS] == planned("deploy.py").operations
+    assert [name for name in operations[:-2] if name not in NODE_CHANGE_STEPS] == get_cached_plan(
+        "deploy.py"
+    ).operations
     assert operations[-2:] == FINAL_STEPS
     for layer, joined in (("Galera", "nodes join one by one"), ("Cluster", "all nodes online")):
         before_removal = operations[operations.index(f"{layer}: a recovered node no longer starts alone") - 1]

@@ -10,7 +10,7 @@ from webha.replace import operations
 from webha.replace.facts import HealthPage, ReadinessState
 from webha.run.progress import Progress
 
-from ..stubs import perform
+from ..stubs import execute_operation
 
 MISSING = ("volume: the current release is not on this node's disk",)
 
@@ -32,7 +32,7 @@ def wait(monkeypatch):
         monkeypatch.setattr(operations, "NodeRunner", lambda: SimpleNamespace(privileges={}))
         monkeypatch.setattr(operations, "query_fact", lambda *_, **__: get_state(clock.now))
         monkeypatch.setattr(operations, "run_or_refuse", lambda work: [FunctionCommand(work, (), {})])
-        (command,) = perform(operations.wait_for_readiness, 8081, facts={HealthPage: ""}).commands
+        (command,) = execute_operation(operations.wait_for_readiness, 8081, facts={HealthPage: ""}).commands
         command.function()
         return shown
 

@@ -8,8 +8,8 @@ import pytest
 from webha.gluster.facts import Gluster
 from webha.reset import operations as reset
 
-from ..gluster.test_gluster import store
-from ..stubs import fake_program, perform
+from ..gluster.test_gluster import make_node_state
+from ..stubs import execute_operation, fake_program
 
 ID = "0123456789abcdef"
 XATTRS = {
@@ -45,9 +45,9 @@ def erase(tmp_path):
         for name, lines in XATTRS.items():
             (xattrs_dir / f"of {name}").write_text("".join(f"{line}\n" for line in lines))
         fake_program(tools, "mountpoint", f"exit {0 if mount else 1}")
-        state = store(brick="used", brick_id=ID, known={"fs_ha": ID})
+        state = make_node_state(brick="used", brick_id=ID, known={"fs_ha": ID})
         paths = {"brick": str(brick), "root": "/srv/www"}
-        (command,) = perform(
+        (command,) = execute_operation(
             reset.erase_brick, "fs_ha", ["nodoha"], facts={Gluster: state}, peers={"nodoha": state}, **paths
         ).commands
         text = command.get_raw_value().replace("/var/lib/glusterd", str(tmp_path / "glusterd"))

@@ -19,11 +19,11 @@ from webha_node.launcher import BYTECODE_CACHE_DIR
 
 from ..galera.test_galera import BARE, stopped, synced
 from ..prepared import prepare
-from ..stubs import ROOT, execute, perform
+from ..stubs import ROOT, execute, execute_operation
 
 
 def remove_account(found_grants, member=None, **kwargs):
-    return perform(
+    return execute_operation(
         operations.remove_database_account,
         **{**HEALTH_ACCOUNT, **kwargs},
         facts={Galera: member or synced(), AccountGrants: found_grants},

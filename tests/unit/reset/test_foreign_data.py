@@ -13,8 +13,8 @@ from webha.reset.decisions import NodeLayers
 
 from ..cluster.test_cluster import configuration
 from ..galera.test_galera import BARE, WAS_MEMBER
-from ..site.test_drupal import site
-from ..stubs import perform
+from ..site.test_drupal import build_site_state
+from ..stubs import execute_operation
 
 
 def build_layers(**changes):
@@ -22,7 +22,7 @@ def build_layers(**changes):
         galera=replace(WAS_MEMBER, databases=("drupal",), made=("drupal",)),
         cluster=ClusterNodeState(True, "active", "active", configuration=configuration("hacloud")),
         gluster=replace(BRICK, brick_holds=("index.php",), brick_site=frozenset({"release", "settings"})),
-        drupal=site(tables=70),
+        drupal=build_site_state(tables=70),
     )
     return replace(deployed, **changes)
 
@@ -37,7 +37,9 @@ BARE_NODE = NodeLayers(
     BARE,
     ClusterNodeState(False, "inactive", "inactive"),
     NOTHING,
-    site(mounted=False, code=None, release=None, database=False, tables=None, settings="absent", made=False),
+    build_site_state(
+        mounted=False, code=None, release=None, database=False, tables=None, settings="absent", made=False
+    ),
 )
 
 
@@ -46,8 +48,8 @@ BARE_NODE = NodeLayers(
     [
         build_layers(),
         BARE_NODE,
-        build_layers(drupal=site(tables=70, made=False), galera=replace(WAS_MEMBER, databases=("drupal",))),
-        build_layers(drupal=site(code="partial", release=None, tables=0, settings="absent", made=False)),
+        build_layers(drupal=build_site_state(tables=70, made=False), galera=replace(WAS_MEMBER, databases=("drupal",))),
+        build_layers(drupal=build_site_state(code="partial", release=None, tables=0, settings="absent", made=False)),
         build_layers(gluster=replace(BRICK, brick_holds=("core",), brick_site=frozenset({"unpack"}))),
         build_layers(drupal=BARE_NODE.drupal, galera=replace(WAS_MEMBER, databases=("drupal",))),
     ],
@@ -84,10 +86,10 @@ def test_reset_is_allowed_on_nodes_that_have_only_managed_data(node):
 "settings.php of its own"
 )),
         (build_layers(drupal=None), "drupal", "cannot read"),
-        (build_layers(drupal=site(code="foreign", release=None)), "drupal", "did not put there"),
-        (build_layers(drupal=site(release=None)), "drupal", "did not put there"),
-        (build_layers(drupal=site(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
-        (replace(BARE_NODE, drupal=site(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), (  # noqa: E501
+        (build_layers(drupal=build_site_state(code="foreign", release=None)), "drupal", "did not put there"),
+        (build_layers(drupal=build_site_state(release=None)), "drupal", "did not put there"),
+        (build_layers(drupal=build_site_state(settings="foreign")), "drupal", "settings.php is not from pyinfra-webha"),
+        (replace(BARE_NODE, drupal=build_site_state(mounted=False, code=None, release=None, tables=7, settings="absent", made=False)), (  # noqa: E501
 "drupal"
 ), (
 "was not made by pyinfra-webha"
@@ -171,11 +173,11 @@ UNINSTALLED = replace(BARE, installed=False)
     ],
 )
 def test_reset_erases_only_the_managed_parts_of_mariadbs_data_directory(member, erased):
-    outcome = perform(operations.erase_databases, "drupal", facts={Galera: member})
+    outcome = execute_operation(operations.erase_databases, "drupal", facts={Galera: member})
     assert outcome.idle if erased is None else outcome.text.endswith(f"webha {erased}")
 
 
 def test_reset_refuses_to_erase_a_data_directory_with_an_unmanaged_database():
     unmanaged = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
-    assert "(shop)" in perform(operations.erase_databases, "drupal", facts={Galera: unmanaged}).refused
-    assert perform(operations.erase_databases, "drupal", facts={Galera: None}).refused
+    assert "(shop)" in execute_operation(operations.erase_databases, "drupal", facts={Galera: unmanaged}).refused
+    assert execute_operation(operations.erase_databases, "drupal", facts={Galera: None}).refused

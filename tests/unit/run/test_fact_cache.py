@@ -16,14 +16,14 @@ from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Packages
 from webha.run import pyinfra_patches
 
-from ..converged import INSTALL, learned, run
+from ..converged import INSTALL, build_converged_cluster, run
 from ..stubs import NAMES
 
 
 @pytest.fixture(scope="module")
 def cluster():
     """A fully deployed cluster, on which a deploy changes nothing."""
-    return learned()
+    return build_converged_cluster()
 
 
 @pytest.fixture

@@ -60,7 +60,7 @@ def mutated_setting(draw: Callable[..., Any], keys: tuple[str, ...] = tuple(sort
 
 
 @st.composite
-def taken(draw: Callable[..., Any], keys: tuple[str, ...] = tuple(sorted(VALIDATORS))) -> dict[str, Any]:
+def valid_settings(draw: Callable[..., Any], keys: tuple[str, ...] = tuple(sorted(VALIDATORS))) -> dict[str, Any]:
     """Draw a new value for every setting, and keep the default where validation rejects the new value."""
     values = {}
     for key in keys:

@@ -88,7 +88,7 @@ def _parse_tmpfiles(text: str) -> list[str]:
     return [str(len(line.split())) for line in text.splitlines() if not line.startswith("#")]
 
 
-def of(template: str, text: str) -> list[str]:
+def extract_structure(template: str, text: str) -> list[str]:
     """Return the structure of ``text``, which was rendered from ``template``. Raise if its syntax is invalid."""
     parsers = {
         ".cnf.j2": _parse_my_cnf,

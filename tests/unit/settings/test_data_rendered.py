@@ -19,10 +19,10 @@ from webha.site.cron import DEFAULT_MINUTES
 from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
-from ..prepared import planned, prepare
+from ..prepared import get_cached_plan, prepare
 from ..stubs import NAMES
 from . import skeleton
-from .drawn_data import DEFAULTS, PIECES, mutated_setting, taken
+from .drawn_data import DEFAULTS, PIECES, mutated_setting, valid_settings
 
 TASKS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "vip")
 limited_examples = settings(
@@ -36,7 +36,9 @@ def default_variables():
     variables = {}
     for name in TASKS:
         variables |= {
-            template: values for host, template, values, _ in planned(f"tasks/{name}.py").rendered if host == NAMES[0]
+            template: values
+            for host, template, values, _ in get_cached_plan(f"tasks/{name}.py").rendered
+            if host == NAMES[0]
         }
     return variables
 
@@ -102,7 +104,10 @@ def build_variables(template, defaults, data, shared):
 
 def has_default_structure(template, text, default_text, variables):
     """Return whether ``text`` has the default's structure, ignoring parts that depend on the number of values."""
-    structure, default_structure = skeleton.of(template, text), skeleton.of(template, default_text)
+    structure, default_structure = (
+        skeleton.extract_structure(template, text),
+        skeleton.extract_structure(template, default_text),
+    )
     if "php.ini" in template or "commands.ini" in template:
         return structure[1:] == ["expose_php", *sorted(variables["settings"], key=str.lower)]
     if "settings." in template:
@@ -114,7 +119,7 @@ def has_default_structure(template, text, default_text, variables):
 
 
 @settings(limited_examples, max_examples=25)  # each example draws all settings
-@given(taken())
+@given(valid_settings())
 def test_accepted_setting_values_never_change_the_structure_of_a_rendered_file(default_variables, data):
     assert find_invalid_value_problems(data) == []
     shared = derive_variables(data)
@@ -147,7 +152,7 @@ HOSTILE = {
 @pytest.mark.parametrize("task", ["galera", "apache", "gluster", "drupal"])
 def test_special_characters_in_settings_do_not_break_the_files_that_a_task_renders(task):
     assert find_invalid_value_problems(DEFAULTS | HOSTILE) == []
-    before, after = planned(f"tasks/{task}.py").rendered, prepare(f"tasks/{task}.py", **HOSTILE).rendered
+    before, after = get_cached_plan(f"tasks/{task}.py").rendered, prepare(f"tasks/{task}.py", **HOSTILE).rendered
     for (_, template, _, old), (_, _, variables, text) in zip(before, after, strict=True):
         assert has_default_structure(template, text, old, variables), f"{template}\n{text}"
 
@@ -225,7 +230,7 @@ def test_php_ini_values_are_quoted_only_where_needed(value, line):
 
 
 @limited_examples
-@given(taken(("resource_defaults", "cluster_properties")))
+@given(valid_settings(("resource_defaults", "cluster_properties")))
 def test_pacemaker_properties_produce_valid_cib_xml_with_valid_ids(data):
     text, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     root = element(text)
@@ -267,8 +272,8 @@ def test_random_inventory_is_rejected_or_renders_valid_corosync_and_galera_confi
         )
         text = render(template, **variables)
         structure, default_structure = (
-            skeleton.of(template, text),
-            skeleton.of(template, render(template, **default_variables[template])),
+            skeleton.extract_structure(template, text),
+            skeleton.extract_structure(template, render(template, **default_variables[template])),
         )
         assert {re.sub(r"\d+", "0", key) for key in structure} == {
             re.sub(r"\d+", "0", key) for key in default_structure

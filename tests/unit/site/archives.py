@@ -14,7 +14,7 @@ DRUPAL = {
 }
 
 
-def tar(path, files, links=None, same=None, *, form=tarfile.PAX_FORMAT, encoding="utf-8"):
+def write_tar(path, files, links=None, same=None, *, form=tarfile.PAX_FORMAT, encoding="utf-8"):
     """Write a tar archive in the compression that the file's name says.
 
     ``links`` and ``same`` (hard links): name to target.
@@ -36,11 +36,11 @@ def tar(path, files, links=None, same=None, *, form=tarfile.PAX_FORMAT, encoding
     return path
 
 
-def below(folder, files):
+def prefix_names(folder, files):
     return {f"{folder}{name}": text for name, text in files.items()}
 
 
-def unpacked(path: Path) -> dict[str, str]:
+def unpack_and_read(path: Path) -> dict[str, str]:
     """Unpack an archive with the nodes' own code, and return each file's text by its name."""
     from webha_node.site import release_store  # noqa: PLC0415 (node-side code)
 

@@ -23,10 +23,10 @@ from webha.site.source.requested import resolve_release
 from webha_node.site.apps import APPS, DRUPAL, PHP, WORDPRESS, detect_app_from_paths
 from webha_node.site.apps import detect_app_in_directory as known_of
 
-from ..captured_facts import CONVERGED, text
+from ..captured_facts import CONVERGED, read_capture
 from ..prepared import prepare
-from ..settings.skeleton import of
-from .test_drupal import site
+from ..settings.skeleton import extract_structure
+from .test_drupal import build_site_state
 
 
 @pytest.mark.parametrize("app", APPS.values(), ids=list(APPS))
@@ -127,26 +127,38 @@ def test_wordpress_folder_is_packed_without_uploads_or_wp_config_and_needs_no_ve
 
 
 def test_deploy_refuses_an_app_setting_that_differs_from_the_installed_application():
-    (problem,) = find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
+    (problem,) = find_data_conflicts({"a": build_site_state(tables=12, app="wordpress")}, "/srv/www", None, "drupal")
     assert "the volume has a WordPress site, but the setting app is 'drupal'" in problem
-    assert find_data_conflicts({"a": site(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
-    assert find_data_conflicts({"a": site(tables=12, app="wordpress", mounted=False)}, "/srv/www", None, "drupal") == []
+    assert find_data_conflicts({"a": build_site_state(tables=12, app="wordpress")}, "/srv/www", None, "wordpress") == []
+    assert (
+        find_data_conflicts(
+            {"a": build_site_state(tables=12, app="wordpress", mounted=False)}, "/srv/www", None, "drupal"
+        )
+        == []
+    )
 
 
 @pytest.mark.parametrize("app", ["wordpress", "php"])
 def test_deploy_refuses_manually_unpacked_code_or_replaced_settings_of_a_non_drupal_site(app):
     (problem,) = find_data_conflicts(
-        {"a": site(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
+        {"a": build_site_state(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
     )
     assert "has code that pyinfra-webha did not put there: move it away and set site_source to it" in problem
-    (problem,) = find_data_conflicts({"a": site(tables=0, settings="foreign", app=app)}, "/srv/www", None, app)
+    (problem,) = find_data_conflicts(
+        {"a": build_site_state(tables=0, settings="foreign", app=app)}, "/srv/www", None, app
+    )
     assert f"/srv/www/{APPS[app].settings} was replaced or has lost its first lines" in problem
-    assert find_data_conflicts({"a": site(tables=0, release=None, unmarked=True, app=app)}, "/srv/www", None, app) == []
+    assert (
+        find_data_conflicts(
+            {"a": build_site_state(tables=0, release=None, unmarked=True, app=app)}, "/srv/www", None, app
+        )
+        == []
+    )
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_release_marker_without_an_app_name_is_treated_as_drupal(suite):
-    output = text(suite, "drupal").replace("app drupal\n", "")
+    output = read_capture(suite, "drupal").replace("app drupal\n", "")
     assert SiteInstallation().process(output.splitlines()).app == "drupal"
     wordpress_output = output.replace('"checksum"', '"app": "wordpress", "checksum"', 1)
     assert SiteInstallation().process(wordpress_output.splitlines()).app == "wordpress"
@@ -159,7 +171,7 @@ def test_apache_configuration_is_well_formed_for_every_application(app, proxies)
         template: text for _, template, _, text in prepare("tasks/apache.py", app=app, trusted_proxies=proxies).rendered
     }
     for template in ("apache/webha.conf.j2", "apache/webha-protection.conf.j2"):
-        of(template, rendered[template])
+        extract_structure(template, rendered[template])
     sections = rendered["apache/webha-protection.conf.j2"]
     for kind in ("Directory", "DirectoryMatch", "FilesMatch", "Files"):
         assert len(re.findall(f"<{kind} ", sections)) == sections.count(f"</{kind}>")
@@ -167,12 +179,12 @@ def test_apache_configuration_is_well_formed_for_every_application(app, proxies)
 
 
 def test_plain_php_site_counts_as_installed_without_database_tables():
-    state = site(tables=0, app="php")
+    state = build_site_state(tables=0, app="php")
     assert state.is_installed
     assert not state.has_lost_tables
     assert find_site_problems(state, "/srv/www") == []
-    assert find_site_problems(site(tables=0, app="wordpress"), "/srv/www") != []
-    (problem,) = find_site_problems(site(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
+    assert find_site_problems(build_site_state(tables=0, app="wordpress"), "/srv/www") != []
+    (problem,) = find_site_problems(build_site_state(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
     assert "-path /srv/www/.webha-site -prune" in problem
 
 

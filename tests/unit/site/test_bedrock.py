@@ -23,7 +23,7 @@ from webha_node.site.transfer import exporter
 
 from ..apache.real_server import needs_apache, run_apache
 from ..prepared import prepare
-from .archives import below, tar
+from .archives import prefix_names, write_tar
 from .test_apps import RELEASE_SETTINGS
 
 CHECKOUT = ("composer.json", "config/application.php", "web/index.php", "web/wp-config.php", "web/app/mu-plugins/a.php")
@@ -50,7 +50,7 @@ def pack(request, tmp_path_factory):
     def pack_source(files: dict[str, str], app: App) -> Path:
         folder = tmp_path_factory.mktemp("source")
         if request.param == "archive":
-            return tar(folder / "site.gz", below("shop/", files))
+            return write_tar(folder / "site.gz", prefix_names("shop/", files))
         return pack_project(write_files(folder / "shop", files), folder, app)
 
     return pack_source
@@ -127,11 +127,15 @@ def test_bedrock_deploy_requires_the_site_source_setting():
 
 def test_uploads_import_finds_the_uploads_in_an_archive_of_a_full_bedrock_project(tmp_path):
     for top in ("shop/", "./"):
-        assert read_uploads_archive(tar(tmp_path / f"{len(top)}.gz", below(top, PROJECT))).held.names == {"2026/a.jpg"}
+        assert read_uploads_archive(write_tar(tmp_path / f"{len(top)}.gz", prefix_names(top, PROJECT))).held.names == {
+            "2026/a.jpg"
+        }
 
 
 def test_bedrock_install_update_and_cron_scripts_load_wordpress_from_its_subfolder(tmp_path):
-    plan = prepare("deploy.py", app="bedrock", site_source=str(tar(tmp_path / "site.gz", below("shop/", PROJECT))))
+    plan = prepare(
+        "deploy.py", app="bedrock", site_source=str(write_tar(tmp_path / "site.gz", prefix_names("shop/", PROJECT)))
+    )
     rendered = {template: text for _, template, _, text in plan.rendered}
     assert "/wp/wp-load.php" in rendered["wordpress/install.php.j2"]
     assert "/wp/wp-load.php" in rendered["wordpress/update.php.j2"]

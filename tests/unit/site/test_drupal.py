@@ -21,7 +21,7 @@ def test_database_password_hash_matches_mysqls_password_function(password, hashe
     assert hash_native_password(password) == hashed
 
 
-def site(**changes):
+def build_site_state(**changes):
     values = {
         "mounted": True,
         "code": "complete",
@@ -42,16 +42,16 @@ def site(**changes):
     ("state", "action"),
     [
         (None, "refuse"),
-        (site(code=None), "refuse"),
-        (site(code="none", mounted=False), "refuse"),
-        (site(mounted=False), "refuse"),
-        (site(code="foreign", release=None), "refuse"),
-        (site(code="none", release=None), "unpack"),
-        (site(code="partial", release=None), "unpack"),
-        (site(), "nothing"),
-        (site(release=None), "nothing"),
-        (site(release="sha256:2"), "other"),
-        (site(code="none", release=None, primary=False, tables=None), "unpack"),
+        (build_site_state(code=None), "refuse"),
+        (build_site_state(code="none", mounted=False), "refuse"),
+        (build_site_state(mounted=False), "refuse"),
+        (build_site_state(code="foreign", release=None), "refuse"),
+        (build_site_state(code="none", release=None), "unpack"),
+        (build_site_state(code="partial", release=None), "unpack"),
+        (build_site_state(), "nothing"),
+        (build_site_state(release=None), "nothing"),
+        (build_site_state(release="sha256:2"), "other"),
+        (build_site_state(code="none", release=None, primary=False, tables=None), "unpack"),
     ],
 )
 def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code(state, action):
@@ -59,7 +59,7 @@ def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code
 
 
 def test_mismatch_of_installed_and_configured_release_is_reported_with_both_checksums():
-    reason = decide_unpack(site(release="sha256:2"), "sha256:1").reason
+    reason = decide_unpack(build_site_state(release="sha256:2"), "sha256:1").reason
     assert "sha256:2" in reason
     assert "sha256:1" in reason
 
@@ -77,7 +77,7 @@ def test_mismatch_of_installed_and_configured_release_is_reported_with_both_chec
 def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_version_is_known(
     installed, checksum, version, action
 ):
-    verdict = decide_unpack(site(version=installed), checksum, version)
+    verdict = decide_unpack(build_site_state(version=installed), checksum, version)
     assert verdict.action == action
     assert action == "nothing" or "has Drupal 11.4.4, but drupal_version is 11.4.7" in verdict.reason
 
@@ -86,26 +86,26 @@ def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_ve
     ("state", "action"),
     [
         (None, "refuse"),
-        (site(primary=False), "refuse"),
-        (site(tables=None), "refuse"),
-        (site(tables=None, installing=True), "refuse"),
-        (site(code="none"), "refuse"),
-        (site(code="partial"), "refuse"),
-        (site(code=None), "refuse"),
-        (site(code="foreign", tables=70), "refuse"),
-        (site(database=False), "refuse"),
-        (site(), "install"),
-        (site(installing=True), "install"),
-        (site(installing=True, tables=30), "install"),
-        (site(tables=1), "nothing"),
-        (site(tables=70), "nothing"),
+        (build_site_state(primary=False), "refuse"),
+        (build_site_state(tables=None), "refuse"),
+        (build_site_state(tables=None, installing=True), "refuse"),
+        (build_site_state(code="none"), "refuse"),
+        (build_site_state(code="partial"), "refuse"),
+        (build_site_state(code=None), "refuse"),
+        (build_site_state(code="foreign", tables=70), "refuse"),
+        (build_site_state(database=False), "refuse"),
+        (build_site_state(), "install"),
+        (build_site_state(installing=True), "install"),
+        (build_site_state(installing=True, tables=30), "install"),
+        (build_site_state(tables=1), "nothing"),
+        (build_site_state(tables=70), "nothing"),
     ],
 )
 def test_a_site_is_installed_only_into_a_database_that_is_known_to_be_empty(state, action):
     assert decide_install(state).action == action
 
 
-LOST_DATABASE = site()  # settings and release on the volume, and no table
+LOST_DATABASE = build_site_state()  # settings and release on the volume, and no table
 
 
 def test_site_whose_database_is_empty_is_not_reinstalled_without_confirmation():

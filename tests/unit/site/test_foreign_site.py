@@ -8,7 +8,7 @@ import pytest
 from webha.machine.facts import FileState
 from webha.site import installation as drupal
 
-from .test_drupal import site
+from .test_drupal import build_site_state
 from .test_installation import ABSENT, SETTINGS, VALUES, WITH_ACCOUNT, ensure_database, install_site
 
 
@@ -22,20 +22,20 @@ def final_notes(monkeypatch):
 @pytest.mark.parametrize("install", [True, False])
 @pytest.mark.parametrize("tables", [0, 70])
 def test_unmanaged_settings_php_is_kept_and_cluster_settings_go_into_a_separate_file(final_notes, install, tables):
-    outcome = install_site(site(settings="foreign", tables=tables, made=False), ABSENT, install)
+    outcome = install_site(build_site_state(settings="foreign", tables=tables, made=False), ABSENT, install)
     assert len(outcome.commands) == 1, "neither installed nor replaced"
     assert VALUES.path in outcome.text
     assert SETTINGS.path not in outcome.text
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in final_notes[0]
     assert install_site(
-        site(settings="foreign", tables=tables),
+        build_site_state(settings="foreign", tables=tables),
         FileState("440", "root:www-data", hashlib.sha256(VALUES.raw).hexdigest()),
         install,
     ).idle
 
 
 def test_no_include_hint_is_shown_if_settings_php_already_includes_the_cluster_settings(final_notes):
-    install_site(site(settings="foreign", included=True, tables=70))
+    install_site(build_site_state(settings="foreign", included=True, tables=70))
     assert final_notes == []
 
 

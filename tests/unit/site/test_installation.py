@@ -22,17 +22,19 @@ from webha.site.source.archive import Release, ReleaseError
 from webha_node.system.sql import hash_native_password
 
 from ..galera.test_galera import BARE, stopped, synced
-from ..stubs import NAMES, execute, fake_program, perform
-from .test_drupal import site
+from ..stubs import NAMES, execute, execute_operation, fake_program
+from .test_drupal import build_site_state
 
 PASSWORD = "hunter2-very-secret"
 SITE_ARGUMENTS = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
 HASH = hash_native_password(PASSWORD)
-WITH_ACCOUNT = site(password_hash=HASH)
+WITH_ACCOUNT = build_site_state(password_hash=HASH)
 
 
 def ensure_database(site_state, **kwargs):
-    return perform(drupal.database, facts={SiteInstallation: site_state}, password=PASSWORD, **SITE_ARGUMENTS | kwargs)
+    return execute_operation(
+        drupal.database, facts={SiteInstallation: site_state}, password=PASSWORD, **SITE_ARGUMENTS | kwargs
+    )
 
 
 def test_existing_site_database_and_account_are_left_unchanged():
@@ -63,7 +65,7 @@ def test_database_setup_sends_only_the_missing_statement_and_no_secret_on_the_co
     assert PASSWORD not in outcome.stdin
 
 
-@pytest.mark.parametrize("site_state", [None, site(primary=False)])
+@pytest.mark.parametrize("site_state", [None, build_site_state(primary=False)])
 def test_site_database_is_not_created_without_a_galera_primary_component(site_state):
     assert "primary component" in ensure_database(site_state).refused
 
@@ -119,7 +121,7 @@ ABSENT = FileState(None, None, None)
 
 
 def install_site(site_state, file=ABSENT, install=True, confirm=None):
-    return perform(
+    return execute_operation(
         drupal.site,
         settings=SETTINGS,
         closed_settings=CLOSED,
@@ -134,7 +136,7 @@ def install_site(site_state, file=ABSENT, install=True, confirm=None):
 
 
 def test_site_is_installed_with_temporary_settings_and_no_password_on_the_command_line():
-    outcome = install_site(site())
+    outcome = install_site(build_site_state())
     assert len(outcome.texts) == 3
     assert outcome.texts[1].endswith("webha drupal /lib/install.php")
     assert json.loads(outcome.stdin.split("\n")[1]) == {"password": PASSWORD}
@@ -144,8 +146,8 @@ def test_site_is_installed_with_temporary_settings_and_no_password_on_the_comman
 
 @pytest.mark.parametrize("install", [True, False])
 def test_installed_site_is_not_reinstalled_but_its_missing_settings_file_is_restored(install):
-    assert install_site(site(tables=70), IN_PLACE, install).idle
-    outcome = install_site(site(tables=70), ABSENT, install)
+    assert install_site(build_site_state(tables=70), IN_PLACE, install).idle
+    outcome = install_site(build_site_state(tables=70), ABSENT, install)
     assert len(outcome.commands) == 1
     assert SETTINGS.path in outcome.text
     assert PASSWORD not in outcome.text
@@ -155,21 +157,26 @@ def install_site_with_placeholder(site_state, state, file):
     states = {SETTINGS.path: IN_PLACE, VALUES.path: ABSENT, file.path: state}
     files = {"settings": SETTINGS, "closed_settings": CLOSED, "values": VALUES, "looked_for": (file,)}
     others = {"installer": "/lib/install.php", "configuration": "{}", "install": True}
-    return perform(
+    return execute_operation(
         drupal.site, facts={SiteInstallation: site_state, Files: states}, **files, **others, **SITE_ARGUMENTS
     )
 
 
 def test_placeholder_sites_php_is_created_only_if_missing_and_the_settings_are_managed():
     file = File("/srv/www/sites/sites.php", "<?php")
-    assert [file.path in text for text in install_site_with_placeholder(site(tables=70), ABSENT, file).texts] == [True]
-    assert install_site_with_placeholder(site(tables=70), FileState("600", "ana:ana", "edited"), file).idle
-    assert file.path not in install_site_with_placeholder(site(tables=70, settings="foreign"), ABSENT, file).text
+    assert [
+        file.path in text for text in install_site_with_placeholder(build_site_state(tables=70), ABSENT, file).texts
+    ] == [True]
+    assert install_site_with_placeholder(build_site_state(tables=70), FileState("600", "ana:ana", "edited"), file).idle
+    assert (
+        file.path
+        not in install_site_with_placeholder(build_site_state(tables=70, settings="foreign"), ABSENT, file).text
+    )
 
 
 def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path):
     file = File(str(tmp_path / "settings.local.php"), "<?php", owner=f"{os.getuid()}:{os.getgid()}")
-    [command] = install_site_with_placeholder(site(tables=70), ABSENT, file).commands
+    [command] = install_site_with_placeholder(build_site_state(tables=70), ABSENT, file).commands
     Path(file.path).symlink_to("/etc/on-another-node.php")
     assert execute(command).returncode == 0
     assert Path(file.path).is_symlink()
@@ -179,18 +186,18 @@ def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path)
 
 
 def test_only_the_settings_file_is_written_if_automatic_site_installation_is_off():
-    assert len(install_site(site(), install=False).commands) == 1
-    assert install_site(site(), IN_PLACE, install=False).idle
+    assert len(install_site(build_site_state(), install=False).commands) == 1
+    assert install_site(build_site_state(), IN_PLACE, install=False).idle
 
 
 @pytest.mark.parametrize(
     ("site_state", "file"),
     [
         (None, ABSENT),
-        (site(tables=None), ABSENT),
-        (site(primary=False), IN_PLACE),
-        (site(code="partial"), ABSENT),
-        (site(), None),
+        (build_site_state(tables=None), ABSENT),
+        (build_site_state(primary=False), IN_PLACE),
+        (build_site_state(code="partial"), ABSENT),
+        (build_site_state(), None),
     ],
 )
 def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_uncertain(site_state, file):
@@ -198,16 +205,16 @@ def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_
 
 
 def test_installer_refuses_a_site_that_lost_its_database_until_the_operator_confirms():
-    assert "--data confirm=hacloud" in install_site(site(), IN_PLACE, confirm="hacloud").refused
-    assert install_site(site(), IN_PLACE, install=False, confirm="hacloud").idle
-    assert len(install_site(site(), IN_PLACE).commands) == 3
+    assert "--data confirm=hacloud" in install_site(build_site_state(), IN_PLACE, confirm="hacloud").refused
+    assert install_site(build_site_state(), IN_PLACE, install=False, confirm="hacloud").idle
+    assert len(install_site(build_site_state(), IN_PLACE).commands) == 3
 
 
 def test_site_installer_drops_nothing_if_the_database_has_unmanaged_tables(tmp_path):
     fake_program(
         tmp_path, "mariadb", 'echo "$*" >> "$0.log"; case "$*" in *table_name*) echo 0;; *COUNT*) echo 70;; esac'
     )
-    text = install_site(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
+    text = install_site(build_site_state()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
     result = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
     sql_log = (tmp_path / "mariadb.log").read_text()
     assert result.returncode == 0
@@ -217,7 +224,7 @@ def test_site_installer_drops_nothing_if_the_database_has_unmanaged_tables(tmp_p
 
 def test_site_installer_fails_and_drops_nothing_during_an_unfinished_import(tmp_path):
     fake_program(tmp_path, "mariadb", 'echo "$*" >> "$0.log"; echo 1')
-    text = install_site(site()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
+    text = install_site(build_site_state()).texts[1].replace("/run/webha-install.lock", str(tmp_path / "lock"))
     result = execute(StringCommand(text, _stdin="{}"), env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
     assert (result.returncode, "run tasks/import_site.py again" in result.stderr) == (1, True)
     assert not re.search("DROP|CREATE", (tmp_path / "mariadb.log").read_text())
@@ -225,29 +232,29 @@ def test_site_installer_fails_and_drops_nothing_during_an_unfinished_import(tmp_
 
 def test_writable_directories_are_fixed_only_if_missing_or_with_wrong_owner_or_mode():
     expected = "2775 www-data:www-data"
-    outcome = perform(
+    outcome = execute_operation(
         drupal.writable_directories,
         ["/a", "/b", "/c"],
         facts={Directories: {"/a": expected, "/b": None, "/c": "755 root:root"}},
     )
     assert [text.split()[-2] for text in outcome.texts] == ["/b", "/c"]
-    assert perform(drupal.writable_directories, ["/a"], facts={Directories: {"/a": expected}}).idle
-    assert perform(drupal.writable_directories, ["/a"], facts={Directories: None}).refused
+    assert execute_operation(drupal.writable_directories, ["/a"], facts={Directories: {"/a": expected}}).idle
+    assert execute_operation(drupal.writable_directories, ["/a"], facts={Directories: None}).refused
 
 
 def test_template_cache_directory_is_created_only_if_missing():
-    assert perform(drupal.template_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
-    assert "systemd-tmpfiles" in perform(drupal.template_cache, "/c", facts={Directories: {"/c": None}}).text
-    assert perform(drupal.template_cache, "/c", facts={Directories: None}).refused
+    assert execute_operation(drupal.template_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
+    assert "systemd-tmpfiles" in execute_operation(drupal.template_cache, "/c", facts={Directories: {"/c": None}}).text
+    assert execute_operation(drupal.template_cache, "/c", facts={Directories: None}).refused
 
 
 @pytest.mark.parametrize(
     ("site_state", "member", "count"),
     [
         (WITH_ACCOUNT, synced(), 2),
-        (site(primary=False, database=False, tables=None, password_hash=None), BARE, 1),
-        (site(mounted=False), synced(), 1),
-        (site(code="none"), synced(), 1),
+        (build_site_state(primary=False, database=False, tables=None, password_hash=None), BARE, 1),
+        (build_site_state(mounted=False), synced(), 1),
+        (build_site_state(code="none"), synced(), 1),
     ],
 )
 def test_reset_erases_only_the_parts_of_the_site_that_exist(site_state, member, count):
@@ -256,19 +263,21 @@ def test_reset_erases_only_the_parts_of_the_site_that_exist(site_state, member, 
 
 def erase_site(site_state, member, *others):
     peers = dict(zip(NAMES, (site_state, *others), strict=False))
-    return perform(
+    return execute_operation(
         reset.erase_site, peers, facts={SiteInstallation: site_state, Galera: member}, peers=peers, **SITE_ARGUMENTS
     )
 
 
 def test_reset_erases_the_site_database_if_another_node_confirms_that_it_is_managed():
-    unmounted = site(mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH)
+    unmounted = build_site_state(
+        mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH
+    )
     assert erase_site(unmounted, synced()).refused
     assert len(erase_site(unmounted, synced(), replace(unmounted, settings="ours", release="sha256:1")).commands) == 1
 
 
 def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
-    no_site = site(mounted=False, database=False, password_hash=None)
+    no_site = build_site_state(mounted=False, database=False, password_hash=None)
     assert erase_site(no_site, synced()).idle
     assert erase_site(replace(no_site, password_hash=HASH), synced()).idle, (
         "an account without the database may be unmanaged"

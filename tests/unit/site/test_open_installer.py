@@ -4,17 +4,17 @@ import pytest
 
 from webha.site.decisions import describe_exposed_installer
 
-from .test_drupal import site
+from .test_drupal import build_site_state
 
 
 @pytest.mark.parametrize(
     ("state", "is_blocked", "is_reported"),
     [
-        (site(app="drupal", tables=70), False, True),
-        (site(app="drupal", tables=70), True, False),
-        (site(app="drupal", tables=0), False, False),  # the installer is still needed
-        (site(app="drupal", tables=9, installing=True), False, False),
-        (site(app="wordpress", tables=12), False, False),  # WordPress blocks its own installer
+        (build_site_state(app="drupal", tables=70), False, True),
+        (build_site_state(app="drupal", tables=70), True, False),
+        (build_site_state(app="drupal", tables=0), False, False),  # the installer is still needed
+        (build_site_state(app="drupal", tables=9, installing=True), False, False),
+        (build_site_state(app="wordpress", tables=12), False, False),  # WordPress blocks its own installer
         (None, False, False),
     ],
 )

@@ -18,8 +18,8 @@ from webha.site.source.archive import Release, compute_file_checksum
 from webha.site.source.requested import RequestedRelease, resolve_release
 from webha_node.site.model import Site
 
-from ..stubs import NAMES, execute, given, perform
-from .test_drupal import site as drupal
+from ..stubs import NAMES, execute, execute_operation, get_stdin
+from .test_drupal import build_site_state as drupal
 from .test_release_decisions import ACTIVE, FLAT, NEW, OLD, SITE, build_node_states
 
 LOCATION = Site("/srv/www", "10.0.0.250", "drupal", "drupal")
@@ -27,7 +27,9 @@ REQUESTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbb
 
 
 def unpack_release(volume, release: RequestedRelease):
-    return perform(site.unpack_release, release, LOCATION, facts={SiteReleases: volume, SiteInstallation: SITE})
+    return execute_operation(
+        site.unpack_release, release, LOCATION, facts={SiteReleases: volume, SiteInstallation: SITE}
+    )
 
 
 def test_release_archive_is_uploaded_and_unpacked_only_once(tmp_path: Path):
@@ -35,13 +37,13 @@ def test_release_archive_is_uploaded_and_unpacked_only_once(tmp_path: Path):
     release = resolve_release(Release(str(path), None), local=False)
     assert release.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}"
     outcome = unpack_release(FLAT, release)
-    request = json.loads(given(outcome.commands[-1]))
+    request = json.loads(get_stdin(outcome.commands[-1]))
     assert (request["do"], request["release"], request["what"]["checksum"]) == (
         "place",
         release.name,
         compute_file_checksum(path),
     )
-    assert given(outcome.commands[-2])
+    assert get_stdin(outcome.commands[-2])
     assert unpack_release(replace(FLAT, placed=(release.name,)), release).idle
     assert unpack_release(None, release).refused
 
@@ -80,7 +82,7 @@ class FakeCluster:
         monkeypatch.setattr(site, "add_final_note", lambda _: None)
 
     def answer(self, name, command, _seconds, _options):
-        request = json.loads(given(command))
+        request = json.loads(get_stdin(command))
         self.requests.append((name, request))
         return "" if request["do"] in ("follow", "spread", "begin") else f"3 updates\n{json.dumps(self.reply)}"
 
@@ -100,7 +102,7 @@ def run_operation(operation, volumes, *arguments, **kwargs):
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("tests.unit.stubs.list", Called, raising=False)
-        perform(operation, *arguments, facts=facts, peers=peers, **kwargs)
+        execute_operation(operation, *arguments, facts=facts, peers=peers, **kwargs)
     return outcome
 
 
@@ -146,17 +148,17 @@ def test_releases_beyond_the_retention_count_are_pruned(monkeypatch: pytest.Monk
     monkeypatch.setattr(remote, "get_operation_privileges", dict)
     volume = replace(ACTIVE, placed=(NEW, OLD, "a", "b"))
     peers = dict.fromkeys(NAMES, volume)
-    outcome = perform(site.prune_releases, 2, NAMES, LOCATION, peers=peers)
+    outcome = execute_operation(site.prune_releases, 2, NAMES, LOCATION, peers=peers)
     assert json.loads(outcome.stdin) == {"do": "remove", "releases": ["b"]}
-    assert perform(site.prune_releases, 3, NAMES, LOCATION, peers=peers).idle
-    assert perform(site.prune_releases, 2, NAMES, LOCATION, peers=peers | {NAMES[0]: None}).idle
+    assert execute_operation(site.prune_releases, 3, NAMES, LOCATION, peers=peers).idle
+    assert execute_operation(site.prune_releases, 2, NAMES, LOCATION, peers=peers | {NAMES[0]: None}).idle
 
 
 def test_pruning_a_local_release_removes_it_on_every_node(monkeypatch: pytest.MonkeyPatch):
     cluster = FakeCluster(monkeypatch, {})
     volume = replace(ACTIVE, placed=(NEW, OLD, "a", "b-local"), here=("b-local",))
     commands = run_operation(site.prune_releases, build_node_states(volume), 2, NAMES, LOCATION)
-    assert json.loads(given(commands[0])) == {"do": "remove", "releases": ["b-local"]}
+    assert json.loads(get_stdin(commands[0])) == {"do": "remove", "releases": ["b-local"]}
     assert cluster.requests == [(name, {"do": "remove", "releases": ["b-local"]}) for name in NAMES[1:]]
 
 
@@ -199,7 +201,7 @@ def test_first_release_activated_without_waiting_is_synced_to_all_nodes_in_a_lat
 
 
 def activate_first_release(state, requested=REQUESTED, **kwargs):
-    return perform(
+    return execute_operation(
         site.activate_first_release,
         requested,
         NAMES,
@@ -215,7 +217,7 @@ def test_deleted_release_marker_file_is_recreated_only_for_a_managed_site(tmp_pa
     assert decide_unpack(lost, "sha256:1").action == "mark"
     for state in (replace(lost, made=False), replace(lost, settings="foreign"), replace(lost, unmarked=False)):
         assert decide_unpack(state, "sha256:1").action == "nothing"
-    outcome = perform(
+    outcome = execute_operation(
         site.activate_first_release, None, NAMES, replace(LOCATION, root=str(tmp_path)), facts={SiteInstallation: lost}
     )
     assert execute(*outcome.commands).returncode == 0
@@ -258,8 +260,11 @@ def test_deprecated_drupal_release_operation_still_installs_the_first_release(
     release = Release(str(write_release(tmp_path / "drupal-11.2.10.tar.gz")), None)
     kwargs = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
     facts = {SiteInstallation: drupal(code="none"), SiteReleases: FLAT, Files: {}}
-    outcome = perform(former_release, release, facts=facts, **kwargs)
-    assert json.loads(given(outcome.commands[-2]))["do"] == "place"
+    outcome = execute_operation(former_release, release, facts=facts, **kwargs)
+    assert json.loads(get_stdin(outcome.commands[-2]))["do"] == "place"
     assert hasattr(outcome.commands[-1], "function")
-    assert perform(former_release, release, facts={SiteInstallation: drupal()}, **kwargs).idle
-    assert perform(former_release, None, facts={SiteInstallation: drupal()}, by_links=True, **kwargs).commands == []
+    assert execute_operation(former_release, release, facts={SiteInstallation: drupal()}, **kwargs).idle
+    assert (
+        execute_operation(former_release, None, facts={SiteInstallation: drupal()}, by_links=True, **kwargs).commands
+        == []
+    )

@@ -16,7 +16,7 @@ from webha.site.release_decisions import (
 )
 from webha.site.state import ReleaseState, SiteState
 
-from .test_drupal import site as drupal
+from .test_drupal import build_site_state as drupal
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
 SITE = drupal(tables=70, settings="ours", release="sha256:aaaaaaaa", version="11.1.9")

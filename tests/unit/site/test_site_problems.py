@@ -7,15 +7,15 @@ from dataclasses import replace
 
 import pytest
 
-from tests.unit.status.healthy_stack import SITE, B, found, with_
+from tests.unit.status.healthy_stack import SITE, B, build_nodes_with, find_problems_by_layer
 from webha.ground import probe
 from webha.site.decisions import find_site_problems
 from webha.site.facts import SiteInstallation
 
-from .test_drupal import site
+from .test_drupal import build_site_state
 
 ROOT = "/var/www/html/drupal"
-HEALTHY = site(tables=70)
+HEALTHY = build_site_state(tables=70)
 
 
 @pytest.mark.parametrize(
@@ -45,9 +45,9 @@ def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_sta
     "state",
     [
         HEALTHY,
-        site(tables=70, release=None),
-        site(tables=70, release=None, settings="foreign", writable=("core",)),
-        site(tables=70, mounted=False, settings="absent"),
+        build_site_state(tables=70, release=None),
+        build_site_state(tables=70, release=None, settings="foreign", writable=("core",)),
+        build_site_state(tables=70, mounted=False, settings="absent"),
     ],
     ids=["healthy", "unmanaged code", "unmanaged site with writable code", "not mounted (reported under gluster)"],
 )
@@ -56,7 +56,7 @@ def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(s
 
 
 def test_status_names_the_node_on_which_settings_php_is_missing():
-    assert found(with_(B, drupal=replace(SITE, settings="absent"))) == {
+    assert find_problems_by_layer(build_nodes_with(B, drupal=replace(SITE, settings="absent"))) == {
         "drupal": [f"{B}: the site's settings.php is gone: run tasks/drupal.py"]
     }
 

@@ -14,7 +14,7 @@ from webha.status.facts import BOOT_UNITS, OWN_UNITS
 from webha.status.hosts import DISK_FULL_PERCENT
 from webha.status.state import ExpectedStack, NodeStatus, UnitStatus
 
-from ..captured_facts import fact
+from ..captured_facts import parse_capture
 from ..firewall.test_firewall import CLOSED
 from ..stubs import NAMES
 
@@ -23,12 +23,12 @@ VIP = "10.0.0.250"
 DATA = {"vip": VIP, "backup_target": "/srv/backup", "cluster_properties": {}, "gluster_options": {}}
 
 
-def expecting(**data):
+def build_expected_stack(**data):
     """Return the expected stack for these settings."""
     return ExpectedStack(NAMES, Settings(DATA | data))
 
 
-EXPECTED = expecting()
+EXPECTED = build_expected_stack()
 NOW = datetime.now(UTC)
 CA = generate_ca("hacloud", NOW)
 CERTIFICATE = tuple(parse_pem_certificates(issue_certificate(CA, ["www.example.org"], NOW)))
@@ -41,7 +41,7 @@ UNITS = dict.fromkeys(OWN_UNITS, UnitStatus(True, "enabled")) | dict.fromkeys(
     (*BOOT_UNITS, MOUNT), UnitStatus(None, "enabled")
 )
 MACHINE, MEMBER, PEER, GLUSTER, SITE, RELEASES = (
-    fact("trixie", name) for name in ("machine", "galera", "cluster", "gluster", "drupal", "releases")
+    parse_capture("trixie", name) for name in ("machine", "galera", "cluster", "gluster", "drupal", "releases")
 )
 PARTS = {
     field.name: part.name for part in fields(NodeStatus) if is_dataclass(part.default) for field in fields(part.default)
@@ -71,12 +71,12 @@ def build_galera_member(**status):
     return replace(MEMBER, status=MEMBER.status | {f"wsrep_{key}": value for key, value in status.items()})
 
 
-def peer(**status):
+def build_cluster_peer(**status):
     return replace(PEER, status=replace(PEER.status, **status))
 
 
 def build_peer_with_resource(**changes):
-    return peer(
+    return build_cluster_peer(
         resources=tuple(replace(resource, **changes) for resource in PEER.status.resources[:1])
         + PEER.status.resources[1:]
     )
@@ -132,7 +132,7 @@ def build_healthy_nodes():
     }
 
 
-def with_(*names, **changes):
+def build_nodes_with(*names, **changes):
     """Return a healthy cluster's status data, with ``changes`` on ``names`` (default: on all nodes)."""
     return {
         name: replace_fields(status, **changes) if name in (names or NAMES) else status
@@ -140,7 +140,7 @@ def with_(*names, **changes):
     }
 
 
-def found(nodes, expected=EXPECTED):
+def find_problems_by_layer(nodes, expected=EXPECTED):
     """Return the problems by layer, after checking that the ``healthy`` flags agree with them."""
     report = build_report(nodes, expected)
     assert [name for name, layer in report.layers.items() if not layer.healthy] == [

@@ -17,12 +17,12 @@ from .healthy_stack import (
     A,
     B,
     C,
+    build_cluster_peer,
+    build_expected_stack,
     build_galera_member,
     build_healthy_nodes,
-    expecting,
-    peer,
+    build_nodes_with,
     replace_fields,
-    with_,
 )
 
 SCREEN_LINES = 20
@@ -30,13 +30,15 @@ SCREEN_LINES = 20
 
 def build_view(*lost: str, quorate: bool = True) -> dict[str, NodeStatus | None]:
     """Return what the nodes report once the ``lost`` ones are off."""
-    view = peer(
+    view = build_cluster_peer(
         nodes=tuple(replace(node, online=node.name not in lost) for node in PEER.status.nodes),
         resources=tuple(resource for resource in PEER.status.resources if not set(resource.nodes) & set(lost)),
         quorate=quorate,
     )
     bricks = {brick: True for brick in BRICKS if brick.partition(":")[0] not in lost}
-    nodes = with_(cluster=view, galera=build_galera_member(cluster_size=str(3 - len(lost))), bricks=bricks, heal=7)
+    nodes = build_nodes_with(
+        cluster=view, galera=build_galera_member(cluster_size=str(3 - len(lost))), bricks=bricks, heal=7
+    )
     return {name: None if name in lost else status for name, status in nodes.items()}
 
 
@@ -48,7 +50,7 @@ def build_recovered_volume():
 
 
 def format_screen(nodes: dict[str, NodeStatus | None]) -> list[str]:
-    expected = expecting(gluster_options=Settings({}).gluster_options)
+    expected = build_expected_stack(gluster_options=Settings({}).gluster_options)
     return [" ".join(line.split()) for line in build_report(nodes, expected).format_text(0).splitlines()]
 
 
@@ -103,7 +105,7 @@ def test_status_after_recovery_to_a_single_node_only_advises_adding_nodes(new_ma
 
 
 def test_status_reports_an_unfinished_rejoin_of_nodes_after_a_recovery():
-    screen = format_screen(with_(gluster=build_recovered_volume()))
+    screen = format_screen(build_nodes_with(gluster=build_recovered_volume()))
     assert "not finished joining after a recovery" in screen[0]
     assert screen[1] == "next run tasks/nodes.py"
 
@@ -144,13 +146,13 @@ def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
     ],
 )
 def test_status_begins_with_the_root_cause_and_the_next_step(changes, cause, step):
-    screen = format_screen(with_(B, **changes))
+    screen = format_screen(build_nodes_with(B, **changes))
     assert screen[0].startswith(f"cause {cause}")
     assert screen[1].startswith(f"next {step}")
 
 
 def test_status_blames_the_unsynced_database_node_and_not_its_peers():
-    nodes = with_(galera=build_galera_member(cluster_size="2"))
+    nodes = build_nodes_with(galera=build_galera_member(cluster_size="2"))
     nodes[C] = replace_fields(nodes[C], galera=build_galera_member(local_state_comment="Initialized"))
     assert format_screen(nodes)[0].startswith(f"cause {C}: not Synced")
 

@@ -2,16 +2,18 @@
 
 from webha.status.facts import Status
 
-from .healthy_stack import MAC_ADDRESSES, A, B, found, with_
+from .healthy_stack import MAC_ADDRESSES, A, B, build_nodes_with, find_problems_by_layer
 from .test_status_fact import CONVERGED, build_status_output
 
 
 def test_status_reports_a_second_machine_that_answers_for_a_nodes_ip_address():
     old_mac = "52:54:00:00:00:01"
-    (problem,) = found(with_(A, neighbour=(MAC_ADDRESSES[B], old_mac)))["hosts"]
+    (problem,) = find_problems_by_layer(build_nodes_with(A, neighbour=(MAC_ADDRESSES[B], old_mac)))["hosts"]
     assert problem.startswith(f"{old_mac}, not in the inventory, answers for the address of {B}, too")
-    assert found(with_(A, neighbour=(old_mac,))) == {}, "a network with proxy ARP"
-    assert found(with_(A, neighbour=(MAC_ADDRESSES[B], MAC_ADDRESSES[A]))) == {}, "a node with two network cards"
+    assert find_problems_by_layer(build_nodes_with(A, neighbour=(old_mac,))) == {}, "a network with proxy ARP"
+    assert find_problems_by_layer(build_nodes_with(A, neighbour=(MAC_ADDRESSES[B], MAC_ADDRESSES[A]))) == {}, (
+        "a node with two network cards"
+    )
 
 
 def test_status_fact_separates_mac_addresses_of_the_virtual_ip_from_those_of_the_next_node():

@@ -22,19 +22,19 @@ from .healthy_stack import (
     A,
     B,
     C,
+    build_cluster_peer,
+    build_expected_stack,
     build_galera_member,
     build_healthy_nodes,
     build_machine,
+    build_nodes_with,
     build_peer_with_resource,
-    expecting,
-    found,
-    peer,
-    with_,
+    find_problems_by_layer,
 )
 
 
 def test_status_finds_no_problems_in_a_healthy_cluster():
-    assert found(build_healthy_nodes()) == {}
+    assert find_problems_by_layer(build_healthy_nodes()) == {}
 
 
 def test_status_of_a_healthy_cluster_summarises_each_layer():
@@ -53,14 +53,14 @@ def test_status_of_a_healthy_cluster_summarises_each_layer():
 
 
 def test_status_shows_backups_as_off_and_healthy_without_a_backup_target():
-    layer = build_report(build_healthy_nodes(), expecting(backup_target=None)).layers["backup"]
+    layer = build_report(build_healthy_nodes(), build_expected_stack(backup_target=None)).layers["backup"]
     assert (layer.healthy, layer.state) == (True, "off (backup_target = None)")
 
 
 @pytest.mark.parametrize("size", ["2", "3"])
 def test_status_shows_an_unreachable_node_as_unknown_in_every_layer_and_no_other_problem(size):
-    nodes = with_(galera=build_galera_member(cluster_size=size)) | {C: None}
-    problems = found(nodes)
+    nodes = build_nodes_with(galera=build_galera_member(cluster_size=size)) | {C: None}
+    problems = find_problems_by_layer(nodes)
     assert problems["hosts"].pop() == f"if the machine of {C} is dead, replace it: tasks/replace.py --data node={C}"
     assert problems == {name: [f"{C}: {NOT_REACHED}"] for name in LAYERS}
 
@@ -72,7 +72,7 @@ def test_status_treats_a_node_missing_from_the_results_as_unreachable():
 
 
 def test_status_shows_every_layer_as_unknown_if_no_node_is_reachable():
-    problems = found(dict.fromkeys(NAMES))
+    problems = find_problems_by_layer(dict.fromkeys(NAMES))
     assert list(problems) == list(LAYERS)
     assert all(lines[:3] == [f"{name}: {NOT_REACHED}" for name in NAMES] for lines in problems.values())
 
@@ -89,7 +89,7 @@ def test_status_shows_every_layer_as_unknown_if_no_node_is_reachable():
     ],
 )
 def test_status_shows_no_layer_as_healthy_if_reachable_nodes_return_no_data(layer):
-    assert layer in found(dict.fromkeys(NAMES, NodeStatus()))
+    assert layer in find_problems_by_layer(dict.fromkeys(NAMES, NodeStatus()))
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_status_shows_no_layer_as_healthy_if_reachable_nodes_return_no_data(laye
     ],
 )
 def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part, layer):
-    problems = found(with_(B, **{part: None}))
+    problems = find_problems_by_layer(build_nodes_with(B, **{part: None}))
     assert list(problems) == [layer]
     (line,) = problems[layer]
     assert line.startswith(f"{B}: ")
@@ -129,8 +129,8 @@ def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part
     ],
 )
 def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, message):
-    assert found(with_(A, B, **{part: None})) == {}
-    assert found(with_(**{part: None})) == {"gluster": [message]}
+    assert find_problems_by_layer(build_nodes_with(A, B, **{part: None})) == {}
+    assert find_problems_by_layer(build_nodes_with(**{part: None})) == {"gluster": [message]}
 
 
 @pytest.mark.parametrize(
@@ -145,18 +145,23 @@ def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(p
     ],
 )
 def test_status_names_a_node_with_a_full_disk_read_only_file_system_or_failed_unit(changes, message):
-    assert found(with_(B, **changes)) == {"hosts": [f"{B}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(B, **changes)) == {"hosts": [f"{B}: {message}"]}
 
 
 def test_status_reports_a_nodes_clock_skew_against_each_other_node():
     ending = "their clocks are 1.5 s apart: check timedatectl on both"
-    assert found(with_(B, machine=build_machine(B, clock_offset=-1.5))) == {
+    assert find_problems_by_layer(build_nodes_with(B, machine=build_machine(B, clock_offset=-1.5))) == {
         "hosts": [f"{A} and {B}: {ending}", f"{B} and {C}: {ending}"]
     }
 
 
 def test_status_accepts_clock_skew_up_to_the_configured_maximum():
-    assert found(with_(B, machine=build_machine(B, clock_offset=EXPECTED.data.maximum_clock_skew))) == {}
+    assert (
+        find_problems_by_layer(
+            build_nodes_with(B, machine=build_machine(B, clock_offset=EXPECTED.data.maximum_clock_skew))
+        )
+        == {}
+    )
 
 
 @pytest.mark.parametrize(
@@ -171,7 +176,7 @@ def test_status_accepts_clock_skew_up_to_the_configured_maximum():
     ],
 )
 def test_status_names_a_galera_node_that_is_unsynced_isolated_or_not_replicating(state, message):
-    assert found(with_(B, galera=state)) == {"galera": [message]}
+    assert find_problems_by_layer(build_nodes_with(B, galera=state)) == {"galera": [message]}
 
 
 @pytest.mark.parametrize("lost", [(), (C,)])
@@ -179,25 +184,25 @@ def test_status_names_a_galera_node_that_is_unsynced_isolated_or_not_replicating
 def test_status_gives_bootstrap_advice_if_galera_has_no_primary_component(lost, seqno):
     grastate = MEMBER.grastate._replace(seqno=seqno, safe_to_bootstrap=False)
     stopped = replace(MEMBER, unit="inactive", status={}, running=None, grastate=grastate)
-    nodes = with_(galera=stopped) | dict.fromkeys(lost)
+    nodes = build_nodes_with(galera=stopped) | dict.fromkeys(lost)
     reason = decide_bootstrap({name: None if name in lost else stopped for name in NAMES}).reason
     summary = (
         "no node that answered is in a primary component"
         if lost
         else "no primary component, so the database accepts no writes"
     )
-    assert found(nodes)["galera"][-1] == f"{summary}: {reason}"
+    assert find_problems_by_layer(nodes)["galera"][-1] == f"{summary}: {reason}"
     assert build_report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
 
 
 def test_status_does_not_claim_that_writes_are_blocked_if_galeras_state_is_unknown():
-    lines = found(with_(galera=None))["galera"]
+    lines = find_problems_by_layer(build_nodes_with(galera=None))["galera"]
     assert [line for line in lines if "accepts no writes" in line] == []
 
 
 def test_status_reports_isolated_galera_nodes_even_while_another_node_is_unreachable():
-    nodes = with_(galera=build_galera_member(cluster_size="1")) | {C: None}
-    assert [line for line in found(nodes)["galera"] if line.startswith((f"{A}:", f"{B}:"))] != []
+    nodes = build_nodes_with(galera=build_galera_member(cluster_size="1")) | {C: None}
+    assert [line for line in find_problems_by_layer(nodes)["galera"] if line.startswith((f"{A}:", f"{B}:"))] != []
 
 
 @pytest.mark.parametrize(
@@ -213,23 +218,25 @@ def test_status_reports_isolated_galera_nodes_even_while_another_node_is_unreach
     ],
 )
 def test_status_reports_a_failing_health_page_on_active_and_passive_nodes(health, message):
-    assert found(with_(A, health=health)) == {"apache": [f"{A}: {message}"]}
-    assert found(with_(B, health=health)) == {"apache": [f"{B}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(A, health=health)) == {"apache": [f"{A}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(B, health=health)) == {"apache": [f"{B}: {message}"]}
 
 
 def test_status_names_a_node_whose_corosync_key_differs_from_the_others():
-    (message,) = found(with_(B, cluster=replace(PEER, key="other", running_key="other")))["cluster"]
+    (message,) = find_problems_by_layer(build_nodes_with(B, cluster=replace(PEER, key="other", running_key="other")))[
+        "cluster"
+    ]
     assert message.startswith(f"{B}: its Corosync key differs from the others'")
 
 
 def test_status_reports_a_stopped_or_missing_webha_service():
-    assert found(with_(B, daemons=UNITS | {"webha-guard.service": UnitStatus(False, "enabled")})) == {
-        "cluster": [f"{B}: webha-guard.service does not run: systemctl start webha-guard.service"]
-    }
-    assert found(with_(B, daemons=UNITS | {"webha-watch.service": UnitStatus(False, "")})) == {
-        "cluster": [f"{B}: webha-watch.service is not there: run deploy.py"]
-    }
-    assert found(with_(C, daemons=None)) == {
+    assert find_problems_by_layer(
+        build_nodes_with(B, daemons=UNITS | {"webha-guard.service": UnitStatus(False, "enabled")})
+    ) == {"cluster": [f"{B}: webha-guard.service does not run: systemctl start webha-guard.service"]}
+    assert find_problems_by_layer(
+        build_nodes_with(B, daemons=UNITS | {"webha-watch.service": UnitStatus(False, "")})
+    ) == {"cluster": [f"{B}: webha-watch.service is not there: run deploy.py"]}
+    assert find_problems_by_layer(build_nodes_with(C, daemons=None)) == {
         "cluster": [f"{C}: unknown, systemd did not report the state of its services in time"]
     }
 
@@ -248,29 +255,32 @@ def prefix_with_each_node(message):
             "totem.token changed",
         ),
         (replace(PEER, running_key="another"), "corosync was started with another key"),
-        (replace(PEER, running_configuration=None), "cannot tell which configuration Corosync was started with: run tasks/cluster.py"),
+        (
+            replace(PEER, running_configuration=None),
+            "cannot tell which configuration Corosync was started with: run tasks/cluster.py",
+        ),
     ],
 )
 def test_status_names_a_node_with_pacemaker_down_or_corosync_on_an_outdated_configuration(state, message):
-    assert found(with_(B, cluster=state)) == {"cluster": [f"{B}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(B, cluster=state)) == {"cluster": [f"{B}: {message}"]}
 
 
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        (peer(nodes=(*PEER.status.nodes[:2], CrmNode(C, online=False))), f": {C} is not online"),
-        (peer(nodes=(*PEER.status.nodes, CrmNode("old", online=True))), ": old is not in the inventory"),
-        (peer(quorate=False), ": no quorum"),
+        (build_cluster_peer(nodes=(*PEER.status.nodes[:2], CrmNode(C, online=False))), f": {C} is not online"),
+        (build_cluster_peer(nodes=(*PEER.status.nodes, CrmNode("old", online=True))), ": old is not in the inventory"),
+        (build_cluster_peer(quorate=False), ": no quorum"),
     ],
 )
 def test_status_reports_offline_nodes_unknown_nodes_and_lost_quorum_from_pacemaker(state, message):
-    assert found(with_(cluster=state)) == {"cluster": prefix_with_each_node(message)}
+    assert find_problems_by_layer(build_nodes_with(cluster=state)) == {"cluster": prefix_with_each_node(message)}
 
 
 @pytest.mark.parametrize(("changes", "message"), [({"failed": True}, "has failed"), ({"blocked": True}, "is blocked")])
 def test_status_reports_a_failed_or_blocked_pacemaker_resource_and_the_node_it_is_on(changes, message):
     (active_node,) = PEER.status.get_active_nodes("HA_VIP")
-    assert found(with_(cluster=build_peer_with_resource(**changes))) == {
+    assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(**changes))) == {
         "cluster": prefix_with_each_node(f" says: HA_VIP {message}: crm_mon -1rf, then crm resource cleanup"),
         "vip": [f"HA_VIP {message} on {active_node}: crm_mon -1rf"],
     }
@@ -280,4 +290,4 @@ def test_status_reports_nodes_that_disagree_about_the_pacemaker_coordinator():
     other = next(name for name in NAMES if name != PEER.status.dc)
     first, second = sorted((other, PEER.status.dc))
     message = f"the nodes see different clusters: coordinator {first}, quorum; coordinator {second}, quorum"
-    assert found(with_(B, cluster=peer(dc=other))) == {"cluster": [message]}
+    assert find_problems_by_layer(build_nodes_with(B, cluster=build_cluster_peer(dc=other))) == {"cluster": [message]}

@@ -18,7 +18,7 @@ from webha.site.local_files import NodeLocalPath
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.state import NodeStatus
 
-from ..captured_facts import CAPTURED, CONVERGED, FACTS, fact, text
+from ..captured_facts import CAPTURED, CONVERGED, FACTS, parse_capture, read_capture
 from ..stubs import fake_program
 from .healthy_stack import UNITS, get_field, replace_fields
 
@@ -71,7 +71,7 @@ SHORT_OUTPUTS = {
 
 def build_status_output(suite, **changes):
     """Return the output of a converged node; each of ``changes`` replaces a check's (text, exit status)."""
-    answers = {name: (text(suite, name), 0) for name in PROBES} | {
+    answers = {name: (read_capture(suite, name), 0) for name in PROBES} | {
         name: (output, 0) for name, output in SHORT_OUTPUTS.items()
     }
     lines = []
@@ -178,7 +178,8 @@ def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite,
     status = Status().process(["Welcome to Debian", *build_status_output(suite)])
     assert status == replace_fields(
         NodeStatus(),
-        **{name: fact(suite, name) for name in PROBES} | {"machine": replace(fact(suite, "machine"), clock_offset=0.5)},
+        **{name: parse_capture(suite, name) for name in PROBES}
+        | {"machine": replace(parse_capture(suite, "machine"), clock_offset=0.5)},
         unfit=tables.parse_table_problems("drupal", "big\tInnoDB\t\t0\n"),
         astray=(NodeLocalPath("link", "sites/default/files", "/srv/big"),),
         heal=4,
@@ -218,7 +219,7 @@ FIELDS = {"holds": "held", "read-only": "read_only"}
 def test_timed_out_status_check_is_unknown_and_does_not_affect_the_others(name, kept_part, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     suite = CONVERGED[0]
-    complete = text(suite, name) if name in PROBES else SHORT_OUTPUTS[name]
+    complete = read_capture(suite, name) if name in PROBES else SHORT_OUTPUTS[name]
     cut = complete[: len(complete) // 2] if kept_part else ""
     status = Status().process(build_status_output(suite, **{name: (cut, 124)}))
     healthy = Status().process(build_status_output(suite))
@@ -242,8 +243,10 @@ DAMAGED = {
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_status_check_with_corrupt_output_is_unknown_and_does_not_affect_the_others(suite, name):
     before, after = DAMAGED[name]
-    assert before in text(suite, name)
-    status = Status().process(build_status_output(suite, **{name: (text(suite, name).replace(before, after), 0)}))
+    assert before in read_capture(suite, name)
+    status = Status().process(
+        build_status_output(suite, **{name: (read_capture(suite, name).replace(before, after), 0)})
+    )
     assert [section for section in PROBES if get_field(status, section) is None] == [name]
 
 

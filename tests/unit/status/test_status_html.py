@@ -14,7 +14,7 @@ from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, StatusPage
 from webha_node.monitor.state import Failover
 
-from .healthy_stack import BACKUPS, EXPECTED, NOW, PEER, A, B, C, build_healthy_nodes, with_
+from .healthy_stack import BACKUPS, EXPECTED, NOW, PEER, A, B, C, build_healthy_nodes, build_nodes_with
 from .test_status_report import build_unhealthy_nodes
 
 
@@ -35,7 +35,7 @@ def test_html_status_page_shows_every_node_of_a_healthy_cluster_as_ok():
 
 
 @pytest.mark.parametrize(
-    "nodes", [build_unhealthy_nodes(), with_(health=None, failed=("a", "b")), dict.fromkeys(EXPECTED.names)]
+    "nodes", [build_unhealthy_nodes(), build_nodes_with(health=None, failed=("a", "b")), dict.fromkeys(EXPECTED.names)]
 )
 def test_html_status_page_shows_every_problem_of_the_text_report(nodes):
     report, page = build_report(nodes, EXPECTED), build_page(nodes)
@@ -50,7 +50,9 @@ def test_html_status_page_shows_every_problem_of_the_text_report(nodes):
 
 
 def test_html_status_page_separates_the_suggested_command_from_the_problem_text():
-    (entry,) = build_page(with_(B, galera=replace(build_healthy_nodes()[B].galera, keys="a", keys_taken="b"))).troubles
+    (entry,) = build_page(
+        build_nodes_with(B, galera=replace(build_healthy_nodes()[B].galera, keys="a", keys_taken="b"))
+    ).troubles
     assert (entry.nodes, entry.help) == ((B,), "pyinfra inventory.py tasks/galera.py")
     assert entry.text.endswith("than those on disk")
 
@@ -60,27 +62,29 @@ def test_html_status_page_shows_an_unreachable_node_as_unknown():
     assert {page.get_layer_state(layer, C) for layer in page.layers if layer != "hosts"} == {STATE_UNKNOWN}
     assert get_layer_states(page, A) == get_layer_states(page, B) == {STATE_OK}
     assert f"pyinfra inventory.py tasks/replace.py --data node={C}" in [entry.help for entry in page.troubles]
-    assert build_page(with_(B, failed=("x.service",))).get_layer_state("hosts", B) == STATE_PROBLEM
+    assert build_page(build_nodes_with(B, failed=("x.service",))).get_layer_state("hosts", B) == STATE_PROBLEM
 
 
 def test_html_status_page_attributes_a_problem_to_every_node_that_it_names():
-    page = build_page(with_(B, machine=replace(build_healthy_nodes()[B].machine, clock_offset=9.0)))
+    page = build_page(build_nodes_with(B, machine=replace(build_healthy_nodes()[B].machine, clock_offset=9.0)))
     assert [page.get_layer_state("hosts", name) for name in (A, B, C)] == [STATE_PROBLEM] * 3
     assert {entry.nodes for entry in page.troubles} == {(A, B), (B, C)}
 
 
 def test_html_status_page_shows_site_availability_as_unknown_if_no_node_could_check_it():
     down = Answer(503, "hacloud")
-    assert build_page(with_(page=down)).served is False
-    assert build_page(with_(B, page=down)).served is True
-    assert build_page(with_(page=down) | {C: None}).served is False
-    assert build_page(with_(page=None)).served is None
+    assert build_page(build_nodes_with(page=down)).served is False
+    assert build_page(build_nodes_with(B, page=down)).served is True
+    assert build_page(build_nodes_with(page=down) | {C: None}).served is False
+    assert build_page(build_nodes_with(page=None)).served is None
     assert build_page(dict.fromkeys(EXPECTED.names)).served is None
 
 
 def test_html_status_page_lists_failovers_and_planned_maintenance_reported_by_the_nodes():
     failover = Failover(5.0, B, A, "node-away", f"{A} is not in the cluster")
-    page = build_page(with_(B, failovers=(failover,), cluster=replace(PEER, notes={C: "2026-12-20 09:10 new memory"})))
+    page = build_page(
+        build_nodes_with(B, failovers=(failover,), cluster=replace(PEER, notes={C: "2026-12-20 09:10 new memory"}))
+    )
     assert page.failovers == (failover,)
     assert page.work == ((C, "2026-12-20 09:10 new memory"),)
 

@@ -8,7 +8,7 @@ from webha.ground import probe
 from webha.status import parsers
 from webha.status.state import UnitStatus
 
-from .healthy_stack import MEMBER, MOUNT, UNITS, B, found, with_
+from .healthy_stack import MEMBER, MOUNT, UNITS, B, build_nodes_with, find_problems_by_layer
 
 
 @pytest.mark.parametrize(
@@ -25,26 +25,30 @@ f"{MOUNT} is masked, so nothing starts it: systemctl unmask {MOUNT}, then 'syste
     ],
 )  # fmt: skip
 def test_status_reports_a_running_service_that_will_not_start_at_the_next_boot(unit, boot, message):
-    (problem,) = found(with_(B, daemons=UNITS | {unit: UNITS[unit]._replace(boot=boot)}))["cluster"]
+    (problem,) = find_problems_by_layer(build_nodes_with(B, daemons=UNITS | {unit: UNITS[unit]._replace(boot=boot)}))[
+        "cluster"
+    ]
     assert problem.startswith(f"{B}: {message}")
 
 
 def test_status_suggests_unmasking_instead_of_starting_a_masked_unit():
-    (problem,) = found(with_(B, daemons=UNITS | {"webha-cron.timer": UnitStatus(False, "masked")}))["cluster"]
+    (problem,) = find_problems_by_layer(
+        build_nodes_with(B, daemons=UNITS | {"webha-cron.timer": UnitStatus(False, "masked")})
+    )["cluster"]
     assert "unmask" in problem
 
 
 def test_status_reports_a_pending_mariadb_config_change_or_an_invalid_apache_config_on_disk():
-    assert found(with_(B, galera=replace(MEMBER, configured="another"))) == {
+    assert find_problems_by_layer(build_nodes_with(B, galera=replace(MEMBER, configured="another"))) == {
         "galera": [f"{B}: MariaDB was started with another configuration than the one on disk: run tasks/galera.py"]
     }
-    (problem,) = found(with_(B, refused="Syntax error on line 3 of /etc/apache2/x.conf: Invalid command 'Foo'"))[
-        "apache"
-    ]
+    (problem,) = find_problems_by_layer(
+        build_nodes_with(B, refused="Syntax error on line 3 of /etc/apache2/x.conf: Invalid command 'Foo'")
+    )["apache"]
     assert problem.startswith(
         f"{B}: Apache refuses the configuration on disk and would not start again here (Syntax error"
     )
-    assert found(with_(B, refused=None)) == {
+    assert find_problems_by_layer(build_nodes_with(B, refused=None)) == {
         "apache": [f"{B}: unknown, whether Apache accepts the configuration on disk"]
     }
 

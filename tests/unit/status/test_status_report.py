@@ -8,13 +8,13 @@ from webha.status.decisions import LAYERS, build_report
 
 from ..lock.runs import NOW, entry, held, run
 from ..stubs import NAMES
-from .healthy_stack import EXPECTED, NOT_REACHED, A, B, C, build_healthy_nodes, replace_fields, with_
+from .healthy_stack import EXPECTED, NOT_REACHED, A, B, C, build_healthy_nodes, build_nodes_with, replace_fields
 
 
 def build_unhealthy_nodes():
-    return with_(B, disks={"/": 99, "/var": 98}, read_only=("/",), galera=None, page=PageResponse(503, "hacloud")) | {
-        C: None
-    }
+    return build_nodes_with(
+        B, disks={"/": 99, "/var": 98}, read_only=("/",), galera=None, page=PageResponse(503, "hacloud")
+    ) | {C: None}
 
 
 def test_status_json_has_the_expected_keys_and_lists_the_layers_in_order():
@@ -47,7 +47,7 @@ def test_status_text_has_one_line_for_each_healthy_layer():
 
 
 def test_status_text_merges_a_problem_shared_by_several_nodes_into_one_line():
-    lines = build_report(with_(health=None, failed=("a", "b")), EXPECTED).format_text(NOW).splitlines()
+    lines = build_report(build_nodes_with(health=None, failed=("a", "b")), EXPECTED).format_text(NOW).splitlines()
     assert [line.strip() for line in lines if line.startswith(" ")] == [
         f"- {', '.join(NAMES)}: {problem}"
         for problem in (
@@ -59,7 +59,7 @@ def test_status_text_merges_a_problem_shared_by_several_nodes_into_one_line():
 
 
 def test_status_shows_who_holds_the_deploy_lock_and_stays_healthy():
-    report = build_report(with_(runs=held(run())), EXPECTED)
+    report = build_report(build_nodes_with(runs=held(run())), EXPECTED)
     assert report.healthy
     assert report.format_text(NOW).splitlines()[len(LAYERS) :] == [
         "lock     a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since "
@@ -70,14 +70,14 @@ def test_status_shows_who_holds_the_deploy_lock_and_stays_healthy():
 
 
 def test_status_shows_an_unreadable_deploy_lock_as_unknown_and_stays_healthy():
-    report = build_report(with_(B, runs=None), EXPECTED)
+    report = build_report(build_nodes_with(B, runs=None), EXPECTED)
     assert report.healthy
     assert report.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
 
 
 def test_status_shows_the_last_three_runs_from_all_nodes_journals_without_duplicates():
     entries = [entry(run(number), until=NOW + number, changed={"Galera: packages": (B,)}) for number in range(5)]
-    nodes = with_(B, C, runs=NodeLockState(None, tuple(entries[2:])))
+    nodes = build_nodes_with(B, C, runs=NodeLockState(None, tuple(entries[2:])))
     report = build_report(nodes | {A: replace_fields(nodes[A], runs=NodeLockState(None, tuple(entries[:3])))}, EXPECTED)
     shown = [line for line in report.format_text(NOW).splitlines() if line.startswith("journal")]
     assert len(shown) == 3

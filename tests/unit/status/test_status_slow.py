@@ -13,9 +13,9 @@ from webha.status.decisions import build_report
 from webha.status.facts import FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS, Status
 from webha.status.parsers import parse_brick_status
 
-from ..captured_facts import text
+from ..captured_facts import read_capture
 from ..stubs import echo_marker, fake_program
-from .healthy_stack import EXPECTED, A, B, with_
+from .healthy_stack import EXPECTED, A, B, build_nodes_with
 from .test_status_fact import ARGUMENTS, build_status_output
 
 
@@ -83,7 +83,7 @@ def test_status_retries_a_node_of_normal_speed_only_once():
 
 def time_out_inside(fact, check):
     """Return a fact's output in which the `timeout` around one check has expired."""
-    return text("trixie", fact).replace(f"{probe.END_MARKER} {check} 0", f"{probe.END_MARKER} {check} 124"), 0
+    return read_capture("trixie", fact).replace(f"{probe.END_MARKER} {check} 0", f"{probe.END_MARKER} {check} 124"), 0
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_status_merges_the_results_of_a_retry_with_those_of_the_first_attempt():
 
 
 def test_status_mentions_a_slow_node_but_stays_healthy():
-    hosts = build_report(with_(A, pace=2.5), EXPECTED).layers["hosts"]
+    hosts = build_report(build_nodes_with(A, pace=2.5), EXPECTED).layers["hosts"]
     assert hosts.healthy
     assert hosts.state.endswith(f"{A} slowly (2.5 s for 'date')")
 

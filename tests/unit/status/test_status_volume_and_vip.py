@@ -21,13 +21,13 @@ from .healthy_stack import (
     A,
     B,
     C,
+    build_cluster_peer,
     build_healthy_nodes,
     build_machine,
+    build_nodes_with,
     build_peer_with_resource,
-    found,
-    peer,
+    find_problems_by_layer,
     replace_fields,
-    with_,
 )
 
 FOREIGN_MAC = "02:ff:ff:ff:ff:ff"
@@ -55,34 +55,34 @@ def build_gluster_with_peer(**changes):
     ],
 )
 def test_status_reports_each_problem_with_a_nodes_gluster_peers_volume_or_mount(state, message):
-    assert found(with_(C, gluster=state)) == {"gluster": [f"{C}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(C, gluster=state)) == {"gluster": [f"{C}: {message}"]}
 
 
 def test_status_does_not_call_a_non_gluster_mount_at_the_docroot_unresponsive():
-    (line,) = found(with_(C, gluster=build_gluster_state(mounted="ext4")))["gluster"]
+    (line,) = find_problems_by_layer(build_nodes_with(C, gluster=build_gluster_state(mounted="ext4")))["gluster"]
     assert "does not answer" not in line
 
 
 @pytest.mark.parametrize("reporters", [(A,), NAMES], ids=["one node reports it", "all nodes report it"])
 def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(reporters):
-    nodes = with_(*reporters, bricks=BRICKS | {f"{B}:/gluster": False})
+    nodes = build_nodes_with(*reporters, bricks=BRICKS | {f"{B}:/gluster": False})
     message = f"{B}:/gluster: the brick is down: gluster volume start fs_ha force"
-    assert found(nodes) == {"gluster": [message]}
+    assert find_problems_by_layer(nodes) == {"gluster": [message]}
     assert build_report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
 
 
 def test_status_reports_a_gluster_brick_that_no_node_lists():
-    nodes = with_(bricks={brick: True for brick in BRICKS if not brick.startswith(f"{C}:")})
-    assert "gluster" in found(nodes)
+    nodes = build_nodes_with(bricks={brick: True for brick in BRICKS if not brick.startswith(f"{C}:")})
+    assert "gluster" in find_problems_by_layer(nodes)
 
 
 def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node():
     nodes = (
-        with_(A, heal=3)
+        build_nodes_with(A, heal=3)
         | {B: replace_fields(build_healthy_nodes()[B], heal=12)}
         | {C: replace_fields(build_healthy_nodes()[C], heal=None)}
     )
-    assert found(nodes) == {"gluster": ["12 files need healing: gluster volume heal fs_ha info"]}
+    assert find_problems_by_layer(nodes) == {"gluster": ["12 files need healing: gluster volume heal fs_ha info"]}
 
 
 @pytest.mark.parametrize(
@@ -101,31 +101,33 @@ def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node
     ],
 )
 def test_status_reports_a_site_that_is_incomplete_not_installed_or_unreadable(changes, message):
-    assert found(with_(B, drupal=replace(SITE, **changes))) == {"drupal": [f"{B}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(B, drupal=replace(SITE, **changes))) == {
+        "drupal": [f"{B}: {message}"]
+    }
 
 
 def test_status_names_both_nodes_if_two_have_the_virtual_ip():
-    assert found(with_(C, held=True)) == {
+    assert find_problems_by_layer(build_nodes_with(C, held=True)) == {
         "vip": [f"{A} and {C} both have {VIP}: remove it from one of them (ip address del), and look at crm_mon there"]
     }
 
 
 def test_status_reports_that_no_node_has_the_virtual_ip():
-    nodes = with_(held=False)
-    assert found(nodes)["vip"] == [f"no node has {VIP}: crm_mon -1rf"]
+    nodes = build_nodes_with(held=False)
+    assert find_problems_by_layer(nodes)["vip"] == [f"no node has {VIP}: crm_mon -1rf"]
     assert build_report(nodes, EXPECTED).layers["vip"].state == f"{VIP} on no node"
 
 
 def test_virtual_ip_location_is_unknown_if_only_an_unreachable_node_could_have_it():
-    nodes = with_(held=False) | {C: None}
-    assert found(nodes)["vip"] == [
+    nodes = build_nodes_with(held=False) | {C: None}
+    assert find_problems_by_layer(nodes)["vip"] == [
         f"{C}: {NOT_REACHED}",
         f"unknown, none of the nodes that answered has {VIP}",
     ]
 
 
 def test_virtual_ip_location_is_unknown_if_no_node_answered_the_check():
-    lines = found(with_(held=None))["vip"]
+    lines = find_problems_by_layer(build_nodes_with(held=None))["vip"]
     assert [line for line in lines if line.startswith("no node has")] == []
     assert any("unknown" in line for line in lines)
 
@@ -136,16 +138,16 @@ def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_o
         name: replace(build_healthy_nodes()[name], machine=build_machine(name, vip_holder=FOREIGN_MAC))
         for name in reporters
     }
-    assert found(nodes) == {"vip": [f"{FOREIGN_MAC}, not in the inventory, answers for {VIP}"]}
+    assert find_problems_by_layer(nodes) == {"vip": [f"{FOREIGN_MAC}, not in the inventory, answers for {VIP}"]}
 
 
 def test_status_does_not_report_an_unreachable_nodes_mac_address_as_a_foreign_machine():
-    nodes = with_(B, held=True, machine=build_machine(B, vip_holder=MAC_ADDRESSES[A])) | {A: None}
-    assert found(nodes)["vip"] == [f"{A}: {NOT_REACHED}"]
+    nodes = build_nodes_with(B, held=True, machine=build_machine(B, vip_holder=MAC_ADDRESSES[A])) | {A: None}
+    assert find_problems_by_layer(nodes)["vip"] == [f"{A}: {NOT_REACHED}"]
 
 
 def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_is_unknown():
-    assert "vip" not in found(with_(A, machine=None))
+    assert "vip" not in find_problems_by_layer(build_nodes_with(A, machine=None))
 
 
 @pytest.mark.parametrize(
@@ -168,20 +170,22 @@ def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_i
     ],
 )
 def test_status_reports_a_failing_front_page_with_the_node_that_requested_it(page, message):
-    assert found(with_(B, page=page)) == {"vip": [f"{B}: {message}"]}
+    assert find_problems_by_layer(build_nodes_with(B, page=page)) == {"vip": [f"{B}: {message}"]}
 
 
 @pytest.mark.parametrize("page", [200, 302, 403, 404])
 def test_status_counts_http_200_302_403_and_404_as_a_served_site(page):
-    assert found(with_(page=PageResponse(page, "hacloud"))) == {}
+    assert find_problems_by_layer(build_nodes_with(page=PageResponse(page, "hacloud"))) == {}
 
 
 def test_status_reports_a_stopped_virtual_ip_resource():
-    assert found(with_(cluster=build_peer_with_resource(nodes=()))) == {"vip": ["HA_VIP runs nowhere: crm_mon -1rf"]}
+    assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(nodes=()))) == {
+        "vip": ["HA_VIP runs nowhere: crm_mon -1rf"]
+    }
 
 
 def test_status_names_both_nodes_if_pacemaker_runs_the_virtual_ip_twice():
-    assert found(with_(cluster=build_peer_with_resource(nodes=(A, B)))) == {
+    assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(nodes=(A, B)))) == {
         "vip": [f"HA_VIP runs on {A} and {B}: crm_mon -1rf"]
     }
 
@@ -189,7 +193,9 @@ def test_status_names_both_nodes_if_pacemaker_runs_the_virtual_ip_twice():
 def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_served():
     kept = tuple(resource for resource in PEER.status.resources if resource.id != "WebServer" or resource.nodes != (C,))
     assert len(kept) == len(PEER.status.resources) - 1
-    assert found(with_(cluster=peer(resources=kept))) == {"vip": [f"WebServer does not run on {C}: crm_mon -1rf"]}
+    assert find_problems_by_layer(build_nodes_with(cluster=build_cluster_peer(resources=kept))) == {
+        "vip": [f"WebServer does not run on {C}: crm_mon -1rf"]
+    }
 
 
 @pytest.mark.parametrize(
@@ -201,17 +207,17 @@ def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_ser
     ],
 )
 def test_status_suggests_the_vip_task_if_a_pacemaker_resource_is_not_configured(kept, missing):
-    assert found(with_(cluster=peer(resources=tuple(kept)))) == {
+    assert find_problems_by_layer(build_nodes_with(cluster=build_cluster_peer(resources=tuple(kept)))) == {
         "vip": [f"{resource} is configured nowhere: run tasks/vip.py" for resource in missing]
     }
 
 
 def test_status_does_not_report_missing_resources_if_pacemakers_state_is_unknown():
-    assert found(with_(cluster=None)).keys() == {"cluster"}
-    assert not any("configured" in line for line in found(dict.fromkeys(NAMES, NodeStatus()))["vip"])
+    assert find_problems_by_layer(build_nodes_with(cluster=None)).keys() == {"cluster"}
+    assert not any("configured" in line for line in find_problems_by_layer(dict.fromkeys(NAMES, NodeStatus()))["vip"])
 
 
 def test_status_suggests_replacing_a_node_whose_gluster_brick_was_wiped():
-    (message,) = found(with_(B, gluster=replace(GLUSTER, brick="empty")))["gluster"]
+    (message,) = find_problems_by_layer(build_nodes_with(B, gluster=replace(GLUSTER, brick="empty")))["gluster"]
     assert message.startswith(f"{B}: /gluster is not the brick it was")
     assert f"tasks/replace.py --data node={B}" in message

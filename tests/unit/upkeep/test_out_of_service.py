@@ -10,12 +10,12 @@ from webha.cluster.state import CrmResource, parse_cib_summary
 from webha.upkeep import decisions
 from webha.upkeep.facts import PendingWork
 
-from ..captured_facts import fact, text
+from ..captured_facts import parse_capture, read_capture
 from ..prepared import prepare
 from ..stubs import NAMES
 
 A, B, C = NAMES
-PEER = fact("trixie", "cluster")
+PEER = parse_capture("trixie", "cluster")
 SINCE = "2026-12-20 07:10 a new disk"
 
 
@@ -60,7 +60,7 @@ def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_en
 
 
 def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
-    cib = text("trixie", "cib").partition("@@webha-begin cib\n")[2].partition("\n@@webha-end")[0]
+    cib = read_capture("trixie", "cib").partition("@@webha-begin cib\n")[2].partition("\n@@webha-end")[0]
     attributes = (
         '<instance_attributes id="nodes-1"><nvpair id="x" name="webha-maintenance" '
         f'value="{SINCE}"/></instance_attributes>'

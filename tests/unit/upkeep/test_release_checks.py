@@ -11,7 +11,7 @@ from webha.upkeep import decisions, release_checks
 from webha.upkeep.facts import ReleaseUpgradeReadiness
 from webha.upkeep.release_checks import NodeUpgradeState
 
-from ..captured_facts import fact
+from ..captured_facts import parse_capture
 from ..prepared import prepare
 from ..stubs import NAMES
 
@@ -91,7 +91,7 @@ def test_debian_release_upgrade_is_refused_if_reboots_are_disabled():
 
 
 def test_node_offline_in_pacemaker_is_detected_from_another_nodes_status():
-    peer = fact("trixie", "cluster")
+    peer = parse_capture("trixie", "cluster")
     nodes = tuple(replace(node, online=node.name != C) for node in peer.status.nodes)
     other_peer = replace(peer, status=replace(peer.status, nodes=nodes))
     assert decisions.find_nodes_offline_in_pacemaker({A: other_peer, B: None, C: None}) == [C]

@@ -3,13 +3,13 @@
 from webha.vip.facts import VipDevices
 from webha.vip.operations import remove_address
 
-from ..stubs import perform
+from ..stubs import execute_operation
 
 VIP = "10.0.0.250"
 
 
 def remove_vip(devices):
-    return perform(remove_address, VIP, facts={VipDevices: devices})
+    return execute_operation(remove_address, VIP, facts={VipDevices: devices})
 
 
 def test_leftover_virtual_ip_is_removed_from_every_interface_that_has_it():

@@ -18,8 +18,8 @@ from webha.vip.facts import VipLink
 from webha.vip.manifest import FAILOVER_SERVICES, PREFIX_LENGTH
 from webha.vip.operations import support_files
 
-from ..captured_facts import text
-from ..stubs import fake_program, given, perform
+from ..captured_facts import read_capture
+from ..stubs import execute_operation, fake_program, get_stdin
 
 VIP = "10.0.0.250"
 NETPLAN_FILE = "/run/systemd/network/10-netplan-eth0.network"
@@ -28,7 +28,7 @@ ABSENT = FileState(None, None, None)
 
 
 def install_support_files(link):
-    return perform(
+    return execute_operation(
         support_files, VIP, [], render("vip/networkd.conf.j2"), facts={VipLink: link, Files: {DROP_IN: ABSENT}}
     )
 
@@ -61,7 +61,7 @@ needs_namespaces = pytest.mark.skipif(
 )
 def test_virtual_ip_survives_a_networkd_restart_only_with_the_deployed_drop_in(tmp_path, link, after):
     for command in install_support_files(link).commands:
-        assert run_in_folder(tmp_path, command.get_raw_value(), given(command)).returncode == 0
+        assert run_in_folder(tmp_path, command.get_raw_value(), get_stdin(command)).returncode == 0
     tmp_path.chmod(0o755)  # networkd is no longer root when it reads
     script = Path(__file__).with_name("networkd_restarted.sh")
     result = subprocess.run(["sh", script, tmp_path], capture_output=True, text=True, check=False, timeout=60)
@@ -130,7 +130,7 @@ def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machin
     fake_program(node / "bin", "networkctl", "exit 1")
     assert read_link(node) is None
     machine = Machine().process(
-        text("trixie", "machine").replace("@@webha-end device 0", "@@webha-end device 1").splitlines()
+        read_capture("trixie", "machine").replace("@@webha-end device 0", "@@webha-end device 1").splitlines()
     )
     assert machine.ram_mb
     assert machine.vip_link is None
@@ -138,7 +138,7 @@ def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machin
 
 def test_node_whose_networkd_link_lacks_the_virtual_ip_drop_in_is_reported():
     """This happens, for example, when netplan renames its file."""
-    machine = Machine().process(text("trixie", "machine").splitlines())
+    machine = Machine().process(read_capture("trixie", "machine").splitlines())
     links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLAN_FILE), "d": Link("eth0", NETPLAN_FILE, kept=True)}
     machines = {name: replace(machine, vip_link=link) for name, link in links.items()}
     (problem,) = find_networkd_vip_problems({**machines, "e": None}, VIP)

@@ -5,7 +5,7 @@ import pytest
 from webha_node.upkeep import drain, health, pacemaker
 from webha_node.upkeep.values import UpkeepError, Values
 
-from ...captured_facts import CONVERGED, text
+from ...captured_facts import CONVERGED, read_capture
 from ...stubs import NAMES
 
 A, B, C = NAMES
@@ -24,7 +24,7 @@ READY = dict.fromkeys(NAMES, "1000")
 
 
 def read_crm_mon_xml(suite="trixie"):
-    output = text(suite, "cluster").partition("@@webha-begin status\n")[2].partition("\n@@webha-end")[0]
+    output = read_capture(suite, "cluster").partition("@@webha-begin status\n")[2].partition("\n@@webha-end")[0]
     return "\n".join(line.removeprefix("|") for line in output.splitlines())
 
 

@@ -12,7 +12,7 @@ from pyinfra.api.exceptions import PyinfraError
 
 from tests.unit.site.test_operations import LOCATION
 from tests.unit.site.test_release_decisions import FLAT, SITE, build_node_states
-from tests.unit.stubs import NAMES, given, perform
+from tests.unit.stubs import NAMES, execute_operation, get_stdin
 from webha.machine.operations import SCRATCH_DIR
 from webha.run import remote
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -74,7 +74,7 @@ class FakeNodes:
     def answer(self, name, command, _seconds, _options):
         text = command.get_raw_value()
         if "exec /usr/bin/python3" in text:
-            self.requests.append((name, json.loads(given(command))))
+            self.requests.append((name, json.loads(get_stdin(command))))
             return self.output
         if "base64 -w" in text:
             return self.chunks.pop(0) if self.chunks else ""
@@ -87,7 +87,7 @@ class FakeNodes:
 
 
 def run_operation(operation, *arguments, site=SITE, volumes=None, **kwargs):
-    outcome = perform(
+    outcome = execute_operation(
         operation,
         *arguments,
         facts={SiteInstallation: site, SiteReleases: FLAT},

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import gevent
 import pytest
 
-from tests.unit.site.archives import tar
+from tests.unit.site.archives import write_tar
 from webha.run.progress import Progress
 from webha.site.transfer import report
 from webha_node.site import progress, release_store
@@ -49,7 +49,7 @@ def test_import_progress_shows_a_percentage_while_the_dump_is_read(read_progress
 
 
 def test_import_progress_shows_a_percentage_while_uploads_are_unpacked(read_progress, tmp_path):
-    path = tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
+    path = write_tar(tmp_path / "files.gz", {f"files/{number}": "x" for number in range(3)})
     (tmp_path / "into").mkdir()
     progress_texts = []
     write = release_store._write_file

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.unit.site.archives import DRUPAL, below, tar, unpacked
+from tests.unit.site.archives import DRUPAL, prefix_names, unpack_and_read, write_tar
 from tests.unit.site.test_operations import LOCATION
 from tests.unit.stubs import NAMES
 from webha.machine.operations import SCRATCH_DIR
@@ -26,7 +26,7 @@ def transfer_and_unpack(path):
     uploads = read_uploads_archive(path)
     assert uploads.checksum == compute_file_checksum(path)
     with uploads.prepare_for_transfer(path.parent / "cache") as sent:
-        files = unpacked(sent)
+        files = unpack_and_read(sent)
     assert len(files) == uploads.file_count
     assert list((path.parent / "cache").glob("*.tar")) == [], "the repacked copy must be deleted"
     return files
@@ -40,19 +40,19 @@ def transfer_and_unpack(path):
     ],
 )
 def test_uploads_folder_is_found_in_common_archive_layouts(tmp_path, folder):
-    assert transfer_and_unpack(tar(tmp_path / "f.gz", below(folder, FILES))) == FILES
+    assert transfer_and_unpack(write_tar(tmp_path / "f.gz", prefix_names(folder, FILES))) == FILES
 
 
 def test_uploads_archive_in_the_documented_layout_is_sent_without_repacking(tmp_path):
-    path = tar(tmp_path / "f.gz", below("files/", FILES))
+    path = write_tar(tmp_path / "f.gz", prefix_names("files/", FILES))
     with read_uploads_archive(path).prepare_for_transfer(tmp_path / "cache") as sent:
         assert sent == path
 
 
 def test_uploads_import_handles_macos_metadata_files_hard_links_and_zip_archives(tmp_path):
-    files = below("files/", FILES)
-    assert transfer_and_unpack(tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
-    assert transfer_and_unpack(tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {
+    files = prefix_names("files/", FILES)
+    assert transfer_and_unpack(write_tar(tmp_path / "mac.gz", {"._files": "x", "files/._b.txt": "x"} | files)) == FILES
+    assert transfer_and_unpack(write_tar(tmp_path / "hard.gz", files, same={"files/c.txt": "files/b.txt"})) == FILES | {
         "c.txt": "text"
     }
     with zipfile.ZipFile(tmp_path / "f.zip", "w") as out:
@@ -65,16 +65,16 @@ def test_uploads_import_handles_macos_metadata_files_hard_links_and_zip_archives
     ("files", "links", "message"),
     [
         ({}, {"files": "../../../shared/files"}, "the folder of uploads is a link.*tar -C sites/default -hczf"),
-        (below("files/", FILES), {"files/old": "/srv/old"}, "old is a link: pack it with -h"),
+        (prefix_names("files/", FILES), {"files/old": "/srv/old"}, "old is a link: pack it with -h"),
         ({"a": "", "b": ""}, {}, "does not have exactly one folder of uploads .*: pack it with: tar -C sites/default"),
         ({"files/../x": ""}, {}, r"files/\.\./x reaches out of it"),
-        (below("mysite/", DRUPAL), {}, "it has Drupal in mysite"),
+        (prefix_names("mysite/", DRUPAL), {}, "it has Drupal in mysite"),
         ({}, {}, "is empty"),
     ],
 )
 def test_unusable_uploads_archive_is_refused_with_the_reason_or_packing_advice(tmp_path, files, links, message):
     with pytest.raises(ReleaseError, match=message):
-        read_uploads_archive(tar(tmp_path / "f.gz", files, links))
+        read_uploads_archive(write_tar(tmp_path / "f.gz", files, links))
 
 
 @pytest.mark.parametrize("folder", ["./", "files/", "./public_html/"])
@@ -90,12 +90,14 @@ def test_unusable_uploads_archive_is_refused_with_the_reason_or_packing_advice(t
 )
 def test_uploads_import_refuses_a_site_archive_without_an_uploads_folder(tmp_path, folder, site):
     with pytest.raises(ReleaseError, match=r"contains a site, not only uploads \(it has .+\).*pack it with"):
-        read_uploads_archive(tar(tmp_path / "f.gz", below(folder, dict.fromkeys(site, "secret"))))
+        read_uploads_archive(write_tar(tmp_path / "f.gz", prefix_names(folder, dict.fromkeys(site, "secret"))))
 
 
 def test_uploads_import_refuses_an_archive_of_a_plain_php_application(tmp_path):
     with pytest.raises(ReleaseError, match=r"it has config\.php"):
-        read_uploads_archive(tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""}))
+        read_uploads_archive(
+            write_tar(tmp_path / "f.gz", {"./index.php": "", "./config.php": "", "./images/a.jpg": ""})
+        )
 
 
 @pytest.mark.parametrize(
@@ -104,11 +106,11 @@ def test_uploads_import_refuses_an_archive_of_a_plain_php_application(tmp_path):
     ids=["plugin files", "a subfolder named files"],
 )
 def test_uploads_that_only_resemble_a_site_are_imported_unchanged(tmp_path, files):
-    assert transfer_and_unpack(tar(tmp_path / "f.gz", below("./", files))) == files
+    assert transfer_and_unpack(write_tar(tmp_path / "f.gz", prefix_names("./", files))) == files
 
 
 def test_upload_names_in_latin1_or_macos_unicode_form_are_kept_with_a_warning(tmp_path):
-    latin = tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
+    latin = write_tar(tmp_path / "latin.tar", {"files/peña.png": "1"}, form=0, encoding="cp1252")
     uploads = read_uploads_archive(latin)
     assert [name.encode(errors="surrogateescape") for name in uploads.held.names] == [b"pe\xf1a.png"]
     assert (
@@ -117,10 +119,15 @@ def test_upload_names_in_latin1_or_macos_unicode_form_are_kept_with_a_warning(tm
     assert (
         "as a Mac writes them"
         in describe_filename_problems(
-            read_uploads_archive(tar(tmp_path / "mac.gz", {"files/pen\u0303a.png": "1"})).held
+            read_uploads_archive(write_tar(tmp_path / "mac.gz", {"files/pen\u0303a.png": "1"})).held
         )[0]
     )
-    assert describe_filename_problems(read_uploads_archive(tar(tmp_path / "f.gz", below("files/", FILES))).held) == []
+    assert (
+        describe_filename_problems(
+            read_uploads_archive(write_tar(tmp_path / "f.gz", prefix_names("files/", FILES))).held
+        )
+        == []
+    )
 
 
 def test_uploads_zip_with_file_names_in_an_unknown_code_page_is_refused(tmp_path):
@@ -149,7 +156,9 @@ def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_no
         lambda path, remote: shutil.copy(path, arriving) and BUILD_UPLOAD_COMMAND(path, remote),
     )
     nodes = FakeNodes(monkeypatch, "4 uploads were imported\n")
-    path = tar(tmp_path / "f.gz", {"._files": "x"} | below("files/", FILES), same={"files/c.txt": "files/b.txt"})
+    path = write_tar(
+        tmp_path / "f.gz", {"._files": "x"} | prefix_names("files/", FILES), same={"files/c.txt": "files/b.txt"}
+    )
 
     run_operation(operations.import_data, "files", read_uploads_archive(path), NAMES, LOCATION)
 
