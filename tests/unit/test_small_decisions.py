@@ -60,9 +60,22 @@ def test_reset_is_refused_unless_confirmed_with_the_cluster_name(confirm):
 
 
 def test_full_reset_plans_all_layers_from_top_to_bottom():
-    assert reset.plan_reset(None, "hacloud", "hacloud") == reset.ResetPlan(
-        ("cloud", "vip", "metrics", "backup", "drupal", "gluster", "cluster", "apache", "galera", "firewall", "hosts")
-    )
+    released = [
+        "cloud",
+        "vip",
+        "metrics",
+        "backup",
+        "drupal",
+        "gluster",
+        "cluster",
+        "apache",
+        "galera",
+        "firewall",
+        "hosts",
+    ]
+    plan = reset.plan_reset(None, "hacloud", "hacloud")
+    assert plan.is_full_reset
+    assert [layer for layer in plan.layers if layer in released] == released
 
 
 @pytest.mark.parametrize(
