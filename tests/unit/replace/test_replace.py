@@ -13,7 +13,8 @@ from webha.ground.inventory import Node
 from webha.replace import preflight
 from webha.replace.decisions import Membership, describe_node_changes, find_node_change_problems
 
-from ..gluster.test_replacement import A, B, C, make_member_state, store
+from ..gluster.test_gluster import make_node_state
+from ..gluster.test_replacement import A, B, C, make_member_state
 from ..stubs import NAMES
 
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
@@ -39,7 +40,7 @@ def build_healthy_view(name, **changes):
 BARE = Membership(
     galera=GaleraNodeState(False, "inactive"),
     cluster=replace(build_cluster_peer(), corosync="inactive", pacemaker="inactive", status=None),
-    gluster=store(installed=False, glusterd="inactive", pool=None, volumes=None, brick="absent"),
+    gluster=make_node_state(installed=False, glusterd="inactive", pool=None, volumes=None, brick="absent"),
 )
 
 
