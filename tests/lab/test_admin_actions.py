@@ -178,7 +178,7 @@ def test_status_reports_blocked_keepalived_traffic_until_the_firewall_allows_vrr
         return [name for name, output in counts.items() if output == "1"]
 
     wait_until(lambda: len(list_address_owners()) == 2, 30, "both take the address")
-    assert "keepalived waits for vrrp, which the firewall blocks" in read_problems("firewall")
+    assert "keepalived listens for the protocol vrrp, which the firewall blocks" in read_problems("firewall")
     converge("tasks/firewall.py", "--data", 'firewall_open=["vrrp from 10.0.0.0/24"]')
     wait_until(lambda: list_address_owners() == ["nodoha2"], 30, "one of them has the address")
     assert read_problems("firewall") == ""

@@ -41,7 +41,7 @@ GROUPS = {
     "units": (
         Fault("nodoha", "systemctl stop webha-watch", "webha-watch.service does not run"),
         Fault("nodoha2", "systemctl disable webha-guard", "webha-guard.service will not start at the next boot"),
-        Fault("nodoha2", "systemctl disable webha-firewall", "its firewall will not start at the next boot"),
+        Fault("nodoha2", "systemctl disable webha-firewall", "the firewall will not start at the next boot"),
         Fault("nodoha3", "systemctl mask glusterd", "glusterd.service is masked"),
         Fault("nodoha3", "systemctl stop webha-docroot.timer; pkill -x glusterfsd", "the brick is down"),
         Fault("nodoha3", "true", "webha-docroot.timer does not run"),
@@ -121,7 +121,7 @@ GROUPS = {
     ),
 }
 STOPPED_DAEMONS = {
-    "database": Fault("nodoha3", "systemctl stop mariadb", "nodoha3: not Synced"),
+    "database": Fault("nodoha3", "systemctl stop mariadb", "nodoha3: MariaDB is not Synced"),
     "cluster": Fault("nodoha3", "systemctl stop pacemaker", "nodoha3"),
     "volume": Fault("nodoha3", "systemctl stop glusterd", "nodoha3"),
 }

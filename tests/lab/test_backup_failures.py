@@ -16,7 +16,7 @@ SUCCESS_PATTERN = r"restore point [0-9a-f]{8,}, made on \w+"
 EXPECTED_OUTPUT = {
     "target full": rf"^nodoha\d?: {TARGET} is full: make room there, or keep fewer points \(backup_keep\)",
     "target read-only": rf"^nodoha, nodoha2, nodoha3: cannot write to {TARGET}",
-    "target gone": rf"{TARGET} has no repository: is the disk or share mounted\?",
+    "target gone": rf"{TARGET} has no backup repository: is the disk or share mounted\?",
     "a full copy under way": SUCCESS_PATTERN,
     "files to heal": SUCCESS_PATTERN,
     "target slow": SUCCESS_PATTERN,

@@ -145,7 +145,7 @@ def test_restore_drill_detects_one_corrupted_byte_in_the_backup_repository() -> 
 def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -> None:
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS)
-    assert "has no repository: is the disk or share mounted?" in output
+    assert "has no backup repository: is the disk or share mounted?" in output
     assert all(f"{name}: {TARGET} has no repository" in " ".join(status()["problems"]) for name in ADDRESSES)
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
     output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")

@@ -146,7 +146,7 @@ class TestFirewallSettings:
     def test_firewall_rules_that_would_block_the_operators_ssh_are_rolled_back(self) -> None:
         before = everywhere("nft list table inet webha; cat /etc/webha/firewall.nft")
         output = expect_refusal("tasks/firewall.py", "--data", 'ssh_sources=["192.0.2.0/24"]')
-        assert "the new rules blocked new ssh connections" in output
+        assert "the new firewall rules blocked new ssh connections" in output
         assert "ssh_sources is 192.0.2.0/24" in output
         assert "Traceback" not in output
         assert everywhere("nft list table inet webha; cat /etc/webha/firewall.nft") == before

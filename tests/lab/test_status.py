@@ -123,7 +123,7 @@ def test_status_names_the_node_whose_mariadb_is_stopped(run_status: StatusRunner
     with temporary_fault("nodoha2", "systemctl stop mariadb", "systemctl start mariadb"):
         code, report, screen = run_status()
         assert code == 1
-        assert "nodoha2: not Synced" in get_problems(report, "galera")
+        assert "nodoha2: MariaDB is not Synced" in get_problems(report, "galera")
         assert report["layers"]["gluster"]["healthy"], screen
 
 
@@ -178,7 +178,7 @@ def test_deploy_and_status_in_one_pyinfra_command_are_refused_and_change_nothing
     count_entries = "wc -l < /var/lib/webha/journal"
     before = everywhere(count_entries)
     output = expect_refusal("deploy.py", "tasks/status.py", "--data", "drupal_cron_minutes=17")
-    assert "the status ended the run before deploy.py" in output
+    assert "so it cannot come before deploy.py" in output
     assert everywhere(count_entries) == before
 
 

@@ -145,7 +145,7 @@ def test_deploy_refuses_ubuntu_nodes_by_name_before_any_change():
     machine = read_capture(BARE[0], "machine").replace("debian 13", "ubuntu 24.04")
     with pytest.raises(PyinfraError, match="nothing was changed") as error:
         prepare("deploy.py", machine=machine)
-    assert all(f"{name}: runs ubuntu" in str(error.value) for name in NAMES)
+    assert all(f"{name}: the machine runs ubuntu" in str(error.value) for name in NAMES)
 
 
 @pytest.mark.parametrize(
@@ -197,5 +197,5 @@ def test_cluster_lock_of_another_run_blocks_the_deploy_and_every_node_task(task)
 
 def test_openstack_and_status_tasks_ignore_the_cluster_lock():
     assert prepare("tasks/cloud.py", runs=LOCKED, openstack_cloud="lab").operations
-    with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):
+    with pytest.raises(PyinfraError, match=r"^the cluster is not healthy: hosts"):
         prepare("tasks/status.py", runs=LOCKED)

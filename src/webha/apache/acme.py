@@ -30,7 +30,9 @@ def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, N
         lines = "\n".join(runner.call_program_on_all(names, protocol.RenewCertificate()).values()).splitlines()
         fingerprints = [line.removeprefix(FINGERPRINT_PREFIX) for line in lines if line.startswith(FINGERPRINT_PREFIX)]
         if not fingerprints:
-            raise ValueError("no node is active, so none can order a certificate: run tasks/status.py")
+            raise ValueError(
+                "no node is active (has the virtual IP), so none can order a certificate: run tasks/status.py"
+            )
         runner.call_program_on_all(names, protocol.RenewCertificate(fingerprints[0]))
 
     yield from run_or_refuse(order_and_wait)

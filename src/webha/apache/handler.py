@@ -67,8 +67,8 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     if data.php_handler is None and len(current) > 1:
         handlers = ", ".join(f"{name} has {node.handler}" for name, node in deployed.items())
         raise ValueError(
-            f"a switch of the PHP handler was interrupted ({handlers}): "
-            "set php_handler to the one you want and run this again"
+            f"a switch of the PHP handler between mod_php and PHP-FPM was interrupted ({handlers}): set php_handler "
+            "to the one you want and run this again"
         )
     obstacle = _find_fpm_obstacle(data, rules)
     default = min(current, default=MOD_PHP if obstacle else FPM)

@@ -33,7 +33,7 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     if any(state is not None and state.target == "remote" and state.begun == target for state in states.values()):
         return Verdict(Action.NOTHING, f"restore points are kept in {target}")
     if site is None:
-        return refuse("cannot tell whether there is a site: run tasks/status.py")
+        return refuse("cannot tell whether there is a site to back up: run tasks/status.py")
     if site.code != "complete":
         return Verdict(Action.NOTHING, "there is no site to save yet")
     return Verdict(Action.BEGIN, f"no restore point in {target} is known yet")
@@ -58,8 +58,8 @@ def _find_repository_init_problems(states: Mapping[str, BackupState | None], tar
         )
     if lacking and any(state.begun == target or (not state.begun and state.last) for state in known.values()):
         yield (
-            f"restore points were made, but {target} has no repository: "
-            "is the disk or share mounted? For a new repository name another folder"
+            f"restore points were made, but {target} has no backup repository: is the disk or share mounted? For a "
+            "new repository name another folder"
         )
     if filled := [name for name, state in target_states.items() if state == "filled"]:
         yield f"{filled[0]}: {target} has files, but no repository: set backup_target to an empty folder"
@@ -75,9 +75,9 @@ def decide_restore(
     The verdict's action is ``restore`` if there is no site, and ``replace`` if replacing the site was confirmed.
     """
     if site is None or state is None:
-        return refuse("cannot read the volume, the database or the repository: run tasks/status.py")
+        return refuse("cannot read the volume, the database or the backup repository: run tasks/status.py")
     if state.target not in USABLE_TARGET_STATES:
-        return refuse(f"{target} has no repository: is the disk or share mounted?")
+        return refuse(f"{target} has no backup repository: is the disk or share mounted?")
     if site.mounted and site.code == "none" and site.tables == 0:
         return Verdict(Action.RESTORE, "there is no site")
     if not confirmed:
@@ -126,7 +126,7 @@ def find_backup_problems(
 
 def _find_target_problems(state: BackupState, target: str) -> Iterator[str]:
     if state.target not in USABLE_TARGET_STATES:
-        yield f"{target} has no repository: is the disk or the share mounted? A new one: tasks/backup.py"
+        yield f"{target} has no backup repository: is the disk or the share mounted? A new one: tasks/backup.py"
     elif not state.writable:
         yield f"{target} cannot be written"
     if state.full is not None and state.full >= DISK_FULL_PERCENT:

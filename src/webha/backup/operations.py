@@ -65,7 +65,7 @@ def disable_backups(parts: Iterable[Component], why: str) -> Commands:
     for part in parts:
         states = read_or_refuse(
             Files,
-            "cannot read whether backup timers are installed: systemctl list-timers 'webha-*'",
+            "cannot read whether backup timers are installed: check systemctl list-timers 'webha-*'",
             paths=tuple(f"{UNIT_DIR}/{unit}" for unit in part.units),
         )
         installed_parts += [part] if any(file.exists and file.ours for file in states.values()) else []
@@ -224,8 +224,11 @@ def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner)
             else idle_polls + 1
         )
         if idle_polls > _MAX_IDLE_POLLS + 1:
-            raise PyinfraError(f"no node made a restore point: journalctl -u {BACKUP_SERVICE} on the nodes says why")
-    raise PyinfraError(f"no restore point was made within {BACKUP_TIMEOUT_SECONDS / 3600:.0f} hours")
+            raise PyinfraError(f"no node made a restore point: journalctl -u {BACKUP_SERVICE} on the nodes shows why")
+    raise PyinfraError(
+        f"no restore point was made within {BACKUP_TIMEOUT_SECONDS / 3600:.0f} hours: see journalctl -u "
+        f"{BACKUP_SERVICE} on the nodes"
+    )
 
 
 @operation()
@@ -396,7 +399,7 @@ def _poll_nodes(names: Iterable[str], command: StringCommand, all_nodes: NodeRun
     if lost := sorted(jobs.keys() - answers.keys()):
         add_final_note(f"{', '.join(lost)} no longer answered while the restore point was made")
     if not answers:
-        raise PyinfraError("no node answers any more while the restore point is made: look with tasks/status.py")
+        raise PyinfraError("no node answers any more while the restore point is made: run tasks/status.py")
     return answers
 
 

@@ -204,7 +204,10 @@ def _find_node_problems(entries: Sequence[InventoryEntry], settings: dict[str, A
     if len(nodes) < MIN_CLUSTER_NODES:
         problems = [f"a cluster needs {MIN_CLUSTER_NODES} nodes or more: give --node for each"]
     elif any("is outside" in problem for problem in problems):
-        problems.append("For a larger subnet, give --vip-netmask. For another network, leave out --vip")
+        problems.append(
+            "The virtual IP and the nodes must share a subnet. For a larger subnet, give --vip-netmask. For another "
+            "network, leave out --vip"
+        )
     return problems
 
 
@@ -219,7 +222,10 @@ def refresh(directory: Path) -> None:
     if not (directory / "inventory.py").is_file() or not (directory / "tasks").is_dir():
         raise FolderError(f"{directory.absolute()} is not a cluster's folder: it needs inventory.py and tasks/.")
     if (directory / "src/webha").is_dir():
-        raise FolderError(f"{directory.absolute()} is a clone of the package itself: update it with git.")
+        raise FolderError(
+            f"{directory.absolute()} is a clone of the package itself (pyinfra-webha), not a cluster's folder: update "
+            "it with git."
+        )
     try:
         result = folder_refresh.refresh_project_folder(directory)
     except OSError as error:

@@ -95,5 +95,5 @@ def _load_clouds(path: str, loader: type[yaml.SafeLoader] = yaml.SafeLoader) -> 
         content = json.load(file) if path.endswith("json") else yaml.load(file, loader)  # noqa: S506  # both loaders are safe
     clouds = content.get("clouds") if isinstance(content, Mapping) else None
     if not isinstance(clouds, Mapping):
-        raise ValueError("it has no 'clouds:' with the clouds' names below it")  # noqa: TRY004 (bad user input)
+        raise ValueError("the file has no 'clouds:' section with the clouds' names below it")  # noqa: TRY004 (bad user input)
     return clouds

@@ -130,7 +130,8 @@ def find_cluster_network(cloud: Cloud, desired: DesiredCloud) -> ClusterNetwork:
     if candidates:
         listed = ", ".join(f"{names[candidate.network]} ({candidate.network})" for candidate in candidates)
         raise ValueError(
-            f"more than one network holds the nodes' addresses: {listed}. Set openstack_network to one of them"
+            f"more than one OpenStack network holds the nodes' addresses: {listed}. Set openstack_network to one of "
+            "them"
         )
     raise ValueError(_describe_missing_network(cloud, desired, names))
 
@@ -177,7 +178,8 @@ def find_vip_port(cloud: Cloud, desired: DesiredCloud) -> Port | None:
     if len(port.addresses) > 1:
         others = ", ".join(address for _, address in port.addresses if address != desired.vip)
         raise ValueError(
-            f"port {port.label} holds {others} besides the vip {desired.vip}: give the vip a port of its own"
+            f"the OpenStack port {port.label} holds {others} besides the vip {desired.vip}: give the vip a port of "
+            "its own"
         )
     return port
 

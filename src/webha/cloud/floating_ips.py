@@ -13,7 +13,7 @@ def plan_floating_ip(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest
     port = find_vip_port(cloud, desired)
     if port is None:
         raise ValueError(
-            f"no port holds the vip {desired.vip} yet: the floating IP is associated once that port exists"
+            f"no OpenStack port holds the vip {desired.vip} yet: the floating IP is associated once that port exists"
         )
     associated = [floating_ip for floating_ip in cloud.floating if floating_ip.port == port.id]
     floating = _choose_floating_ip(cloud, desired, associated)
@@ -75,8 +75,8 @@ def _plan_disassociations(associated: list[FloatingIp], port: Port, desired: Des
     if not (all_managed or is_managed(port, desired) or desired.takeover):
         listed = ", ".join(floating_ip.address for floating_ip in associated)
         raise ValueError(
-            f"port {port.label} of the vip, which pyinfra-webha did not create, has the floating IP {listed}: "
-            "set floating_ip to it, or floating_ip_takeover = True to replace it"
+            f"port {port.label} of the vip, which pyinfra-webha did not create, already has the floating IP {listed}: "
+            "set floating_ip to that address, or set floating_ip_takeover = True to replace it"
         )
     return [build_disassociate_request(floating_ip) for floating_ip in associated]
 
@@ -142,4 +142,6 @@ def _find_external_network_id(cloud: Cloud, desired: DesiredCloud) -> str:
             else f"openstack_external_network {desired.external_network!r} is not there"
         )
         raise ValueError(f"no floating IP can be allocated: {reason} (the project sees: {listed})")
-    raise ValueError(f"more than one external network: {listed}. Set openstack_external_network to one of them")
+    raise ValueError(
+        f"OpenStack has more than one external network: {listed}. Set openstack_external_network to one of them"
+    )

@@ -118,7 +118,7 @@ def plan_group_attachments(cloud: Cloud, desired: DesiredCloud) -> list[NeutronR
         return []
     group = find_managed_group(cloud, desired)
     if group is None:
-        raise ValueError(f"the security group {desired.security_group!r} is not there yet: run this again")
+        raise ValueError(f"the security group {desired.security_group!r} is not there yet in OpenStack: run this again")
     return [
         build_port_update(
             port, f"attach {group.name} to the port of {node}", {"security_groups": [*port.groups, group.id]}

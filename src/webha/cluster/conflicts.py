@@ -29,7 +29,8 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
         element = references.find_object(root, name)
         if element is not None and (element.tag != expected_tag if expected_tag else name not in constraint_ids):
             problems.append(
-                f"{name} is your own {element.tag}, but pyinfra-webha needs that name: crm configure rename {name} NAME"
+                f"{name} is your own {element.tag} in Pacemaker, but pyinfra-webha needs that name: crm configure "
+                f"rename {name} NAME"
             )
     clone_id_by_primitive = {desired_clone.of: desired_clone.id for desired_clone in desired.clones}
     for clone in desired.clones:
@@ -41,8 +42,8 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
         )
         if member_ids and member_ids != [clone.of]:
             problems.append(
-                f"{clone.id} contains your own {member_ids[0]}, but pyinfra-webha needs that name: "
-                f"crm configure rename {clone.id} NAME"
+                f"the Pacemaker clone {clone.id} contains your own {member_ids[0]}, but pyinfra-webha needs that "
+                f"name: crm configure rename {clone.id} NAME"
             )
     for primitive in desired.primitives:
         wrappers = references.find_enclosing_resources(root, primitive.id)
@@ -52,8 +53,8 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
                 wrapper.tag != "group" or primitive.id in clone_id_by_primitive or len(wrappers) > 1
             ):
                 problems.append(
-                    f"{primitive.id} is in your own {wrapper.tag} {wrapper_id}, where it cannot run as it must: "
-                    f"{_suggest_unwrap_command(wrapper, primitive.id)}"
+                    f"the Pacemaker resource {primitive.id} is in your own {wrapper.tag} {wrapper_id}, where "
+                    f"pyinfra-webha cannot manage it: {_suggest_unwrap_command(wrapper, primitive.id)}"
                 )
     return problems
 

@@ -42,11 +42,12 @@ def find_placement_problems(status: CrmStatus, cloned_id: str, singleton_id: str
     active_nodes = sorted(status.get_active_nodes(singleton_id))
     if len(active_nodes) != 1:
         problems.append(
-            f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}: crm_mon -1rf"
+            f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}, but must run "
+            "on exactly one node: see crm_mon -1rf"
         )
     missing = [name for name in names if name not in status.get_active_nodes(cloned_id)]
     if missing:
-        problems.append(f"{cloned_id} does not run on {', '.join(missing)}: crm_mon -1rf")
+        problems.append(f"{cloned_id} does not run on {', '.join(missing)}: see crm_mon -1rf")
     problems += [
         f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on "
         f"{', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
@@ -69,7 +70,7 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
     if another node runs the real cluster.
     """
     if peer is None:
-        return refuse("cannot read the state of Corosync on this node: systemctl status corosync")
+        return refuse("cannot read the state of Corosync on this node: check systemctl status corosync")
     names = {
         name
         for name in (parse_cluster_name(peer.configuration), parse_cluster_name(peer.running_configuration))
@@ -175,7 +176,7 @@ def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  
     """Decide how to activate corosync.conf: ``nothing``, ``start``, ``reload`` or ``restart``."""
     if peer is None:
         return ClusterVerdict(
-            Action.REFUSE, "cannot read the state of Corosync on this node: systemctl status corosync"
+            Action.REFUSE, "cannot read the state of Corosync on this node: check systemctl status corosync"
         )
     if not peer.is_running:
         return ClusterVerdict(Action.START, "corosync is not running")
@@ -251,7 +252,7 @@ def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], node
     """Describe where the running cluster's node names and addresses differ from the inventory."""
     inventory_nodes = tuple((node.name, node.address) for node in nodes)
     problems = [
-        f"{name}: cannot tell whether a cluster runs there, and of which nodes: systemctl status corosync"
+        f"{name}: cannot tell whether a cluster runs there, and of which nodes: check systemctl status corosync"
         for name, peer in peers.items()
         if peer is None
     ]
@@ -314,9 +315,11 @@ def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -
     if not status.quorate:
         problems.append("no quorum")
     if status.is_running_alone:
-        problems.append("runs alone after a recovery, so there is no redundancy: run tasks/nodes.py with new machines")
+        problems.append(
+            "one node runs alone after a recovery, so there is no redundancy: run tasks/nodes.py with new machines"
+        )
     if status.dc is None:
-        problems.append("no coordinator (DC) yet")
+        problems.append("Pacemaker has no coordinator (DC) yet")
     return problems
 
 

@@ -125,7 +125,8 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
     peers = get_fact_from_hosts(Cluster, names)
     if missing := [name for name, peer in peers.items() if peer is None or not peer.is_running]:
         raise shell.RefusedError(
-            f"Corosync on {', '.join(missing)} is not running or does not answer: that node would keep the old key"
+            f"Corosync on {', '.join(missing)} is not running or does not answer: that node would keep the old key, "
+            "so the Corosync key cannot be rotated"
         )
     if problems := [
         line
@@ -133,7 +134,10 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
         if peer is not None
         for line in decisions.find_membership_problems(peer.status, names)
     ]:
-        raise shell.RefusedError(f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key")
+        raise shell.RefusedError(
+            f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key, so the Corosync key "
+            "cannot be rotated"
+        )
     all_nodes = NodeRunner()
 
     def distribute_and_reload_key() -> None:
@@ -226,7 +230,7 @@ def initial_cib() -> Commands:
 
         initial_cib()
     """
-    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker")
+    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker")
     if peer.has_cib or peer.pacemaker == "active":
         host.noop("this node has a CIB")
     else:

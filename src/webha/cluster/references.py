@@ -111,7 +111,8 @@ def describe_removal_blockers(root: ET.Element, ids: Iterable[str]) -> list[str]
         name = wrapper.get("id")
         if wrapper.tag == "bundle" and managed_ids:
             problems.append(
-                f"{managed_ids[0]} is in your own bundle {name}: take it out with crm configure edit {name}"
+                f"the Pacemaker resource {managed_ids[0]} is in your own bundle {name}: take it out with crm "
+                f"configure edit {name}"
             )
         elif wrapper.tag == "group" and managed_ids and len(managed_ids) < len(members):
             problems += [
@@ -126,8 +127,8 @@ def describe_removal_blockers(root: ET.Element, ids: Iterable[str]) -> list[str]
         if reference not in set(find_dangling_references(root))
     ):
         problems.append(
-            f"{owner} refers to values of {target}, which will be removed: "
-            f"give it its own with crm configure edit {owner}"
+            f"in Pacemaker, {owner} refers to values of {target}, which will be removed: copy those values into it "
+            f"with crm configure edit {owner}"
         )
     return problems
 

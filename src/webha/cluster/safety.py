@@ -35,8 +35,8 @@ def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str],
             and _LEGACY_VALUES.get(current, current) != _LEGACY_VALUES.get(desired[name], desired[name])
         ):
             problems.append(
-                f"{name} is {current}, but the settings say {desired[name]} ({meaning}): run {task}, "
-                "or correct the setting"
+                f"Pacemaker's property {name} is {current}, but the settings say {desired[name]} ({meaning}): run "
+                f"{task}, or correct the setting"
             )
     if status.properties.get("stonith-enabled") == "true" and not (status.fencing or has_sbd):
         problems.append(

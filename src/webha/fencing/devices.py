@@ -61,21 +61,24 @@ def read_devices(
     """Return the nodes' devices. Raises ValueError if a node cannot be fenced, or a device or password is unusable."""
     if (covered := {*fencing, *sbd_nodes}) != set(nodes):
         raise ValueError(
-            f"fencing and sbd_nodes name {', '.join(sorted(covered))}, but the nodes are {', '.join(nodes)}: "
-            "every node needs a fence device, SBD or both (docs/fencing.md)"
+            f"the settings fencing and sbd_nodes name {', '.join(sorted(covered))}, but the nodes are "
+            f"{', '.join(nodes)}: every node needs a fence device, SBD or both (docs/fencing.md)"
         )
     names = [name for name in nodes if name in fencing]
     for name in names:
         if secret := next((key for key in _SECRET_PARAMETERS if key in fencing[name]), None):
             raise ValueError(
-                f"fencing has {secret} for {name}, which Pacemaker would show and log: remove it, and write the "
-                f"password into secrets/{PASSWORD_NAME}"
+                f"the setting fencing has {secret} for {name}, which Pacemaker would show and log: remove it, and "
+                f"write the password into secrets/{PASSWORD_NAME}"
             )
         if managed := next((key for key in _MANAGED_PARAMETERS if key in fencing[name]), None):
-            raise ValueError(f"fencing has {managed} for {name}: remove it; name the machine with the parameter plug")
+            raise ValueError(
+                f"the setting fencing has {managed} for {name}, which pyinfra-webha sets itself: remove it; name the "
+                "machine with the parameter plug"
+            )
         if twin := next((other for other in names if other != name and fencing[other] == fencing[name]), None):
             raise ValueError(
-                f"fencing is the same for {name} and {twin}, so the wrong machine could be switched off: "
+                f"the setting fencing is the same for {name} and {twin}, so the wrong machine could be switched off: "
                 "give each its own ip or plug"
             )
     return [

@@ -48,7 +48,7 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     marker = File(CHECK_MARKER_PATH, f"# {MANAGED_HEADER} (tasks/fencing.py)\n{digest}\n", mode="600")
     stored = read_or_refuse(Files, f"cannot read {marker.path}: check it with ls -l", paths=(marker.path,))[marker.path]
     status = read_or_refuse(
-        Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker"
+        Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
     ).status
     failing = status.fencing_state.failing_devices if status is not None else ()
     if not marker.needs_update(stored) and not any(device.id in failing for device in devices):
@@ -73,7 +73,7 @@ def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
         wait_for_devices(ids=["webha-fence-web1", "watchdog"])
     """
     status = read_or_refuse(
-        Cluster, "cannot read the state of Pacemaker on this node: systemctl status pacemaker"
+        Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
     ).status
     pending = [
         device_id
@@ -114,9 +114,11 @@ def enable_sbd() -> Commands:
 
         enable_sbd()
     """
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: systemctl status sbd")
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
     if state.is_container:
-        raise shell.RefusedError("this node is a container, where SBD would reset the host")
+        raise shell.RefusedError(
+            "this node is a container, where SBD would reset the host: remove the node from sbd_nodes"
+        )
     # Debian's package enables the unit without reloading systemd. "systemctl enable" reloads it.
     if state.is_enabled and state.is_required:
         host.noop("SBD starts with Corosync")
@@ -156,7 +158,7 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
 
         require_sbd(nodes=["web1", "web2", "web3"], timeout=5)
     """
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: systemctl status sbd")
+    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
         yield shell.build_refusal("SBD is not running with the current settings: run deploy.py")
     elif host.name not in nodes and state.configuration:

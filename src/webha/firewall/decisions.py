@@ -125,7 +125,7 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
     If the firewall is disabled in the settings, the only check is that its table is no longer loaded.
     """
     if firewall is None:
-        return ["unknown, cannot read its firewall rules: nft list ruleset"]
+        return ["unknown, cannot read its firewall rules: check nft list ruleset"]
     if not enabled:
         return (
             ["the firewall is on, but the setting firewall is False: run tasks/firewall.py"] if firewall.loaded else []
@@ -135,11 +135,13 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
         return [f"its database, volume and cluster are open to the whole network{cause}: run tasks/firewall.py"]
     problems = []
     if firewall.in_force is None:
-        problems.append(f"unknown, whether the kernel has the rules of {RULES_FILE}: run tasks/firewall.py")
+        problems.append(
+            f"it is unknown whether the kernel has the firewall rules of {RULES_FILE}: run tasks/firewall.py"
+        )
     elif not firewall.in_force:
-        problems.append("somebody changed the firewall's rules: run tasks/firewall.py")
+        problems.append("somebody changed the firewall's rules: run tasks/firewall.py to restore them")
     if firewall.unit != "enabled":
-        problems.append(f"its firewall will not start at the next boot: systemctl enable {UNIT}")
+        problems.append(f"the firewall will not start at the next boot: systemctl enable {UNIT}")
     return problems + _find_blocked_service_problems(firewall)
 
 
@@ -160,7 +162,8 @@ def _find_blocked_service_problems(firewall: Firewall) -> list[str]:
             )
         if listener.port == 0 and f"l4proto {PORTLESS_PROTOCOLS[listener.protocol]} accept" not in rules:
             problems.append(
-                f"{listener.process or 'a program'} waits for {listener.protocol}, which the firewall blocks: put "
-                f'"{listener.protocol} from ADDRESS" into firewall_open and run tasks/firewall.py, or stop it'
+                f"{listener.process or 'a program'} listens for the protocol {listener.protocol}, which the "
+                f'firewall blocks: put "{listener.protocol} from ADDRESS" into firewall_open and run '
+                "tasks/firewall.py, or stop it"
             )
     return problems

@@ -102,7 +102,7 @@ def firewall_rules(
             ssh_sources=["192.0.2.0/24"],
         )
     """
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
+    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     sources = list(ssh_sources)
     allow_rules = (*decisions.build_ssh_rules(state.ssh, sources), *openings)
     web_ports = sorted({rule.ports for rule in allow_rules if rule.at == vip})
@@ -136,16 +136,17 @@ def firewall_rules(
     if errors:
         yield shell.build_script(_ROLLBACK_SCRIPT)
         raise shell.RefusedError(
-            f"the new rules blocked new ssh connections ({errors[0]}), so the old ones were restored: ssh_sources is "
-            f"{', '.join(sources)} and sshd's port there {', '.join(map(str, state.ssh)) or 'unknown'}; "
-            "ssh_sources must include this control machine's address, as the node sees it"
+            f"the new firewall rules blocked new ssh connections ({errors[0]}), so the old ones were restored: "
+            f"ssh_sources is {', '.join(sources)} and sshd's port there "
+            f"{', '.join(map(str, state.ssh)) or 'unknown'}; ssh_sources must include this control machine's address, "
+            "as the node sees it"
         )
     yield shell.build_script(_CONFIRM_RULES_SCRIPT)
     yield build_write_command(rules_file)
     connections = host.get_fact(Connections)
     if connections is None:
         summary.add_final_note(
-            f"{host.name}: cannot tell which connections from before the new rules are still open: ss -tn"
+            f"{host.name}: cannot tell which connections from before the new rules are still open: check ss -tn"
         )
     forbidden = decisions.find_forbidden_connections(connections or (), state, allow_rules)
     for connection in forbidden:
@@ -175,9 +176,9 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
 
         assert_web_ports_open(vip="10.0.0.250", ports=list_stack_ports(https="self-signed"))
     """
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
+    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     if problem := decisions.describe_blocked_web_ports(state, vip, ports):
-        yield shell.build_refusal(f"{problem}: run tasks/firewall.py with the same data first")
+        yield shell.build_refusal(f"{problem}: run tasks/firewall.py with the same settings first")
     else:
         host.noop(f"visitors may reach {vip}")
 
@@ -190,7 +191,7 @@ def remove_firewall() -> Commands:
 
         remove_firewall()
     """
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: nft list ruleset")
+    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     if state.rules is None and not state.loaded and not state.unit:
         host.noop("no rules of pyinfra-webha are loaded")
     else:

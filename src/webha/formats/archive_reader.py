@@ -172,7 +172,7 @@ def _iter_zip_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener
     with zipfile.ZipFile(path) as archive:
         infos = archive.infolist()
         if any(info.flag_bits & 1 for info in infos):
-            raise ReleaseError(f"{path} has a password: unpack it and pack the folder with tar -czf")
+            raise ReleaseError(f"the archive {path} has a password: unpack it and pack the folder with tar -czf")
         _require_known_methods(path, archive)
         names = {info: _decode_zip_name(path, info) for info in infos}
         # PowerShell before version 7 writes backslashes, contrary to the standard (APPNOTE.TXT, 4.4.17).
@@ -220,6 +220,6 @@ def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
         return raw.decode()
     except UnicodeDecodeError:
         raise ReleaseError(
-            f"{path} has names in a code page of Windows instead of UTF-8 (such as {info.filename!r}): "
-            "pack it with tar -czf where the files are, or with 7-Zip as a tar archive"
+            f"{path} has file names in a code page of Windows instead of UTF-8 (such as {info.filename!r}): pack it "
+            "with tar -czf where the files are, or with 7-Zip as a tar archive"
         ) from None

@@ -82,7 +82,7 @@ def _open_zstd(path: Path) -> Generator[IO[bytes]]:
             raise
         process.stdout.close()
         if process.wait() > 0:
-            raise OSError("zstd could not unpack it; zstd -t shows why")
+            raise OSError("zstd could not unpack the file; zstd -t shows why")
 
 
 @contextmanager
@@ -94,8 +94,9 @@ def _open_dump_in_zip(path: Path) -> Generator[IO[bytes]]:
             dumps = [name for name in names if re.search(r"\.sql(\.\w+)?$", name, re.IGNORECASE)] or names
             if len(dumps) != 1:
                 raise ReleaseError(
-                    f"{path} has {len(dumps)} files ({', '.join(dumps[:3])}…): unzip it, and name the one with the "
-                    "site's database. If each has one table, export the database as one file"
+                    f"{path} has {len(dumps)} files ({', '.join(dumps[:3])}…), but must have exactly one SQL dump: "
+                    "unzip it, and name the one with the site's database. If each file has one table, export the "
+                    "database as one file"
                 )
             with archive.open(dumps[0]) as file:
                 yield file
@@ -140,6 +141,6 @@ def _reject_garbled_text(text: str) -> None:
             except UnicodeError:
                 continue
             raise DumpError(
-                f"it has {match[0]!r} where {original!r} was meant: Windows PowerShell changed it. "
-                "Dump again with --result-file=site.sql instead of >"
+                f"the SQL dump has {match[0]!r} where {original!r} was meant: Windows PowerShell changed its "
+                "encoding. Dump again with --result-file=site.sql instead of >"
             )

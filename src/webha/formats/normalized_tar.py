@@ -201,7 +201,7 @@ def normalize_member_name(path: Path, name: str) -> str:
         return name
     parts = [part for part in name.split("/") if part not in ("", ".")]
     if ".." in parts:
-        raise ReleaseError(f"{path} does not unpack into one folder: {name} reaches out of it")
+        raise ReleaseError(f"{path} does not unpack into one folder: its entry {name} reaches out of it")
     return "/".join(parts)
 
 
@@ -317,8 +317,8 @@ def _group_hard_links(archive_contents: ArchiveContents) -> dict[int, list[str |
             target = normalize_member_name(archive_contents.path, member.target)
             if target not in index_by_name:
                 raise ReleaseError(
-                    f"{archive_contents.path} has {member.name} only as a hard link to {target}, which is not in it: "
-                    "pack with tar --hard-dereference"
+                    f"{archive_contents.path} has {member.name} only as a hard link to {target}, which is not in the "
+                    "archive: pack with tar --hard-dereference"
                 )
             file_index = index_by_name[target]
             hard_links.setdefault(file_index, []).append(path)

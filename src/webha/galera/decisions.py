@@ -90,7 +90,7 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
         )
     uuids = {state.uuid for state in primary_nodes.values()}
     if len(uuids) > 1:
-        return refuse(f"the primary nodes belong to different clusters: {', '.join(sorted(map(str, uuids)))}")
+        return refuse(f"the primary nodes belong to different Galera clusters: {', '.join(sorted(map(str, uuids)))}")
     if message := describe_split_brain(members):
         return refuse(message)
     if member.grastate is not None and member.grastate.has_history and uuids and member.grastate.uuid not in uuids:
@@ -165,14 +165,14 @@ def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list
             problems.append(f"{name}: {message}")
         elif not member.is_synced:
             problems.append(
-                f"{name}: not Synced in a primary component ({member.unit}, "
+                f"{name}: MariaDB is not Synced in a primary component ({member.unit}, "
                 f"{member.status.get('wsrep_local_state_comment', 'no answer')})"
             )
         elif sizes and not split_brain and member.cluster_size != len(members):
-            problems.append(f"{name}: sees {member.cluster_size} of {len(members)} nodes")
+            problems.append(f"{name}: Galera sees {member.cluster_size} of {len(members)} nodes")
     uuids = {member.uuid for member in members.values() if member is not None and member.uuid}
     if len(uuids) > 1 and not split_brain:
-        problems.append(f"more than one cluster: {', '.join(sorted(uuids))}")
+        problems.append(f"the database nodes form more than one cluster: {', '.join(sorted(uuids))}")
     return problems
 
 

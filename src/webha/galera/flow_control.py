@@ -48,7 +48,9 @@ def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
         cause = (
             f'it looks through the whole table for each row of "{statement} …", so the table needs a primary key'
             if statement
-            else "mariadb -e 'SHOW PROCESSLIST' there"
+            else "check mariadb -e 'SHOW PROCESSLIST' there"
         )
-        problems.append(f"{name}: {effect} ({status.get('wsrep_local_recv_queue', '0')} to catch up on): {cause}")
+        problems.append(
+            f"{name}: {effect} ({status.get('wsrep_local_recv_queue', '0')} transactions to catch up on): {cause}"
+        )
     return problems

@@ -107,8 +107,8 @@ def configuration_file(between: File, wished: File, nodes: Iterable[str], *, tls
         and any(state and state.tls_mode not in (None, mode) for state in members.values())
     ):
         raise shell.RefusedError(
-            f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, "
-            "and the others differ: run this again when it answers"
+            f"cannot tell whether MariaDB on {', '.join(unresponsive)} uses TLS between the members, and the others "
+            "differ in that: run this again when it answers"
         )
     if mode == "either" and (member := members[host.name]) is not None and member.tls_mode not in (None, mode):
         yield shell.build_script(
@@ -204,7 +204,10 @@ def account(account_name: str, grants: str) -> Commands:
     if message := describe_root_lockout("this node", member):
         raise shell.RefusedError(message)
     if member is None or not member.is_synced:
-        raise shell.RefusedError(f"account {account_name}: this node is not a Synced member; run tasks/galera.py first")
+        raise shell.RefusedError(
+            f"account {account_name}: this node is not a Synced member of Galera, so the account cannot be set up; "
+            "run tasks/galera.py first"
+        )
     current_grants = read_or_refuse(
         AccountGrants,
         f"account {account_name}: cannot read its grants from MariaDB: run 'journalctl -u mariadb' there",

@@ -205,8 +205,8 @@ def describe_unmanaged_storage(
         )
     elif "own-settings" in state.brick_site:
         problems.append(
-            f"{name}: the site on {brick} has a settings.php of its own: save the site "
-            "(tasks/export_site.py --data to=FOLDER), then move that file to another folder"
+            f"{name}: the site on {brick} has a settings.php of its own, which pyinfra-webha did not write: save the "
+            "site (tasks/export_site.py --data to=FOLDER), then move that file to another folder"
         )
     return problems
 

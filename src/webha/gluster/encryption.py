@@ -59,7 +59,10 @@ def describe_tls_mismatches(states: Mapping[str, GlusterNodeState | None], volum
         (state.get_volume(volume) for state in active_states.values() if state.get_volume(volume) is not None), None
     )
     if existing_volume is not None and is_tls_enabled(existing_volume) != tls:
-        problems.append(f"the volume {volume} is served {descriptions[is_tls_enabled(existing_volume)]}")
+        problems.append(
+            f"the volume {volume} is served {descriptions[is_tls_enabled(existing_volume)]}, which differs from the "
+            "setting gluster_tls"
+        )
     problems += [
         f"{name}: a change to or from TLS was interrupted" for name, state in active_states.items() if state.moving
     ]

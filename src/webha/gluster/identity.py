@@ -175,7 +175,7 @@ def decide_brick_reset(name: str, volume: str, brick: str, states: GlusterNodeSt
     if f"{name}:{brick}" not in existing_volume.bricks:
         return Verdict(Action.NOTHING, f"{name} mounts {volume} and has no brick of it")
     if local_state.brick == "foreign":
-        return refuse(f"{name}: {brick} has files of no volume: move them away first")
+        return refuse(f"{name}: {brick} has files that belong to no Gluster volume: move them away first")
     if local_state.replacing or local_state.brick != "used":
         return Verdict(Action.FILL, f"{brick} on {name} is empty")
     return Verdict(Action.NOTHING, f"{brick} on {name} is a brick of {volume}")

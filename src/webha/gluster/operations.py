@@ -356,7 +356,9 @@ def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Command
         Gluster, f"cannot tell what is mounted at {root}: check 'findmnt {root}' on this node", brick=brick, root=root
     )
     if state.mounted not in (None, "fuse.glusterfs"):
-        yield shell.build_refusal(f"{root} is a mount of type {state.mounted}: unmount it first")
+        yield shell.build_refusal(
+            f"{root} is a mount of type {state.mounted}, not the Gluster volume: unmount it first"
+        )
     elif state.mounted and state.reachable:
         host.noop(f"the volume is mounted at {root}")
     else:

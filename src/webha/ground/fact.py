@@ -121,12 +121,12 @@ def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
     command = probe.find_command(script, query)
     source = f"`{shorten(command, 160, placeholder=' …')}`" if command else f"{fact}'s question {query!r}"
     if isinstance(error, probe.ProbeError):
-        return f"cannot read {source} on {node}: {error}"
+        return f"cannot read {source} on {node}: {error}; run again with -vvv to see the node's output"
     # Python's own errors do not quote the line, but most of these answers have only one.
     lines = answers[query].lines if query in answers else []
     return (
         f"cannot read {source} on {node}: unexpected output {shorten(' / '.join(lines), 300, placeholder=' …')!r} "
-        f"({error})"
+        f"({error}); run again with -vvv to see all of it"
     )
 
 

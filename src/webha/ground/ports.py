@@ -72,13 +72,13 @@ def parse_allow_rule(text: str) -> AllowRule:
     port_match = _PORT_RULE_PATTERN.fullmatch(text)
     if port_match is None:
         raise ValueError(
-            f"{text!r} is none of the kind 'tcp 9100', 'udp 60000-61000 from 10.0.0.0/8', 'vrrp from 10.0.0.0/24' "
-            f"(also {', '.join(sorted(set(PORTLESS_PROTOCOLS) - {'vrrp'}))})"
+            f"{text!r} is not a firewall rule such as 'tcp 9100', 'udp 60000-61000 from 10.0.0.0/8', 'vrrp from "
+            f"10.0.0.0/24' (also {', '.join(sorted(set(PORTLESS_PROTOCOLS) - {'vrrp'}))})"
         )
     protocol, first, last, source = port_match.groups()
     port_range = int(first), int(last or first)
     if not 0 < port_range[0] <= port_range[1] <= _MAX_PORT:
-        raise ValueError(f"{text!r}: ports go from 1 to {_MAX_PORT}, the lower one first")
+        raise ValueError(f"{text!r}: invalid port or port range; ports go from 1 to {_MAX_PORT}, the lower one first")
     return AllowRule(protocol, *port_range, _normalize_network(source))
 
 

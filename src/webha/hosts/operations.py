@@ -42,7 +42,7 @@ def node_entries(nodes: Iterable[Node], present: bool = True, site_names: Sequen
     state = read_or_refuse(
         HostsFiles,
         f"{HOSTS_FILE} (or {CLOUD_INIT_TEMPLATE}) cannot be read or is not UTF-8, and rewriting it would lose text: "
-        f"iconv -f latin1 -t utf-8 {HOSTS_FILE}",
+        f"convert it with iconv -f latin1 -t utf-8 {HOSTS_FILE}",
     )
     node_list = list(nodes)
     # Check the edited text, so that lines that will be commented out do not count as conflicts.

@@ -172,24 +172,25 @@ def _find_node_problems(
     if machine.system != "debian" or machine.release not in releases:
         supported = " or ".join(map(str, releases))
         problems.append(
-            f"runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian {supported}"
+            f"the machine runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian "
+            f"{supported}"
         )
     if not machine.root:
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
         problems.append(
-            f"has {machine.ram_mb} MB of memory, {ram_mb} MB are needed, or MariaDB may run out of memory: "
-            "choose a larger machine, or lower minimum_ram_mb"
+            f"the machine has {machine.ram_mb} MB of memory, {ram_mb} MB are needed, or MariaDB may run out of "
+            "memory: choose a larger machine, or lower minimum_ram_mb"
         )
     if machine.disk_mb < data.minimum_disk_mb:
         problems.append(
-            f"has {machine.disk_mb} MB of free disk, {data.minimum_disk_mb} MB are needed: free some, "
-            "or lower minimum_disk_mb"
+            f"the machine has {machine.disk_mb} MB of free disk, {data.minimum_disk_mb} MB are needed: free some, or "
+            "lower minimum_disk_mb"
         )
     if machine.addresses and address not in machine.addresses:
         problems.append(
-            f"does not have its address {address} (it has {', '.join(machine.addresses)}): "
-            "set 'address' in inventory.py to the address that the other nodes reach"
+            f"the machine does not have its address {address} (it has {', '.join(machine.addresses)}): set 'address' "
+            "in inventory.py to the address that the other nodes reach"
         )
     required_ports = {(str(port.protocol), port.first): port for port in stack_ports if port.holders}
     for listener in machine.listeners:

@@ -46,7 +46,7 @@ def read_fingerprints(file: bytes) -> list[str]:
     """
     armour_match = _ARMOUR_PATTERN.fullmatch(file)
     if armour_match is None:
-        raise ValueError("the file must contain one ASCII-armoured OpenPGP public key block and nothing else")
+        raise ValueError("the key file must contain one ASCII-armoured OpenPGP public key block and nothing else")
     packets = _split_packets(_decode_armour(armour_match[1]))
     tags = {tag for tag, _ in packets}
     if (
@@ -54,7 +54,7 @@ def read_fingerprints(file: bytes) -> list[str]:
         or packets[0][0] != _KEY_TAG
         or tags - {_SIGNATURE_TAG, _KEY_TAG, _USER_ID_TAG, _SUBKEY_TAG, _USER_ATTRIBUTE_TAG}
     ):
-        raise ValueError("the file contains data other than OpenPGP public keys")
+        raise ValueError("the key file contains data other than OpenPGP public keys")
     return [_compute_fingerprint(body) for tag, body in packets if tag == _KEY_TAG]
 
 
@@ -64,7 +64,9 @@ def _decode_armour(armour_body: bytes) -> bytes:
         # A line that starts with = is a checksum. It gives no protection, so it is skipped.
         return b64decode(b"".join([*lines, b"" if last.startswith(b"=") else last]), validate=True)
     except binascii.Error as error:
-        raise ValueError(f"its armour is damaged ({error})") from error
+        raise ValueError(
+            f"the OpenPGP key file is damaged, its base64 text is invalid ({error}): download it again"
+        ) from error
 
 
 def _split_packets(block: bytes) -> list[tuple[int, bytes]]:
@@ -72,7 +74,7 @@ def _split_packets(block: bytes) -> list[tuple[int, bytes]]:
     while offset < len(block):
         first_octet = block[offset]
         if not first_octet & 0x80:
-            raise ValueError("the file contains data other than OpenPGP public keys")
+            raise ValueError("the key file contains data other than OpenPGP public keys")
         try:
             tag, length, offset = (
                 _parse_new_format_header(block, offset + 1, first_octet)
@@ -80,9 +82,9 @@ def _split_packets(block: bytes) -> list[tuple[int, bytes]]:
                 else _parse_old_format_header(block, offset + 1, first_octet)
             )
         except IndexError as error:
-            raise ValueError("the file ends in the middle of a key") from error
+            raise ValueError("the OpenPGP key file ends in the middle of a key: download it again") from error
         if offset + length > len(block):
-            raise ValueError("the file ends in the middle of a key")
+            raise ValueError("the OpenPGP key file ends in the middle of a key: download it again")
         packets.append((tag, block[offset : offset + length]))
         offset += length
     return packets
@@ -95,14 +97,14 @@ def _parse_new_format_header(block: bytes, offset: int, first_octet: int) -> tup
     if length < _PARTIAL:
         return tag, ((length - _TWO_OCTETS) << 8) + block[offset + 1] + _TWO_OCTETS, offset + 2
     if length < _FOUR_OCTETS:
-        raise ValueError("not an OpenPGP key: a packet has a partial length")
+        raise ValueError("the key file is not an OpenPGP key: a packet has a partial length")
     return tag, int.from_bytes(block[offset + 1 : offset + 5], "big"), offset + 5
 
 
 def _parse_old_format_header(block: bytes, offset: int, first_octet: int) -> tuple[int, int, int]:
     length_type = first_octet & 3
     if length_type == len(_OLD_FORMAT_LENGTH_BYTES):
-        raise ValueError("not an OpenPGP key: a packet has no length")
+        raise ValueError("the key file is not an OpenPGP key: a packet has no length")
     size = _OLD_FORMAT_LENGTH_BYTES[length_type]
     return first_octet >> 2 & 0xF, int.from_bytes(block[offset : offset + size], "big"), offset + size
 
@@ -115,5 +117,5 @@ def _compute_fingerprint(body: bytes) -> str:
     if version == _VERSION_6:
         return sha256(b"\x9b" + len(body).to_bytes(4, "big") + body).hexdigest().upper()
     raise ValueError(
-        f"the file contains a key of version {version} and {len(body)} bytes; only versions 4 and 6 are supported"
+        f"the key file contains a key of version {version} and {len(body)} bytes; only versions 4 and 6 are supported"
     )

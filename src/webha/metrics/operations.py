@@ -44,7 +44,7 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
     desired_digests = {exporter.unit: exporter.digest for exporter in exporters}
     states = read_or_refuse(
         Exporters,
-        "cannot read the state of the exporters from systemd: systemctl status 'prometheus-*'",
+        "cannot read the state of the exporters from systemd: check systemctl status 'prometheus-*'",
         units=tuple(desired_digests),
     )
     outdated_units = [
@@ -68,7 +68,7 @@ def disable_exporters() -> Commands:
         disable_exporters()
     """
     states = read_or_refuse(
-        Files, "cannot read whether exporters are set up: systemctl status 'prometheus-*'", paths=DROP_INS
+        Files, "cannot read whether exporters are set up: check systemctl status 'prometheus-*'", paths=DROP_INS
     )
     if not any(file.exists and file.ours for file in states.values()):
         host.noop("metrics is False: no exporters are set up")

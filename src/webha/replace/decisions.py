@@ -206,7 +206,10 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
         gluster_state = membership.gluster
         volume_state = gluster_state.get_volume(volume) if gluster_state is not None else None
         if volume_state is None or volume_state.status != "Started":
-            problems.append(f"{other}: the volume {volume} is {volume_state.status if volume_state else 'not known'}")
+            problems.append(
+                f"{other}: the volume {volume} is {volume_state.status if volume_state else 'not known'}, but must be "
+                "started"
+            )
         elif other in brick_nodes and not membership.serves:
             problems.append(f"{other}: its brick does not run: gluster volume start {volume} force")
     pending_heals = {other: membership.debts for other, membership in others.items() if other in brick_nodes}

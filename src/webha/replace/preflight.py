@@ -9,9 +9,9 @@ from webha.replace.decisions import AddressByNode, MembershipByNode, describe_no
 def validate_node_name(name: str | None, names: Sequence[str]) -> str:
     """Return the given node name, or raise ValueError if it is missing or not in the inventory."""
     if not name:
-        raise ValueError("say which node's machine is new with --data node=NAME")
+        raise ValueError("no node was given: say which node's machine is new with --data node=NAME")
     if name not in names:
-        raise ValueError(f"node is {name!r}, but must be one of {', '.join(names)}")
+        raise ValueError(f"the option node is {name!r}, but must be one of {', '.join(names)}")
     return name
 
 

@@ -58,7 +58,7 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
     """
     leftovers = read_or_refuse(
         LayerLeftovers,
-        "cannot read what is left of this layer: check dpkg --audit, then run this again",
+        "cannot read which of this layer's packages and files are left: check dpkg --audit, then run this again",
         packages=to_tuple(packages),
         paths=part.paths,
     )
@@ -88,7 +88,7 @@ def unmount_volume(unit: str, volume: str, brick: str, root: str) -> Commands:
     state = host.get_fact(Gluster, brick=brick, root=root)
     unit_leftovers = host.get_fact(LayerLeftovers, packages=(), paths=(f"/etc/systemd/system/{unit}",))
     if state is None or unit_leftovers is None:
-        yield shell.build_refusal(f"cannot tell what is mounted at {root}: findmnt {root}")
+        yield shell.build_refusal(f"cannot tell what is mounted at {root}: check findmnt {root}")
     elif state.glusterd == "inactive" and not state.mounted and not state.sealed and not unit_leftovers.paths:
         host.noop(f"nothing is mounted at {root}")
     else:
@@ -174,7 +174,9 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
     if not peer.installed or peer.pacemaker != "active":
         host.noop("pacemaker does not run here")
         return
-    live_cib = read_or_refuse(LiveCib, "Pacemaker does not answer, so its configuration cannot be read: crm_mon -1rf")
+    live_cib = read_or_refuse(
+        LiveCib, "Pacemaker does not answer, so its configuration cannot be read: see crm_mon -1rf"
+    )
     names = to_tuple(ids)
     configuration, removed = cib.remove_objects(live_cib, names)
     if not removed:
@@ -257,7 +259,7 @@ def remove_database_account(account_name: str, grants: str) -> Commands:
         return
     current_grants = read_or_refuse(
         AccountGrants,
-        f"account {account_name}: cannot read its grants from MariaDB: systemctl status mariadb",
+        f"account {account_name}: cannot read its grants from MariaDB: check systemctl status mariadb",
         account=account_name,
     )
     if current_grants != {grant.strip().upper() for grant in grants.split(",")}:

@@ -81,7 +81,9 @@ def _execute_and_verify(execute: Callable[..., None], state: State, **options: A
         raise PyinfraError(f"the run did not finish on {', '.join(sorted(host.name for host in state.failed_hosts))}")
     operations = [(host, operation) for host in state.active_hosts for operation in state.ops[host].values()]
     if operations and not any(_is_enabled(host, operation) for host, operation in operations):
-        raise PyinfraError("nothing was changed, because the conditions (_if) of the operations skipped all of them")
+        raise PyinfraError(
+            "nothing was changed, because the conditions (_if) of the pyinfra operations skipped all of them"
+        )
 
 
 def _is_enabled(host: Host, operation: StateOperationHostData) -> bool:

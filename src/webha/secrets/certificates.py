@@ -146,7 +146,10 @@ def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, clie
     ca_key, ca_certificate = _load_key_and_certificate(ca_pair)
     ca_time_left = ca_certificate.not_valid_after_utc - now
     if ca_time_left < timedelta(days=RENEW_BEFORE_DAYS):
-        raise ValueError(f"it ends on {ca_certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign anything")
+        raise ValueError(
+            f"the CA certificate expires on {ca_certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign new "
+            "certificates"
+        )
     key = ec.generate_private_key(_CURVE())
     signed = (
         _make_certificate_builder(
@@ -220,9 +223,9 @@ def _load_key_and_certificate(pair: str) -> tuple[ec.EllipticCurvePrivateKey, x5
     key = load_pem_private_key(pair.encode(), None)
     certificate = x509.load_pem_x509_certificate(pair.encode())
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise ValueError("its key has a different type")  # noqa: TRY004 (bad user input)
+        raise ValueError("the private key is not an elliptic curve key")  # noqa: TRY004 (bad user input)
     if key.public_key() != certificate.public_key():
-        raise ValueError("its key is not that of its certificate")
+        raise ValueError("the private key does not match the certificate")
     return key, certificate
 
 

@@ -50,7 +50,9 @@ def read_supplied_secret(name: str, purpose: str) -> str:
     if secret is None and path.is_file() and path.read_bytes().strip():
         secret = read_or_create_secret_file(name, str, SECRETS_DIR).removeprefix("\ufeff")
     if not secret or "\n" in secret:
-        raise ValueError(f"{purpose}: write it into {path}, one line (or WEBHA_{name.upper()})")
+        raise ValueError(
+            f"{purpose}: write it into {path}, one line (or set the environment variable WEBHA_{name.upper()})"
+        )
     return secret
 
 
@@ -73,8 +75,8 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
         text = path.read_text().strip()
     except UnicodeDecodeError as error:
         raise ValueError(
-            f"{path} is not written in UTF-8, but as PowerShell or an old editor saves text (such as UTF-16): "
-            "save it as UTF-8"
+            f"{path} is not written in UTF-8 (PowerShell and old editors use other encodings, such as UTF-16): save "
+            "it as UTF-8"
         ) from error
     if not text:
         raise ValueError(

@@ -34,16 +34,18 @@ def find_certificate_problems(chain: str, key: str, name: str, now: float) -> li
         parsed = parse_pem_certificates(chain)
         certificates = x509.load_pem_x509_certificates(chain.encode())
     except ValueError as error:
-        return [f"it has no readable PEM certificate ({error})"]
+        return [f"the file has no readable PEM certificate ({error})"]
     problems = _find_key_problems(key, parsed)
     for certificate in dict.fromkeys(parsed):
         if certificate.begins > now:
-            problems.append(f"{certificate.subject!r} is not valid before {_format_date(certificate.begins)}")
+            problems.append(
+                f"the certificate {certificate.subject!r} is not valid before {_format_date(certificate.begins)}"
+            )
         if certificate.ends <= now:
-            problems.append(f"{certificate.subject!r} expired on {_format_date(certificate.ends)}")
+            problems.append(f"the certificate {certificate.subject!r} expired on {_format_date(certificate.ends)}")
     if not parsed[0].is_valid_for_host(name):
         listed = ", ".join(sorted(parsed[0].names)) or "no host name at all"
-        problems.append(f"it is for {listed}, and server_name is {name}")
+        problems.append(f"the certificate is for {listed}, but server_name is {name}")
     return problems + _find_chain_order_problems(certificates)
 
 
@@ -64,19 +66,19 @@ def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
     if public_key != chain[0].key:
         order_hint = next(
             (
-                f", but of {certificate.subject!r}: the site's comes first"
+                f", but matches {certificate.subject!r}: put the site's certificate first"
                 for certificate in chain
                 if certificate.key == public_key
             ),
             "",
         )
-        problems.append(f"the key is not that of its first certificate{order_hint}")
+        problems.append(f"the private key does not match the first certificate in the chain{order_hint}")
     if isinstance(private_key, rsa.RSAPrivateKey) and private_key.key_size < MIN_RSA_BITS:
-        problems.append(f"the key has {private_key.key_size} bits: OpenSSL needs {MIN_RSA_BITS} or more")
+        problems.append(f"the private key has {private_key.key_size} bits: OpenSSL needs {MIN_RSA_BITS} or more")
     elif not isinstance(private_key, (rsa.RSAPrivateKey, ec.EllipticCurvePrivateKey)):
-        problems.append("the key is neither RSA nor ECDSA")
+        problems.append("the private key is neither RSA nor ECDSA")
     if len(_PRIVATE_KEY_HEADER.findall(key)) > 1:
-        problems.append("the key's file has more than one private key")
+        problems.append("the key file has more than one private key")
     return problems
 
 
@@ -158,7 +160,9 @@ def find_site_certificate_problems(chains_by_node: Mapping[str, Sequence[Certifi
         elif not chain:
             problems.append(f"{name}: the site's key and certificate are not there: run tasks/apache.py")
         elif chain != most_common:
-            problems.append(f"{name}: the site's certificates are not the other nodes': run tasks/apache.py")
+            problems.append(
+                f"{name}: the site's certificates differ from those on the other nodes: run tasks/apache.py"
+            )
     expiry_warnings = {describe_expiry(chain, now) for chain in chains_by_node.values() if chain} - {""}
     return problems + [
         f"{warning}: run tasks/apache.py, with a new one where https is 'files'" for warning in sorted(expiry_warnings)
@@ -190,9 +194,9 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
     ]
     if foreign_nodes:
         problems.append(
-            f"{', '.join(foreign_nodes)}: the nodes trust another authority than the one in secrets/ca.pem here: "
-            "restore the secrets/ folder that this cluster was deployed with. If it is lost: "
-            "deploy.py --data galera_tls=False --data gluster_tls=False, and then deploy.py"
+            f"{', '.join(foreign_nodes)}: the nodes trust another CA than the one in secrets/ca.pem here: restore the "
+            "secrets/ folder that this cluster was deployed with. If it is lost: deploy.py --data galera_tls=False "
+            "--data gluster_tls=False, and then deploy.py"
         )
     return problems
 
@@ -211,7 +215,10 @@ def find_node_certificate_problems(
         elif not chain:
             problems.append(f"{name}: its node certificate is missing: run {task}")
         elif warning := describe_expiry(chain, now):
-            problems.append(f"{name}: {warning}: run {task}, or tasks/rotate.py --data part=ca if it is the CA's")
+            problems.append(
+                f"{name}: {warning}: run {task}, or tasks/rotate.py --data part=ca if it is the CA certificate that "
+                "expires"
+            )
     return problems
 
 

@@ -73,7 +73,8 @@ def read_key_file(path: str) -> str:
         return "".join(key_blocks)
     if blocks:
         raise ValueError(
-            f"{path} has no private key, but a {blocks[0][0].lower()}: set https_key to the private key's file"
+            f"{path} has no private key, only a PEM block of type '{blocks[0][0].lower()}': set https_key to the "
+            "private key's file"
         )
     if private_key := _parse_or_none(lambda data: load_der_private_key(data, None), raw):
         return encode_private_key(private_key)
@@ -122,7 +123,8 @@ def _read_file_bytes(path: str) -> bytes:
         ) from error
     if raw.startswith((b"PK\x03\x04", b"\x1f\x8b")):
         raise ValueError(
-            f"{path} is an archive: unpack it, and name the file in it (cat cert.pem chain.pem > fullchain.pem)"
+            f"{path} is an archive, not a PEM file: unpack it, and name the file in it (cat cert.pem chain.pem > "
+            "fullchain.pem)"
         )
     return raw
 

@@ -44,7 +44,9 @@ def validate_rotation_part(part: str | None, https: str = "acme") -> str:
     exist with this value of the setting ``https``.
     """
     if part not in ROTATABLE_PARTS:
-        raise ValueError(f"say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}")
+        raise ValueError(
+            f"no valid part was given: say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}"
+        )
     if part == "acme" and https != "acme":
         raise ValueError(
             f'https is "{https}", so the nodes order no certificate: use --data part=certificates for a self-signed '
@@ -87,7 +89,10 @@ def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: 
         "gluster": settings.gluster_tls,
     }
     if not any(used.values()):
-        raise ValueError("galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use")
+        raise ValueError(
+            "galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use that could "
+            "be rotated"
+        )
     return tuple(name for name, is_used in used.items() if is_used and (certificates_change or name != "apache"))
 
 

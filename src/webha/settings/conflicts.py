@@ -79,5 +79,7 @@ def _find_writable_folder_conflicts(settings: Settings) -> list[str]:
                 f"and let the site write below {writable}"
             )
         elif inner := next((path for path in app.links if f"{path}/".startswith(f"{folder}/")), None):
-            problems.append(f"writable_folders has {folder}, which covers {inner}: name a folder of its own")
+            problems.append(
+                f"writable_folders has {folder}, which covers {inner}: name a folder that does not contain it"
+            )
     return problems

@@ -101,7 +101,10 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
     if site.settings == "foreign":
         return Verdict(Action.NOTHING, "settings.php is not from pyinfra-webha: the site is left to its owner")
     if site.code != "complete":
-        return refuse("no complete release on the volume, so there is nothing to install from")
+        return refuse(
+            "no complete release of the site's code is on the volume, so there is nothing to install from: run "
+            "tasks/site.py"
+        )
     if not site.database:
         return refuse("the site's database does not exist")
     if site.installing:

@@ -364,7 +364,9 @@ def _apply_release_change(
         result = json.loads(output_lines[-1]) if output_lines else {}
         all_nodes.call_program_on_all([*others, active_node], protocol.ServeCurrentRelease())
         if result.get("why"):
-            raise PyinfraError(f"the site is unchanged and runs the release {result['running']}: {result['why']}")
+            raise PyinfraError(
+                f"the update failed, so the site is unchanged and runs the release {result['running']}: {result['why']}"
+            )
         if result:
             add_final_note(f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}")
 

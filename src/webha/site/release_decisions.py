@@ -115,7 +115,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
         return Verdict(Action.NOTHING, f"the release {volume.running} runs, after going back to it")
     if target is None or (target not in volume.placed and target != volume.running):
         available = f"are {', '.join(volume.placed)}" if volume.placed else "is none"
-        return refuse(f"there is no release {target or 'before this one'} on the volume: there {available}")
+        return refuse(f"there is no release {target or 'before this one'} of the site on the volume: there {available}")
     if target == volume.running:
         return verdict if verdict.action == Action.FOLLOW else Verdict(Action.NOTHING, f"the release {target} runs")
     if site is not None and site.app is not None and not APPS[site.app].program:
@@ -123,7 +123,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     if target == volume.before and not volume.schema:
         return Verdict(Action.CHANGE, "the database was not changed by the update")
     if target not in volume.dumped:
-        return refuse(f"the database of the release {target} was not saved")
+        return refuse(f"the database of the release {target} was not saved, so the site cannot be rolled back to it")
     if not confirmed:
         return refuse(
             f"the database has changed since {target}: going back restores it as it was when {target} was replaced, "

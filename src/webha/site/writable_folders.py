@@ -109,7 +109,8 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
         return
     if "flat" in links_by_node.values():
         raise shell.RefusedError(
-            "writable_folders needs a release, but the site was unpacked by hand: set site_source, run tasks/site.py"
+            "writable_folders needs a site that pyinfra-webha deployed, but the site was unpacked by hand: set "
+            "site_source, run tasks/site.py"
         )
     all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS), WritableLinks()
 

@@ -422,5 +422,5 @@ def _parse_unit_states(text: str) -> dict[str, UnitStatus]:
         if block.keys() >= {"Id", "ActiveState", "UnitFileState"}
     }
     if len(units) != len(OWN_UNITS) + len(BOOT_UNITS) + 1:
-        raise ValueError("systemd's answer is incomplete")
+        raise ValueError("'systemctl show' did not report the state of every unit that was queried")
     return units

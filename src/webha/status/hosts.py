@@ -14,10 +14,12 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     problems = []
     for name, status in statuses.items():
         if None in (status.machine, status.system.disks, status.system.read_only, status.system.failed):
-            problems.append(f"{name}: unknown, the machine did not report its state in time")
+            problems.append(f"{name}: state unknown, the machine did not report its state in time")
         for path, used in (status.system.disks or {}).items():
             if used >= DISK_FULL_PERCENT:
-                problems.append(f"{name}: {path} is {used} % full: free some, before the database and the volume stop")
+                problems.append(
+                    f"{name}: {path} is {used} % full: free some space, before the database and the volume stop"
+                )
         problems += [f"{name}: {path} is read-only: look at dmesg" for path in status.system.read_only or ()]
         problems += [f"{name}: {unit} has failed: journalctl -u {unit}" for unit in status.system.failed or ()]
     releases = {name: status.machine.release for name, status in statuses.items() if status.machine is not None}

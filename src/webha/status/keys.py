@@ -64,7 +64,7 @@ def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[str]:
     problems = []
     for problem in dict.fromkeys(report.problem for report in reports.values() if report and report.problem):
         names = [name for name, report in reports.items() if report and report.problem == problem]
-        problems.append(f"{', '.join(names)}: {problem}: journalctl -u webha-acme")
+        problems.append(f"{', '.join(names)}: {problem}: see journalctl -u webha-acme")
     stored = [status.apache.certificate[0] for status in statuses.values() if status.apache.certificate]
     newest = max(stored, key=lambda certificate: certificate.begins, default=None)
     if newest is None:

@@ -48,7 +48,7 @@ def parse_heal_count(text: str) -> int:
     """
     counts = list(parse_heal_counts(text).values())
     if not counts or None in counts:
-        raise ValueError("a brick did not answer")
+        raise ValueError("a Gluster brick did not report how many files need healing")
     return max(filter(None, counts), default=0)
 
 

@@ -44,8 +44,8 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     """
     if others := [deploy_file for deploy_file in get_deploy_files() if deploy_file != STATUS_TASK_FILE]:
         raise PyinfraError(
-            f"nothing was changed: the status ended the run before {', '.join(others)}. "
-            f"Run tasks/{STATUS_TASK_FILE} by itself, afterwards"
+            f"nothing was changed: the status task ends the run, so it cannot come before {', '.join(others)}. Run "
+            f"tasks/{STATUS_TASK_FILE} by itself, afterwards"
         )
     print(report.format_text(time.time()))
     if file is not None:
@@ -54,5 +54,5 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
         if getattr(state, "failed_hosts", None) and not outcome.has_reached_a_node(state):
             raise UnhealthyError(outcome.describe_failed_logins(state))  # the cluster itself may be healthy
         unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
-        raise UnhealthyError(f"not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
+        raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
     sys.exit(0)

@@ -67,7 +67,9 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
         except PyinfraError as error:
             with suppress(PyinfraError):
                 jobs.run_action_on_all(all_nodes, names, protocol.ReadmitNode())
-            raise PyinfraError(f"{error}. {node} was let in again; run tasks/status.py") from error
+            raise PyinfraError(
+                f"{error}. The eviction was undone and {node} was let in again; run tasks/status.py"
+            ) from error
 
     yield from run_or_refuse(shut_out)
 

@@ -74,7 +74,7 @@ def parse_job_result(name: str, lines: Sequence[str]) -> str:
         raise PyinfraError(f"{name}: {last.removeprefix(FAILED_PREFIX)}")
     if last.partition(" ")[0] != DONE_PREFIX:
         last_output = " ".join(lines[-3:]) or "another process stopped it"
-        raise PyinfraError(f"{name}: the work did not come to its end: {last_output} (journalctl -u {JOB_UNIT})")
+        raise PyinfraError(f"{name}: the maintenance job did not finish: {last_output} (journalctl -u {JOB_UNIT})")
     return last.removeprefix(DONE_PREFIX).strip()
 
 

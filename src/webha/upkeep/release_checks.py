@@ -40,7 +40,9 @@ def parse_target_release(release_option: object, reboot: object = None) -> str:
         supported = ", ".join(f"{name} (Debian {VERSION_BY_CODENAME[name]})" for name in PREVIOUS_RELEASE)
         raise ValueError(f"release={requested}: only an upgrade to {supported} is supported")
     if reboot is False:
-        raise ValueError("reboot=False cannot be combined with release: each node must reboot into the new Debian")
+        raise ValueError(
+            "reboot=False cannot be combined with release (a Debian upgrade): each node must reboot into the new Debian"
+        )
     return codename
 
 
@@ -89,7 +91,10 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
     problems = []
     # On resume, packages may be downloaded already; apt checks the space
     if state.free < MIN_FREE_DISK_MB and not begun:
-        problems.append(f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed: free some")
+        problems.append(
+            f"{name} has {state.free} MB of free disk, {MIN_FREE_DISK_MB} MB are needed for the Debian upgrade: free "
+            "some"
+        )
     if state.boot < MIN_FREE_BOOT_MB and not begun:
         problems.append(
             f"{name} has {state.boot} MB free on /boot, {MIN_FREE_BOOT_MB} MB are needed for the next kernel: "
@@ -98,11 +103,13 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
     if state.boot_loader:
         problems.append(f"{name} {state.boot_loader}")
     if state.held:
-        problems.append(f"{name} holds packages back: apt-mark unhold {' '.join(state.held)}")
+        problems.append(
+            f"{name} holds packages back, which blocks the Debian upgrade: apt-mark unhold {' '.join(state.held)}"
+        )
     if state.newer:
         problems.append(
-            f"{name} lacks {len(state.newer)} newer packages of its own release: "
-            "run tasks/upgrade.py without release first"
+            f"{name} has {len(state.newer)} pending package updates for its current Debian release: run "
+            "tasks/upgrade.py without release first"
         )
     if state.kept is None and not begun:
         problems.append(f"{name}: MariaDB does not answer: tasks/status.py says more")

@@ -29,7 +29,9 @@ def support_files(vip: str, files: Iterable[File], networkd: str, interface: str
     """
     link = host.get_fact(VipLink, vip=vip, interface=interface)
     if link is None:
-        raise shell.RefusedError(f"cannot tell whether systemd-networkd manages the link of {vip}: networkctl status")
+        raise shell.RefusedError(
+            f"cannot tell whether systemd-networkd manages the link of {vip}: check networkctl status"
+        )
     drop_ins = [File(get_network_drop_in_path(link.file), networkd)] if link.file else []
     yield from managed_files._inner(files=[*files, *drop_ins])
 
@@ -42,7 +44,9 @@ def assert_public_link() -> Commands:
 
         assert_public_link()
     """
-    if problem := read_or_refuse(PublicLinkProblem, "cannot check the public link: ip link show"):
+    if problem := read_or_refuse(
+        PublicLinkProblem, "cannot check the public link (the virtual IP's network interface): see ip link show"
+    ):
         yield shell.build_refusal(f"{problem}: check the cable, vip_interface and vip_gateway")
     else:
         host.noop("the public link works")
@@ -62,7 +66,7 @@ def remove_address(vip: str) -> Commands:
 
         remove_address(vip="10.0.0.250")
     """
-    devices = read_or_refuse(VipDevices, f"cannot tell whether this node has {vip}: ip address", vip=vip)
+    devices = read_or_refuse(VipDevices, f"cannot tell whether this node has {vip}: check 'ip address'", vip=vip)
     if not devices:
         host.noop(f"no device has {vip}")
     for entry in devices:

@@ -210,9 +210,9 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             path.unlink(missing_ok=True)
     if not repository.is_initialized():
         raise BackupError(
-            f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no repository: is the disk or share "
-            "mounted? To start a new repository, set another backup_target. If no backup was ever made, "
-            "run tasks/backup.py"
+            f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no backup repository: is the disk or share "
+            "mounted? To start a new repository, set another backup_target. If no backup was ever made, run "
+            "tasks/backup.py"
         )
     repository.remove_stale_locks()
     snapshot_times: list[float] = []

@@ -84,7 +84,10 @@ def _query_heal_problem(volume: str, local_brick: str) -> str:
     result = run_heal_command(volume, "info", "summary")
     summary = parse_heal_summary(result.stdout) if result.returncode == 0 else {}
     if not summary or DISCONNECTED_BRICK in summary.values():
-        return f"cannot tell whether files need healing ({(result.stderr or result.stdout).strip()[-200:]})"
+        return (
+            f"cannot tell whether files need healing ({(result.stderr or result.stdout).strip()[-200:]}; check "
+            f"gluster volume heal {volume} info)"
+        )
     return describe_heal_problem(summary)
 
 

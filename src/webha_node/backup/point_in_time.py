@@ -28,7 +28,9 @@ def parse_timestamp(text: str) -> float:
             return time.mktime(time.strptime(text, time_format))
         except (ValueError, OverflowError):
             continue
-    raise BackupRefusedError(f"until is {text!r}, but must be a time by the nodes' clocks, such as 2026-11-25 12:00:00")
+    raise BackupRefusedError(
+        f"the option until is {text!r}, but must be a time by the nodes' clocks, such as 2026-11-25 12:00:00"
+    )
 
 
 def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float, folder: Path) -> list[Path]:

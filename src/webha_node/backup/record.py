@@ -56,7 +56,7 @@ def read_record(folder: Path) -> BackupRecord:
     try:
         return BackupRecord(**{name: values[name] for name in BackupRecord.__dataclass_fields__ if name in values})
     except TypeError as error:  # a later version may write other fields
-        raise ValueError(f"{RECORD_FILE_NAME} lacks a required field: {error}") from error
+        raise ValueError(f"the restore point's {RECORD_FILE_NAME} lacks a required field: {error}") from error
 
 
 def count_dump_rows(dump: Path) -> dict[str, int]:

@@ -183,7 +183,7 @@ def save_snapshot(
         message = json.loads(line)
         if message.get("message_type") == "summary":
             return dict(message)
-    raise BackupError("restic did not report a snapshot")
+    raise BackupError("restic did not report a snapshot ID after the backup: see journalctl -u webha-backup")
 
 
 def shorten_snapshot_id(full_id: str) -> str:

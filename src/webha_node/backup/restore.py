@@ -47,11 +47,11 @@ def select_restore_point(points: list[RestorePoint], point_id: str, before: floa
     Restore points newer than ``before`` are ignored. Raises BackupError unless exactly one matches.
     """
     if not points:
-        raise BackupRefusedError("the repository has no restore point of this cluster")
+        raise BackupRefusedError("the backup repository has no restore point of this cluster")
     points = [point for point in points if point.timestamp <= before]
     if not points:
         raise BackupRefusedError(
-            f"the repository has no restore point from before {repository.format_local_time(before)}"
+            f"the backup repository has no restore point from before {repository.format_local_time(before)}"
         )
     if point_id == "latest":  # skip backups of a damaged or incomplete site, and those dated in the future
         until_now = [point for point in points if point.timestamp < time.time() + MAX_CLOCK_SKEW_SECONDS]
@@ -73,11 +73,13 @@ def restore_from_repository(values: Values, request: Restore) -> None:
     the restore point, except for the files that belong only to this cluster.
     """
     if request.part not in RESTORABLE_PARTS:
-        raise BackupRefusedError(f"part is {request.part!r}, but must be one of {', '.join(RESTORABLE_PARTS)}")
+        raise BackupRefusedError(
+            f"the option part is {request.part!r}, but must be one of {', '.join(RESTORABLE_PARTS)}"
+        )
     until_timestamp = point_in_time.parse_timestamp(request.until) if request.until else math.inf
     if request.until and (request.path or request.part in ("files", "settings")):
         raise BackupRefusedError(
-            "until works for the database only: files can only be restored as they are in a restore point"
+            "the option until works for the database only: files can only be restored as they are in a restore point"
         )
     with hold_backup_lock(values):
         repository.remove_stale_locks()
@@ -171,7 +173,8 @@ def _normalize_docroot_path(path: str) -> str:
     normalized = os.path.normpath(path.lstrip("/"))
     if normalized in (".", "") or normalized.startswith(".."):
         raise BackupRefusedError(
-            f"path is {path!r}: name a file or folder below the docroot, such as sites/default/files/x.jpg"
+            f"the option path is {path!r}, which cannot be restored: name a file or folder below the docroot, such as "
+            "sites/default/files/x.jpg"
         )
     return normalized
 

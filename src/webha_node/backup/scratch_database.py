@@ -26,7 +26,9 @@ class ScratchDatabase:
         """Run an SQL statement and return its output. Raises BackupError if it fails."""
         result = run(*self._client, "-e", statement, seconds=timeout)
         if result.returncode != 0:
-            raise BackupError(f"error from the scratch database: {result.stderr.strip()[-300:]}")
+            raise BackupError(
+                f"error from the scratch database (a temporary MariaDB server): {result.stderr.strip()[-300:]}"
+            )
         return result.stdout
 
     def load_dump(self, dump: Path) -> None:
@@ -93,7 +95,8 @@ def run_scratch_server(
     )
     if install_result.returncode != 0:
         raise BackupError(
-            f"cannot make a scratch database: {(install_result.stderr + install_result.stdout).strip()[-300:]}"
+            "cannot make a scratch database (a temporary MariaDB server): "
+            f"{(install_result.stderr + install_result.stdout).strip()[-300:]}"
         )
     command = (
         *("nice", "-n", "15", "mariadbd", "--no-defaults", "--user=root", "--skip-networking", "--event-scheduler=OFF"),
@@ -112,7 +115,7 @@ def run_scratch_server(
             while run("mariadb", "--no-defaults", f"--socket={socket}", "-e", create_statement).returncode != 0:
                 if server.poll() is not None or time.monotonic() > deadline:
                     log_tail = log.read_text(errors="replace")[-300:] if log.exists() else "nothing"
-                    raise BackupError(f"the scratch database does not start: {log_tail}")
+                    raise BackupError(f"the scratch database (a temporary MariaDB server) does not start: {log_tail}")
                 time.sleep(0.2)
             yield ScratchDatabase(socket, database)
         finally:

@@ -152,7 +152,7 @@ class StagingArea:
     def finish_staging(self, cluster: str, timestamp: float, inconsistency: str) -> record.BackupRecord:
         """Wait for the dump, collect the node's configuration, and write and return the metadata."""
         if self._dumping is None:
-            raise BackupError("no dump was started")
+            raise BackupError("the backup cannot finish, because no database dump was started")
         _, stderr = self._dumping.communicate()
         if self._dumping.returncode != 0:
             raise BackupError(

@@ -241,16 +241,20 @@ def _check_current_release(link: str) -> None:
         webroot_target.startswith(f"{local_dir}/{webroot.LINK_DIRS_NAME}/")
         and webroot_target != f"{local_dir}/{webroot.LINK_DIRS_NAME}/{release}"
     ):
-        raise CheckFailedError(f"Apache still serves the release {webroot_target.rpartition('/')[2]}")
+        raise CheckFailedError(
+            f"Apache still serves the release {webroot_target.rpartition('/')[2]}, not the site's current one"
+        )
     if not release:
         return
     for path in (target, *map(str, PurePosixPath(target).parents)):
         try:
             mode = os.stat(path).st_mode  # noqa: PTH116
         except FileNotFoundError:
-            raise CheckFailedError("the current release is not on this node's disk") from None
+            raise CheckFailedError("the site's current release is not on this node's disk") from None
         if not mode & stat.S_IXOTH:
-            raise CheckFailedError(f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o}")
+            raise CheckFailedError(
+                f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o} (chmod o+x fixes it)"
+            )
 
 
 class TimeoutPolicy:

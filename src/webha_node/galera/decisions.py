@@ -178,8 +178,9 @@ def describe_unsettled_nodes(view: ClusterView) -> str:
         return f"no recent news of the database on {', '.join(silent)}"
     if view.list_nodes_in_state("unknown"):
         return (
-            f"cannot read the state or position of the database on {', '.join(view.list_nodes_in_state('unknown'))}, "
-            "so nothing is bootstrapped"
+            "cannot read the state or position of the database on "
+            f"{', '.join(view.list_nodes_in_state('unknown'))}, so nothing is bootstrapped: check journalctl -u "
+            "mariadb there"
         )
     if view.list_nodes_in_state("primary", "starting", "bootstrapping"):
         return f"the database starts on {', '.join(view.list_nodes_in_state('primary', 'starting', 'bootstrapping'))}"

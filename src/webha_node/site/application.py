@@ -125,7 +125,7 @@ class Application:
             if page.is_served or (closed and page.status == http.client.SERVICE_UNAVAILABLE):
                 return
             if time.monotonic() > deadline:
-                raise ChangeError(f"this node's page answers {page.status or 'nothing'}: {page.text}")
+                raise ChangeError(f"the site's front page on this node answers {page.status or 'nothing'}: {page.text}")
             time.sleep(0.5)
 
     def _run_update_script(self, release: str, action: str) -> dict[str, Any]:
@@ -144,6 +144,6 @@ class Application:
                 line for line in (process.stderr + process.stdout).splitlines() if line.strip() and line[0] != "#"
             )
             raise ChangeError(
-                f"the code of the release {release} fails ({action}): {output[:600] or process.returncode}"
+                f"the site's code of the release {release} fails ({action}): {output[:600] or process.returncode}"
             )
         return result

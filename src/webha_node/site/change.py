@@ -48,7 +48,7 @@ def change_release(
         convert_flat_layout(root, entry)
     old = layout.get_current_release(root)
     if old is None:
-        raise ChangeError("there is no code on the volume")
+        raise ChangeError("there is no code on the volume to run the site from: run tasks/site.py")
     changes_schema = bool(check.updates)
     entry = Journal(old, new, "begun", changes_schema, closed=changes_schema and not check.closed, why=why)
     journal.write_entry(root, entry)
@@ -133,7 +133,7 @@ def roll_back_with_database(application: Application, old: str) -> Journal:
     root = application.root
     new = layout.get_current_release(root)
     if new is None or not get_dump_path(root, old).exists():
-        raise ChangeRefusedError(f"the database of the release {old} was not saved, so it cannot be restored")
+        raise ChangeRefusedError(f"the database of the site's release {old} was not saved, so it cannot be restored")
     try:
         closed = not application.check_database(new).closed
     except ChangeError:  # broken code may be the reason for the rollback

@@ -65,5 +65,6 @@ def run_updatedb(drush_path: Path, root: Path, host: str, seconds: float) -> Non
     )
     if process.returncode != 0:
         raise ChangeError(
-            f"drush updatedb ended with {process.returncode}: {' '.join(process.stdout.split())[-MAX_ERROR_CHARS:]}"
+            f"drush updatedb ended with exit code {process.returncode}: "
+            f"{' '.join(process.stdout.split())[-MAX_ERROR_CHARS:]}"
         )

@@ -33,7 +33,9 @@ def activate_first_release(root: Path, release: str) -> None:
     for name in sorted(served_names):
         path = root / name
         if os.path.lexists(path) and not _is_release_symlink(path):
-            raise LayoutError(f"{path} already exists and is not from this release: move it away, then run this again")
+            raise LayoutError(
+                f"{path} already exists and is not from this release of the site: move it away, then run this again"
+            )
     if not shared_dir.exists():
         partial_dir = root / ".webha-sites"
         shutil.rmtree(partial_dir, ignore_errors=True)

@@ -64,7 +64,7 @@ def detect_app_and_served_dir(release_dir: Path) -> tuple[App, Path]:
 def get_release_dir(root: Path, release: str) -> Path:
     """Return the directory of a release; raise LayoutError if the release name is invalid."""
     if "/" in release or release.startswith("."):
-        raise LayoutError(f"{release!r} is not a valid name of a release")
+        raise LayoutError(f"{release!r} is not a valid name of a release of the site")
     return LOCAL_RELEASES_DIR / release if release.endswith(LOCAL_SUFFIX) else root / RELEASES_DIR / release
 
 
@@ -101,7 +101,9 @@ def read_release_metadata(root: Path, release: str) -> dict[str, Any]:
     """Return a release's metadata from its JSON file on the volume."""
     metadata = json.loads((root / RELEASES_DIR / f"{release}.json").read_text())
     if not isinstance(metadata, dict):
-        raise LayoutError(f"{root / RELEASES_DIR / release}.json does not describe a release")
+        raise LayoutError(
+            f"{root / RELEASES_DIR / release}.json does not describe a release of the site: expected a JSON object"
+        )
     return metadata
 
 

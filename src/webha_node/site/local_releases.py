@@ -91,8 +91,8 @@ def ensure_local_copy(root: Path, release: str) -> None:
 def _install_from_archive(archive: Path, release: str) -> None:
     if not archive.exists():
         raise LayoutError(
-            f"{archive} is missing, and the release {release} is not on this node's disk: "
-            "run tasks/site.py with its archive"
+            f"{archive} is missing, and the site's release {release} is not on this node's disk: run tasks/site.py "
+            "with its archive"
         )
     partial_dir, release_dir = layout.LOCAL_RELEASES_DIR / f".{release}.part", layout.LOCAL_RELEASES_DIR / release
     shutil.rmtree(partial_dir, ignore_errors=True)
@@ -122,7 +122,7 @@ def _extract_and_hash(file: Path, folder: Path) -> str:
                 cast("IO[bytes]", tar.stdin).write(chunk)
         if tar.returncode != 0:
             errors.seek(0)
-            raise LayoutError(f"tar of a release failed: {errors.read().strip()}")
+            raise LayoutError(f"tar could not unpack a release of the site: {errors.read().strip()}")
     return digest.hexdigest()
 
 
@@ -133,4 +133,4 @@ def _mark_complete(release: str, digest: str) -> None:
 def _run_checked(*command: str) -> None:
     process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
     if process.returncode != 0:
-        raise LayoutError(f"{command[0]} of a release failed: {process.stderr.strip()}")
+        raise LayoutError(f"{command[0]} failed on a release of the site: {process.stderr.strip()}")

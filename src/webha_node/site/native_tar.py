@@ -38,7 +38,8 @@ def unpack_archive(archive: Path, into: Path) -> list[tuple[Path, str]]:
         # "tar: NAME: Cannot open: WHY"; later errors follow from it
         first_error = process.stderr.strip().partition("\n")[0]
         raise LayoutError(
-            f"the release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} ({first_error})"
+            f"the site's release could not be unpacked in {into.parent}: {first_error.rpartition(': ')[2]} "
+            f"({first_error})"
         )
     return normalize_modes(into.iterdir())
 
@@ -55,7 +56,7 @@ def normalize_modes(paths: Iterable[Path]) -> list[tuple[Path, str]]:
             symlinks.append((path, str(path.readlink())))
             continue
         if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
-            raise LayoutError(f"{path.name} of the archive is neither a file, a folder nor a link")
+            raise LayoutError(f"the entry {path.name} of the archive is neither a file, a folder nor a link")
         desired_mode = 0o755 if stat.S_ISDIR(mode) or mode & stat.S_IXUSR else 0o644
         if stat.S_IMODE(mode) != desired_mode:
             path.chmod(desired_mode)

@@ -43,7 +43,9 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
         raise
     except OSError as error:
         shutil.rmtree(partial_dir, ignore_errors=True)
-        raise LayoutError(f"the release could not be unpacked in {release_dir.parent}: {error.strerror}") from error
+        raise LayoutError(
+            f"the site's release could not be unpacked in {release_dir.parent}: {error.strerror}"
+        ) from error
     if (named_app := APPS.get(metadata.get("app", ""))) is not None and named_app.marker:
         (partial_dir / named_app.marker).touch()
     _move_bundled_shared_files_aside(partial_dir)
@@ -187,9 +189,9 @@ def _iterate_safe_members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath,
         tar.members.clear()  # type: ignore[attr-defined]  # tarfile caches every member that it has read
         relative_path = PurePosixPath(member.name.partition("/")[2])
         if ".." in relative_path.parts or relative_path.is_absolute():
-            raise LayoutError(f"{member.name} of the archive reaches out of its folder")
+            raise LayoutError(f"the entry {member.name} of the archive reaches out of its folder")
         if not (member.isdir() or member.isfile() or member.issym()):
-            raise LayoutError(f"{member.name} of the archive is neither a file, a folder nor a link")
+            raise LayoutError(f"the entry {member.name} of the archive is neither a file, a folder nor a link")
         if relative_path.parts:
             yield relative_path, member
 

@@ -108,7 +108,7 @@ def _locate_link(release_dir: Path, served_dir: Path, folder: str) -> Path:
     if not is_inside or link.is_file():
         raise LayoutError(
             f"writable_folders has {folder}, which is {'a file' if is_inside else 'not a folder inside the project'} "
-            f"in the release {release_dir.name}: correct the setting, then run deploy.py"
+            f"in the site's release {release_dir.name}: correct the setting, then run deploy.py"
         )
     return link
 

@@ -258,7 +258,7 @@ class _DumpRewriter:
                 self._tables.add(name)
         if _CLIENT_COMMAND_PATTERN.match(text):
             raise DumpError(
-                "it has a command of the mariadb client, which does not belong in a dump: "
+                "the dump has a command of the mariadb client, where only SQL is allowed: "
                 f"{decode_for_display(line[:_MAX_QUOTED_CHARS])}"
             )
         return "dropped" if _DROPPED_STATEMENT_PATTERN.match(text) else "statement"
@@ -268,8 +268,8 @@ class _DumpRewriter:
         self._databases[name] = None
         if len(self._databases) > 1:
             raise DumpError(
-                f"it has several databases ({decode_for_display(b', '.join(self._databases))}): dump only the site's "
-                f"(mysqldump {decode_for_display(next(iter(self._databases)))}), without --all-databases"
+                f"the dump has several databases ({decode_for_display(b', '.join(self._databases))}): dump only the "
+                f"site's (mysqldump {decode_for_display(next(iter(self._databases)))}), without --all-databases"
             )
 
     def _strip_database_from_insert(self, line: bytes) -> bytes:

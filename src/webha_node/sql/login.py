@@ -45,7 +45,9 @@ def open_temporary_login(account: str) -> Generator[Login]:
         database.run_sql(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
     )
     if not existing_hashes:
-        raise ChangeError(f"MariaDB's account {account}@localhost does not log in with a password: run tasks/drupal.py")
+        raise ChangeError(
+            f"MariaDB's account {account}@localhost has no password set, but needs one: run tasks/drupal.py"
+        )
     password = secrets.token_hex(20)
     _set_password_hashes(account, (*existing_hashes, hash_native_password(password)))
     try:

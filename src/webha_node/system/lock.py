@@ -220,15 +220,18 @@ def _acquire_turn(node: str) -> None:
         )
         if turn_owner is None or turn_owner.strip() != node:
             raise LockedError(
-                f"it is the turn of {(turn_owner or 'another node').strip()}. If that node is permanently gone: "
-                f"cibadmin --delete -o crm_config -X '<cluster_property_set id=\"{TURN_PROPERTY}\"/>'"
+                "only one node may be in maintenance at a time, and it is the turn of "
+                f"{(turn_owner or 'another node').strip()}. If that node is permanently gone: cibadmin --delete -o "
+                f"crm_config -X '<cluster_property_set id=\"{TURN_PROPERTY}\"/>'"
             )
     elif result.returncode != 0:
         raise LockedError(f"cannot record this node's maintenance turn in Pacemaker: {result.stderr.strip()}")
     # Check the quorum after taking the turn: an isolated node takes it only in its own copy of the configuration.
     if (commands.capture_stdout("crm_node", "-q") or "").strip() != "1":
         _release_turn(node)
-        raise LockedError("this node does not belong to a majority of the cluster")
+        raise LockedError(
+            "this node does not belong to a majority of the cluster (no quorum), so it cannot start maintenance"
+        )
 
 
 def _release_turn(node: str) -> None:

@@ -85,7 +85,9 @@ def _log_in(server: smtplib.SMTP, relay: Relay) -> None:
     elif "LOGIN" in mechanisms:
         mechanism, responses = "LOGIN", [relay.user, relay.password]
     else:
-        raise smtplib.SMTPNotSupportedError("it offers no login by password: unset site_mail_user, or use port 587")
+        raise smtplib.SMTPNotSupportedError(
+            "the mail server offers no login by password: unset site_mail_user, or use port 587"
+        )
     code, reply = server.docmd("AUTH", mechanism)
     for response in responses:
         if code == _AUTH_CHALLENGE:

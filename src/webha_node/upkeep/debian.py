@@ -133,7 +133,8 @@ def upgrade_node_release(values: Values, to: str) -> str:
         php.enable_newest_php()
         if read_codename() != to:
             raise UpkeepError(
-                f"apt has ended, but this node still runs {read_codename()}: 'apt-cache policy {BASE_PACKAGE}' says why"
+                f"apt has finished the Debian upgrade, but this node still runs {read_codename()}: 'apt-cache policy "
+                f"{BASE_PACKAGE}' says why"
             )
     if "\nboot " in UPGRADE_RECORD_FILE.read_text():  # also after an interruption just after apt has finished
         _keep_sysctl_settings()
@@ -165,8 +166,8 @@ def _check_and_download_upgrade(to: str) -> None:
     """Do the steps of the upgrade that can fail or take long while the node is still in service."""
     if read_codename() != to and BASE_PACKAGE not in packages.list_pending_upgrades(packages.FULL_UPGRADE_ARGS):
         raise UpkeepError(
-            f"apt's sources bring no Debian {to}: is there a pin (/etc/apt/preferences.d), "
-            "or a mirror that does not have it?"
+            f"apt's sources offer no Debian {to}: is there a pin (/etc/apt/preferences.d), or a mirror that does not "
+            "have it?"
         )
     print(f"fetching the packages of {to}", flush=True)
     packages.download_release_upgrade()

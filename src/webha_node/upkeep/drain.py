@@ -88,5 +88,7 @@ def drain_virtual_ip(values: Values) -> None:
         wait_until_idle(values.health_port, FINAL_DRAIN_SECONDS, _ALL_BUSY_STATES)
         has_moved = vip.hand_over_vip(values.vip, FINAL_DRAIN_SECONDS + 3)
     if not has_moved and not vip.hand_over_vip(values.vip, VIP_MOVE_TIMEOUT_SECONDS):
-        raise UpkeepError(f"{values.vip} does not leave this node: no other one takes it over (crm_mon -1rf)")
+        raise UpkeepError(
+            f"the virtual IP {values.vip} does not leave this node: no other one takes it over (crm_mon -1rf)"
+        )
     vip.wait_for_balancer(values.grace)

@@ -62,7 +62,7 @@ def move_address_away(_values: Values, node: str) -> str:
     """Have Pacemaker move the virtual IP if ``node`` has it. Once shut out, it would be slow to release it."""
     status = pacemaker.query_status()
     if status is None:
-        raise UpkeepError("Pacemaker does not answer: crm_mon -1rf")
+        raise UpkeepError("Pacemaker does not answer: see crm_mon -1rf")
     if node in status.active.get(VIP_RESOURCE, ()):
         standby = ("crm_standby", "--node", node, "--lifetime", "reboot")  # this ends when the node leaves
         run(*standby, "--update", "on", seconds=pacemaker.COMMAND_TIMEOUT_SECONDS)

@@ -92,4 +92,4 @@ def wait_for_status(condition: Callable[[PacemakerStatus], bool], seconds: float
     ``description`` names the condition in the error message.
     """
     if not wait_until(lambda: (status := query_status()) is not None and condition(status), seconds, 0.5):
-        raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: crm_mon -1rf")
+        raise UpkeepError(f"timed out after {seconds:.0f} s waiting for {description}: see crm_mon -1rf")

@@ -124,13 +124,14 @@ def download_release_upgrade() -> None:
     )
     if lost := sorted(removed & {*ESSENTIAL_PACKAGES}):
         raise UpkeepError(
-            f"apt would remove {', '.join(lost)}: 'apt-get -s full-upgrade' with the next release's sources"
+            f"apt would remove {', '.join(lost)}, which the cluster needs: to see why, run 'apt-get -s full-upgrade' "
+            "with the next Debian release's sources"
         )
     if lost := find_lost_php_extensions(installed, removed):
         raise UpkeepError(
             f"apt would remove {', '.join(lost)}, and nothing takes their place. If the site needs them, install the "
-            "packages without a number first (php-soap for php8.2-soap), which bring the next PHP's. If it does not, "
-            "remove them"
+            "packages without a version number first (php-soap for php8.2-soap), which bring the next PHP's. If it "
+            "does not, remove them"
         )
     output = _run_apt(*_APT_GET, "--download-only", *FULL_UPGRADE_ARGS, seconds=7200)
     needed_bytes, free_bytes = _parse_needed_bytes(output), disk_usage("/usr").free

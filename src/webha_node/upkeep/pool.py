@@ -49,7 +49,7 @@ def increase_op_version() -> None:
         process = run(*_GLUSTER, "volume", "set", "all", _OP_VERSION_OPTION.format(""), str(max_version), seconds=120)
         if process.returncode != 0:
             raise UpkeepError(
-                f"Gluster's op-version was not raised: {' '.join((process.stderr or process.stdout).split())}"
+                f"Gluster's op-version could not be raised: {' '.join((process.stderr or process.stdout).split())}"
             )
 
 
@@ -61,5 +61,5 @@ def _read_op_version(prefix: str) -> int:
         re.MULTILINE,
     )
     if match is None:
-        raise UpkeepError(f"Gluster does not report its {option}: gluster volume get all {option}")
+        raise UpkeepError(f"Gluster does not report its {option}: check gluster volume get all {option}")
     return int(match[1])

@@ -88,7 +88,7 @@ def finish_reboot(values: Values) -> str:
     node_standby.return_to_service(values)
     if problem := outdated.describe_old_kernel():
         raise UpkeepError(
-            f"it is back in service, but after the reboot {problem}: check GRUB_DEFAULT in /etc/default/grub and run "
-            "update-grub. To keep the old kernel, remove the new one or pass --data reboot=False"
+            f"the node is back in service, but after the reboot {problem}: check GRUB_DEFAULT in /etc/default/grub "
+            "and run update-grub. To keep the old kernel, remove the new one or pass --data reboot=False"
         )
     return ""

@@ -134,8 +134,8 @@ def stop_database_cleanly() -> None:
                 start_unit(DATABASE_UNIT)
             except UpkeepError as error:
                 raise UpkeepError(
-                    f"{error}. If it cannot recover, finish the packages (dpkg --configure -a; apt-get --fix-broken "
-                    "install), move the contents of /var/lib/mysql away, and let "
+                    f"{error}. If MariaDB cannot recover, finish the package installation (dpkg --configure -a; "
+                    "apt-get --fix-broken install), move the contents of /var/lib/mysql away, and let "
                     "tasks/replace.py --data node=NAME copy the database from another node"
                 ) from error
         stop_units(DATABASE_UNIT)

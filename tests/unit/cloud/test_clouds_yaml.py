@@ -42,8 +42,8 @@ def test_valid_or_absent_clouds_yaml_is_not_reported_as_a_problem(write_files, c
     [
         ("clouds:\n\tlab:\n", "clouds0.yaml, line 2: found character '\\t' that cannot start any token"),
         ("clouds:\n  lab: {auth: [\n", "clouds0.yaml, line 3: "),
-        ("clouds: [lab]\n", "clouds0.yaml: it has no 'clouds:' with the clouds' names below it"),
-        ("just text", "clouds0.yaml: it has no 'clouds:'"),
+        ("clouds: [lab]\n", "clouds0.yaml: the file has no 'clouds:' section with the clouds' names below it"),
+        ("just text", "clouds0.yaml: the file has no 'clouds:'"),
         (True, "clouds0.yaml cannot be read: Is a directory"),
     ],
 )

@@ -232,7 +232,7 @@ def test_floating_ip_tagged_for_the_cluster_is_replaced_even_on_a_manually_creat
 
 @pytest.mark.parametrize("desired", [DESIRED, WITH_FLOATING_IP])
 def test_floating_ip_association_is_refused_while_the_virtual_ip_has_no_openstack_port(desired):
-    assert f"no port holds the vip {VIP} yet" in get_refusal(
+    assert f"no OpenStack port holds the vip {VIP} yet" in get_refusal(
         plan_floating_ip, build_project(floating=(build_floating_ip(),)), desired
     )
 

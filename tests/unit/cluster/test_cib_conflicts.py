@@ -208,15 +208,15 @@ REMOVAL_CONFLICTS = {
     ),
     "a bundle": (
         wrap_vip('<bundle id="mine"><podman image="x"/>', closing="</bundle>"),
-        "HA_VIP is in your own bundle mine: take it out with crm configure edit mine",
+        "the Pacemaker resource HA_VIP is in your own bundle mine: take it out with crm configure edit mine",
     ),
     "values of ours": (
         build_deployed_cib(("</resources>", DUMMY.replace("/>", (
 '><instance_attributes id-ref="HA_VIP-instance_attributes"/></primitive></resources>'
 )))),
         (
-"own refers to values of HA_VIP-instance_attributes, which will be removed: "
-        "give it its own with crm configure edit own"
+        "in Pacemaker, own refers to values of HA_VIP-instance_attributes, which will be removed: "
+        "copy those values into it with crm configure edit own"
 ),
     ),
     "a rule of a constraint that goes": (
@@ -227,8 +227,8 @@ REMOVAL_CONFLICTS = {
 )),
         ),
         (
-"l refers to values of HA_VIP-where-ready-rule, which will be removed: "
-        "give it its own with crm configure edit l"
+        "in Pacemaker, l refers to values of HA_VIP-where-ready-rule, which will be removed: "
+        "copy those values into it with crm configure edit l"
 ),
     ),
 }  # fmt: skip
@@ -249,28 +249,31 @@ def test_reset_is_refused_if_a_foreign_cib_object_depends_on_a_managed_resource(
 MERGE_CONFLICTS = {
     "a clone around the address": (
         wrap_vip('<clone id="mine">'),
-        "HA_VIP is in your own clone mine, where it cannot run as it must: crm configure delete mine",
+        ("the Pacemaker resource HA_VIP is in your own clone mine, where pyinfra-webha cannot manage it: "
+         "crm configure delete mine"),
     ),
     "a bundle around it": (
         wrap_vip('<bundle id="mine"><podman image="x"/>', closing="</bundle>"),
-        "HA_VIP is in your own bundle mine, where it cannot run as it must: take it out with crm configure edit mine",
+        ("the Pacemaker resource HA_VIP is in your own bundle mine, where pyinfra-webha cannot manage it: "
+         "take it out with crm configure edit mine"),
     ),
     "a cloned group": (
         wrap_vip('<clone id="c"><group id="mine">', DUMMY, closing="</group></clone>"),
-        "HA_VIP is in your own clone c, where it cannot run as it must: crm configure delete c",
+        ("the Pacemaker resource HA_VIP is in your own clone c, where pyinfra-webha cannot manage it: "
+         "crm configure delete c"),
     ),
     "a tag of that name": (
         Cib("1.1", EMPTY.configuration.replace("</configuration>", (
 '<tags><tag id="HA_VIP"><obj_ref id="own"/></tag></tags></configuration>'
 ))),
-        "HA_VIP is your own tag, but pyinfra-webha needs that name: crm configure rename HA_VIP NAME",
+        "HA_VIP is your own tag in Pacemaker, but pyinfra-webha needs that name: crm configure rename HA_VIP NAME",
     ),
     "a clone of that name": (
         Cib("1.1", EMPTY.configuration.replace("<resources/>", (
 f'<resources><clone id="WebServer-clone">{DUMMY}</clone></resources>'
 ))),
         (
-"WebServer-clone contains your own own, but pyinfra-webha needs that name: "
+        "the Pacemaker clone WebServer-clone contains your own own, but pyinfra-webha needs that name: "
         "crm configure rename WebServer-clone NAME"
 ),
     ),
@@ -279,7 +282,7 @@ f'<resources><clone id="WebServer-clone">{DUMMY}</clone></resources>'
 f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group></resources>'
 ))),
         (
-"WebServer is in your own group mine, where it cannot run as it must: "
+        "the Pacemaker resource WebServer is in your own group mine, where pyinfra-webha cannot manage it: "
         "crm configure modgroup mine remove WebServer"
 ),
     ),

@@ -201,10 +201,16 @@ def test_membership_check_passes_when_all_nodes_are_online_with_quorum():
         (build_status(known=("a", "c")), ["b is not online"]),
         (build_status(known=(*NAMES, "debian")), ["debian is not in the inventory"]),
         (build_status(quorate=False), ["no quorum"]),
-        (build_status(dc=None), ["no coordinator (DC) yet"]),
+        (build_status(dc=None), ["Pacemaker has no coordinator (DC) yet"]),
         (
             build_status(online=(), quorate=False, dc=None),
-            ["a is not online", "b is not online", "c is not online", "no quorum", "no coordinator (DC) yet"],
+            [
+                "a is not online",
+                "b is not online",
+                "c is not online",
+                "no quorum",
+                "Pacemaker has no coordinator (DC) yet",
+            ],
         ),
     ],
 )

@@ -150,7 +150,7 @@ def test_only_offline_nodes_that_left_the_corosync_nodelist_are_removed_from_pac
 def test_inventory_check_reports_a_mismatch_on_a_single_node_and_a_node_that_cannot_be_read():
     assert len(find_inventory_mismatches(by_node_name(BARE, build_running_state(), BARE), NODES[:2])) == 1
     assert find_inventory_mismatches(by_node_name(build_running_state(), None, build_running_state()), NODES) == [
-        "nodoha2: cannot tell whether a cluster runs there, and of which nodes: systemctl status corosync"
+        "nodoha2: cannot tell whether a cluster runs there, and of which nodes: check systemctl status corosync"
     ]
 
 

@@ -68,7 +68,7 @@ def test_firewall_rules_that_block_new_ssh_connections_are_rolled_back_and_not_s
     commands, _ = run_firewall_rules(OPEN, ssh_error="timed out", sources=["192.0.2.0/24"])
     texts = list_command_texts(commands)
     assert "firewall.before" in texts[2]
-    assert "the new rules blocked new ssh connections (timed out)" in texts[3]
+    assert "the new firewall rules blocked new ssh connections (timed out)" in texts[3]
     assert "ssh_sources is 192.0.2.0/24" in texts[3]
     assert len(texts) == 4
 
@@ -128,7 +128,9 @@ def test_virtual_ip_setup_is_refused_if_the_firewall_blocks_its_web_ports():
         (VIP, list_stack_ports(https="files"), "port 443"),
     ):
         refused = execute_operation(assert_web_ports_open, vip, ports, facts={FirewallState: rules}).refused
-        assert f"blocks visitors at {vip}, {blocked_port}: run tasks/firewall.py with the same data first" in refused
+        assert (
+            f"blocks visitors at {vip}, {blocked_port}: run tasks/firewall.py with the same settings first" in refused
+        )
     assert (
         "cannot read"
         in execute_operation(assert_web_ports_open, VIP, list_stack_ports(), facts={FirewallState: None}).refused

@@ -160,7 +160,10 @@ def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_out
         (b"!<arch>\ndebian-binary", "is a Debian package"),
         (b"", "is empty"),
         (bytes(2000), "is empty"),
-        (gzip.compress(b"-- MySQL dump 10.13"), "is a database dump: give it as --data database=brought"),
+        (
+            gzip.compress(b"-- MySQL dump 10.13"),
+            "is a database dump: give it as --data database=brought",
+        ),
         (b"something else" * 100, "is not an archive of a known format"),
     ],
 )

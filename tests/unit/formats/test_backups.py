@@ -168,7 +168,7 @@ HEADER = (
         (HEADER + DUMP + b"SET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n", "is incomplete"),
         (DUMP + b"mysqldump: Error 2013: Lost connection\n", "ends with an error"),
         (gzip.compress(gzip.compress(gzip.compress(gzip.compress(gzip.compress(DUMP))))), "more than 4 times"),
-        (TABLE % (b"a" * 100_000), "a statement has more than"),
+        (TABLE % (b"a" * 100_000), "an SQL statement in the dump has more than"),
     ],
     ids=range(7),
 )

@@ -18,7 +18,7 @@ SLOW_ROW_SEARCH = {"webha_searched": "556.814 UPDATE old_log SET"}
         ({}, ()),
         ({"wsrep_flow_control_requested": "false", "wsrep_local_recv_queue": "3"}, ()),
         ({"webha_searched": "0.041 UPDATE users SET"}, ()),  # a lookup by primary key
-        (THROTTLING, ("writes wait for this node (24 to catch up on)", "SHOW PROCESSLIST")),
+        (THROTTLING, ("writes wait for this node (24 transactions to catch up on)", "SHOW PROCESSLIST")),
         (
             THROTTLING | SLOW_ROW_SEARCH,
             ("writes wait for this node", '"UPDATE old_log SET …", so the table needs a primary key'),

@@ -258,9 +258,9 @@ def test_galera_health_check_finds_no_problem_with_three_synced_nodes():
     ("member", "message"),
     [
         (None, "b: state unknown"),
-        (BARE, "b: not Synced in a primary component (inactive, no answer)"),
-        (synced(comment="Joined"), "b: not Synced in a primary component (active, Joined)"),
-        (synced(size=1), "b: sees 1 of 3 nodes"),
+        (BARE, "b: MariaDB is not Synced in a primary component (inactive, no answer)"),
+        (synced(comment="Joined"), "b: MariaDB is not Synced in a primary component (active, Joined)"),
+        (synced(size=1), "b: Galera sees 1 of 3 nodes"),
     ],
 )
 def test_galera_health_check_names_the_unhealthy_node_and_its_state(member, message):

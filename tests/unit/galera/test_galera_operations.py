@@ -72,7 +72,7 @@ def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_node
     assert execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), synced(), synced())).idle
     refused = execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), None, BARE)).refused
     assert "nodoha2: state unknown" in refused
-    assert "nodoha3: not Synced" in refused
+    assert "nodoha3: MariaDB is not Synced" in refused
 
 
 @pytest.mark.parametrize(

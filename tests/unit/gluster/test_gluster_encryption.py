@@ -63,7 +63,7 @@ def test_gluster_tls_mismatches_are_reported_and_unreachable_nodes_are_skipped()
     )
     problems = describe_tls_mismatches(by_node(*[make_deployed_node(tls=False)] * 3), "fs_ha", tls=True)
     assert problems[0] == "nodoha: glusterd talks to the others without TLS"
-    assert problems[-1] == "the volume fs_ha is served without TLS"
+    assert problems[-1] == "the volume fs_ha is served without TLS, which differs from the setting gluster_tls"
     (interruption,) = describe_tls_mismatches(
         by_node(make_deployed_node(tls=True, moving=True), make_deployed_node(tls=True), make_deployed_node(tls=True)),
         "fs_ha",

@@ -49,14 +49,14 @@ def test_galera_step_reports_a_denied_mariadb_root_login_and_does_not_suggest_bo
 
 def test_virtual_ip_step_is_refused_if_the_firewall_does_not_allow_the_new_address():
     output = get_refusal("tasks/vip.py", at="VIP: firewall", vip="10.0.0.251")
-    assert "port 80 and 443: run tasks/firewall.py with the same data first" in output
+    assert "port 80 and 443: run tasks/firewall.py with the same settings first" in output
 
 
 def test_virtual_ip_step_is_refused_if_the_firewall_does_not_allow_port_443():
     rules = answer("firewall", CONVERGED)
     rules_without_443 = "\n".join(line for line in rules.splitlines() if "dport 443 accept" not in line)
     output = get_refusal("tasks/vip.py", on_all_nodes(rules_without_443), at="VIP: firewall")
-    assert "port 443: run tasks/firewall.py with the same data first" in output
+    assert "port 443: run tasks/firewall.py with the same settings first" in output
 
 
 def test_secret_rotation_is_refused_without_the_part_to_rotate():

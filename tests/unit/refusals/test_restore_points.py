@@ -25,7 +25,7 @@ def test_backup_is_refused_if_the_target_directory_does_not_exist():
 def test_backup_is_refused_if_a_previously_used_target_has_lost_its_repository():
     state = json.dumps({"begun": TARGET})
     output = get_refusal("backup", on_all_nodes(answer("points", CONVERGED, target="empty", state=state)))
-    assert "has no repository: is the disk or share mounted?" in output
+    assert "has no backup repository: is the disk or share mounted?" in output
 
 
 def test_backup_is_refused_if_the_target_directory_is_not_shared_by_all_nodes():

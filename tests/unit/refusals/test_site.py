@@ -52,7 +52,7 @@ def test_update_of_a_plain_php_site_is_refused_without_site_source():
     output = refused(
         "tasks/site.py", on_all_nodes(build_site_answer(settings="ours\napp php")), suite=CONVERGED, app="php"
     )
-    assert "name yours (site_source)" in output
+    assert "set site_source to its folder or archive" in output
 
 
 def test_importing_a_dump_into_a_database_that_has_tables_is_refused(tmp_path, monkeypatch):

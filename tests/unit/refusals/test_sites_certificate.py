@@ -28,10 +28,10 @@ def test_https_certificate_with_a_wrong_name_a_wrong_key_or_a_past_expiry_date_i
     now = datetime.now(UTC)
     ca = certificates.generate_ca("theirs", now)
     pair = certificates.issue_certificate(ca, [NAME], now)
-    assert f"it is for {NAME}, and server_name is x.org" in get_refusal(
+    assert f"the certificate is for {NAME}, but server_name is x.org" in get_refusal(
         "tasks/apache.py", pair, pair, server_name="x.org"
     )
     chain = pair[pair.index("-----BEGIN CERTIFICATE-----") :]
-    assert "the key is not that of its first certificate" in get_refusal("tasks/apache.py", ca, chain)
+    assert "the private key does not match the first certificate" in get_refusal("tasks/apache.py", ca, chain)
     old = certificates.issue_certificate(ca, [NAME], now - timedelta(days=900))
     assert "expired on" in get_refusal("tasks/apache.py", old, old)

@@ -57,7 +57,7 @@ def test_status_reports_an_expiring_mismatched_or_missing_site_certificate():
     answers = {"nodoha": [answer("status", CONVERGED, certificate=certificate)], **status_on_nodoha2(certificate="")}
     output = run_status(answers)
     assert f"the certificate '{NAME}' expires in 2" in output
-    assert "the site's certificates are not the other nodes'" in output
+    assert "the site's certificates differ from those on the other nodes" in output
     assert "nodoha2: the site's key and certificate are not there" in output
 
 

@@ -59,7 +59,7 @@ def test_status_task_runs_alone_but_is_refused_together_with_a_deploy_file(tmp_p
     run = run_pyinfra(tmp_path, "-y", "inventory.py", *files)
     assert not (tmp_path / "changed").exists()
     assert (run.code == 0) == (len(files) == 1)
-    assert len(files) == 1 or "the status ended the run before deploy.py" in run.err
+    assert len(files) == 1 or "so it cannot come before deploy.py" in run.err
 
 
 @pytest.mark.parametrize(

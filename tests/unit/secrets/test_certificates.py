@@ -96,17 +96,17 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
             KEY,
             "example.org",
             NOW_SECONDS,
-            "it is for 10.0.0.250, www.example.org, and server_name is example.org",
+            "the certificate is for 10.0.0.250, www.example.org, but server_name is example.org",
         ),
         (CHAIN, KEY, "www.example.org", add_days(826).timestamp(), "'www.example.org' expired on 2029-03-01"),
         (CHAIN, KEY, "www.example.org", add_days(-2).timestamp(), "'www.example.org' is not valid before 2026-11-27"),
-        (CHAIN, CA, "www.example.org", NOW_SECONDS, "the key is not that of its first certificate"),
+        (CHAIN, CA, "www.example.org", NOW_SECONDS, "the private key does not match the first certificate"),
         (
             CA_CERTIFICATE + CHAIN,
             KEY,
             "www.example.org",
             NOW_SECONDS,
-            "but of 'www.example.org': the site's comes first",
+            "but matches 'www.example.org': put the site's certificate first",
         ),
         (CHAIN + CHAIN, KEY, "www.example.org", NOW_SECONDS, None),
         (
@@ -117,7 +117,7 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
             "the chain is out of order: CN=www.example.org is signed by",
         ),
         (CHAIN, encode_key(load_key(KEY), b"secret"), "www.example.org", NOW_SECONDS, "the key has a password"),
-        (CHAIN, SHORT_KEY, "www.example.org", NOW_SECONDS, "the key has 1024 bits: OpenSSL needs 2048"),
+        (CHAIN, SHORT_KEY, "www.example.org", NOW_SECONDS, "the private key has 1024 bits: OpenSSL needs 2048"),
         (CHAIN, KEY + KEY, "www.example.org", NOW_SECONDS, "more than one private key"),
         (CHAIN, CHAIN, "www.example.org", NOW_SECONDS, "no readable PEM private key"),
         (KEY, KEY, "www.example.org", NOW_SECONDS, "no readable PEM certificate"),
@@ -169,7 +169,7 @@ class TestSiteCertificateOnNodes:
         ) == [
             "one: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node",
             "two: the site's key and certificate are not there: run tasks/apache.py",
-            "five: the site's certificates are not the other nodes': run tasks/apache.py",
+            "five: the site's certificates differ from those on the other nodes: run tasks/apache.py",
         ]
 
     def test_site_certificate_that_expires_within_30_days_is_reported_once(self) -> None:
@@ -193,9 +193,12 @@ def test_pem_bundle_contains_only_the_key_and_each_certificate_once() -> None:
 @pytest.mark.parametrize(
     ("ca", "message"),
     [
-        (KEY + CA_CERTIFICATE, "its key is not that of its certificate"),
-        (encode_key(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE, "its key has a different type"),
-        (generate_ca("old", add_days(-3600)), "it ends on 2027-01-17, too soon"),
+        (KEY + CA_CERTIFICATE, "the private key does not match the certificate"),
+        (
+            encode_key(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE,
+            "the private key is not an elliptic curve key",
+        ),
+        (generate_ca("old", add_days(-3600)), "the CA certificate expires on 2027-01-17, too soon"),
     ],
 )
 def test_issuing_a_certificate_fails_with_the_reason_if_the_ca_is_unusable(ca: str, message: str) -> None:

@@ -106,7 +106,11 @@ def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: 
     [
         (None, "key.pem", "https_certificate and https_key name the files"),
         ("nowhere.pem", "nowhere.pem", "nowhere.pem: cannot be read on this machine"),
-        ("bad.pem", "bad.pem", "bad.pem with bad.pem cannot be used for the site: it has no readable PEM certificate"),
+        (
+            "bad.pem",
+            "bad.pem",
+            "bad.pem with bad.pem cannot be used for the site: the file has no readable PEM certificate",
+        ),
     ],
 )
 def test_unset_missing_or_invalid_https_certificate_file_is_refused(

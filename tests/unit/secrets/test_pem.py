@@ -87,20 +87,28 @@ def test_der_encoded_certificate_is_accepted(load_bundle: BundleLoader) -> None:
     [
         (REQUEST.public_bytes(Encoding.PEM), KEY, "chain is a certificate request, not a certificate"),
         (REQUEST.public_bytes(Encoding.DER), KEY, "chain is a certificate request, not a certificate"),
-        (KEY, LEAF, "key has no private key, but a certificate"),
+        (KEY, LEAF, "key has no private key, only a PEM block of type 'certificate'"),
         (KEY, KEY, "chain is a private key, not a certificate"),
         (
             LEAF,
             PRIVATE_KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x")),
             "key has a password",
         ),
-        (LEAF, "-----BEGIN PUBLIC KEY-----\nMA==\n-----END PUBLIC KEY-----\n", "no private key, but a public key"),
+        (
+            LEAF,
+            "-----BEGIN PUBLIC KEY-----\nMA==\n-----END PUBLIC KEY-----\n",
+            "no private key, only a PEM block of type 'public key'",
+        ),
         (
             LEAF + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)),
             KEY,
             "the chain is out of order",
         ),
-        (LEAF, certificates.issue_certificate(ca_pair, [NAME], NOW), "the key is not that of its first certificate"),
+        (
+            LEAF,
+            certificates.issue_certificate(ca_pair, [NAME], NOW),
+            "the private key does not match the first certificate",
+        ),
         (PFX, KEY, r"chain is a PKCS#12 file"),
         (LEAF, PFX, r"key is a PKCS#12 file"),
     ],
@@ -173,12 +181,12 @@ def test_certificate_with_transparency_timestamps_counts_as_issued_by_a_public_c
 
 def test_secret_file_in_utf_16_is_refused_with_a_hint_about_powershell(tmp_path: Path) -> None:
     (tmp_path / "backup_s3_id").write_bytes("key\r\n".encode("utf-16"))
-    with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8, but as PowerShell"):
+    with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8 \(PowerShell"):
         credentials.get_or_create_secret("backup_s3_id", tmp_path)
 
 
 def test_zip_archive_given_as_the_certificate_is_refused_with_a_hint_to_unpack_it(load_bundle: BundleLoader) -> None:
-    with pytest.raises(ValueError, match="is an archive: unpack it"):
+    with pytest.raises(ValueError, match="is an archive, not a PEM file: unpack it"):
         load_bundle(b"PK\x03\x04" + LEAF.encode(), KEY)
 
 

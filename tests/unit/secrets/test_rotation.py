@@ -159,7 +159,7 @@ def test_nodes_that_trust_a_different_ca_than_the_local_secrets_are_reported(fol
     _, problem = find_foreign_ca_problems(
         {"a": foreign_cas, "b": (), "c": None}, keys.get_or_issue_node_certificate(NODES[0], "hacloud").accepted
     )
-    assert problem.startswith("a: the nodes trust another authority")
+    assert problem.startswith("a: the nodes trust another CA")
     assert "galera_tls=False" in problem
     assert folder.exists()
 

@@ -274,7 +274,7 @@ def test_reset_with_a_misspelled_confirm_option_suggests_the_right_spelling():
 
 def test_status_checks_the_cluster_even_if_a_setting_is_invalid():
     """The status changes nothing, so an invalid PHP setting must not keep an administrator from running it."""
-    with pytest.raises(PyinfraError, match=r"^not healthy: hosts"):  # the fake nodes return nothing
+    with pytest.raises(PyinfraError, match=r"^the cluster is not healthy: hosts"):  # the fake nodes return nothing
         prepare("tasks/status.py", php_settings="nonsense")
 
 

@@ -103,7 +103,7 @@ def test_plain_php_site_without_a_source_starts_with_a_placeholder_release(tmp_p
     first = resolve_release(release, False)
     assert first.name.startswith("site-")
     assert resolve_release(choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False), False) == first
-    with pytest.raises(ReleaseError, match="your own application has no default release: name yours"):
+    with pytest.raises(ReleaseError, match="your own application has no default release to download: set site_source"):
         choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, None)
 
 

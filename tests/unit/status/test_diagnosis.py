@@ -140,7 +140,7 @@ def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
         ({"handed": False}, f"{B}: apache2.service is not managed by Pacemaker", "run tasks/apache.py"),
         (
             {"galera": build_galera_member(local_state_comment="Initialized"), "health": "galera"},
-            f"{B}: not Synced",
+            f"{B}: MariaDB is not Synced",
             "run deploy.py",
         ),
     ],
@@ -154,7 +154,7 @@ def test_status_begins_with_the_root_cause_and_the_next_step(changes, cause, ste
 def test_status_blames_the_unsynced_database_node_and_not_its_peers():
     nodes = build_nodes_with(galera=build_galera_member(cluster_size="2"))
     nodes[C] = replace_fields(nodes[C], galera=build_galera_member(local_state_comment="Initialized"))
-    assert format_screen(nodes)[0].startswith(f"cause {C}: not Synced")
+    assert format_screen(nodes)[0].startswith(f"cause {C}: MariaDB is not Synced")
 
 
 def test_status_shows_a_single_cause_if_no_node_answers():

@@ -124,8 +124,8 @@ def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part
 @pytest.mark.parametrize(
     ("part", "message"),
     [
-        ("bricks", "unknown, no node reported its bricks in time"),
-        ("heal", "unknown, no node reported in time whether files need healing"),
+        ("bricks", "the volume's state is unknown, no node reported its bricks in time"),
+        ("heal", "the volume's state is unknown, no node reported in time whether files need healing"),
     ],
 )
 def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, message):
@@ -138,7 +138,7 @@ def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(p
     [
         (
             {"disks": {"/": DISK_FULL_PERCENT, "/gluster": 9}},
-            f"/ is {DISK_FULL_PERCENT} % full: free some, before the database and the volume stop",
+            f"/ is {DISK_FULL_PERCENT} % full: free some space, before the database and the volume stop",
         ),
         ({"read_only": ("/var",)}, "/var is read-only: look at dmesg"),
         ({"failed": ("ssh.service",)}, "ssh.service has failed: journalctl -u ssh.service"),
@@ -167,8 +167,11 @@ def test_status_accepts_clock_skew_up_to_the_configured_maximum():
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        (build_galera_member(local_state_comment="Joined"), f"{B}: not Synced in a primary component (active, Joined)"),
-        (build_galera_member(cluster_size="1"), f"{B}: sees 1 of 3 nodes"),
+        (
+            build_galera_member(local_state_comment="Joined"),
+            f"{B}: MariaDB is not Synced in a primary component (active, Joined)",
+        ),
+        (build_galera_member(cluster_size="1"), f"{B}: Galera sees 1 of 3 nodes"),
         (
             replace(MEMBER, status=MEMBER.status | {"wsrep_on": "OFF"}),
             f"{B}: {find_durability_problems({'': replace(MEMBER, status={'wsrep_on': 'OFF'})})[0].removeprefix(': ')}",

@@ -74,7 +74,7 @@ def test_status_reports_an_unreadable_missing_mismatched_or_expiring_certificate
         "apache": [f"{A}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"]
     }
     problems = find_problems_by_layer(build_nodes_with(B, certificate=OLD, served=OLD))["apache"]
-    assert problems[0] == f"{B}: the site's certificates are not the other nodes': run tasks/apache.py"
+    assert problems[0] == f"{B}: the site's certificates differ from those on the other nodes: run tasks/apache.py"
     assert problems[1].startswith("the certificate 'www.example.org' expires in 23 days")
     assert "are not there" in find_problems_by_layer(build_nodes_with(certificate=()))["apache"][0]
 

@@ -38,7 +38,8 @@ def test_status_reports_no_quorum_policy_ignore_once_for_the_whole_cluster():
         "cluster"
     ]
     assert problem.startswith(
-        "no-quorum-policy is ignore, but the settings say stop (what a node without the majority does): run"
+        "Pacemaker's property no-quorum-policy is ignore, but the settings say stop "
+        "(what a node without the majority does): run"
     )
 
 
@@ -60,7 +61,7 @@ def test_status_accepts_a_no_quorum_policy_that_matches_the_settings():
 def test_status_reports_stonith_enabled_without_a_fencing_device():
     fenced = build_peer_with_properties(stonith_enabled="true")
     problems = find_problems(build_nodes_with(cluster=fenced))["cluster"]
-    assert problems[0].startswith("stonith-enabled is true, but the settings say false")
+    assert problems[0].startswith("Pacemaker's property stonith-enabled is true, but the settings say false")
     assert problems[1].startswith(
         "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing"
     )

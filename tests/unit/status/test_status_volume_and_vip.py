@@ -44,8 +44,8 @@ def build_gluster_with_peer(**changes):
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        (build_gluster_state(pool=None), "unknown, glusterd did not answer in time"),
-        (build_gluster_state(volumes=None), "unknown, glusterd did not answer in time"),
+        (build_gluster_state(pool=None), "state unknown, glusterd did not answer in time"),
+        (build_gluster_state(volumes=None), "state unknown, glusterd did not answer in time"),
         (build_gluster_with_peer(connected=False), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
         (build_gluster_with_peer(state="5"), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
         (build_gluster_state(volumes=()), "volume fs_ha is not there"),
@@ -88,8 +88,8 @@ def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"code": None}, "unknown, the volume or the database did not answer in time"),
-        ({"tables": None}, "unknown, the volume or the database did not answer in time"),
+        ({"code": None}, "the site's state is unknown, the volume or the database did not answer in time"),
+        ({"tables": None}, "the site's state is unknown, the volume or the database did not answer in time"),
         ({"code": "partial"}, "the code on the volume is partial: run tasks/drupal.py"),
         ({"code": "none"}, "the code on the volume is none: run tasks/drupal.py"),
         (
@@ -114,7 +114,9 @@ def test_status_names_both_nodes_if_two_have_the_virtual_ip():
 
 def test_status_reports_that_no_node_has_the_virtual_ip():
     nodes = build_nodes_with(held=False)
-    assert find_problems_by_layer(nodes)["vip"] == [f"no node has {VIP}: crm_mon -1rf"]
+    assert find_problems_by_layer(nodes)["vip"] == [
+        f"no node has {VIP}, so the site cannot be reached there: see crm_mon -1rf"
+    ]
     assert build_report(nodes, EXPECTED).layers["vip"].state == f"{VIP} on no node"
 
 
@@ -122,7 +124,7 @@ def test_virtual_ip_location_is_unknown_if_only_an_unreachable_node_could_have_i
     nodes = build_nodes_with(held=False) | {C: None}
     assert find_problems_by_layer(nodes)["vip"] == [
         f"{C}: {NOT_REACHED}",
-        f"unknown, none of the nodes that answered has {VIP}",
+        f"the active node is unknown, none of the nodes that answered has {VIP}",
     ]
 
 
@@ -180,13 +182,13 @@ def test_status_counts_http_200_302_403_and_404_as_a_served_site(page):
 
 def test_status_reports_a_stopped_virtual_ip_resource():
     assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(nodes=()))) == {
-        "vip": ["HA_VIP runs nowhere: crm_mon -1rf"]
+        "vip": ["HA_VIP runs nowhere, but must run on exactly one node: see crm_mon -1rf"]
     }
 
 
 def test_status_names_both_nodes_if_pacemaker_runs_the_virtual_ip_twice():
     assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(nodes=(A, B)))) == {
-        "vip": [f"HA_VIP runs on {A} and {B}: crm_mon -1rf"]
+        "vip": [f"HA_VIP runs on {A} and {B}, but must run on exactly one node: see crm_mon -1rf"]
     }
 
 
@@ -194,7 +196,7 @@ def test_status_reports_a_web_server_stopped_on_one_node_even_if_the_site_is_ser
     kept = tuple(resource for resource in PEER.status.resources if resource.id != "WebServer" or resource.nodes != (C,))
     assert len(kept) == len(PEER.status.resources) - 1
     assert find_problems_by_layer(build_nodes_with(cluster=build_cluster_peer(resources=kept))) == {
-        "vip": [f"WebServer does not run on {C}: crm_mon -1rf"]
+        "vip": [f"WebServer does not run on {C}: see crm_mon -1rf"]
     }
 
 

@@ -43,7 +43,10 @@ def test_debian_release_upgrade_interrupted_at_its_last_step_is_resumed():
         (replace(OLD, boot=90), f"{B} has 90 MB free on /boot, 300 MB are needed"),
         (replace(OLD, boot_loader="has no disk configured"), f"{B} has no disk configured"),
         (replace(OLD, held=("apache2",)), "apt-mark unhold apache2"),
-        (replace(OLD, newer=("bash", "tar")), f"{B} lacks 2 newer packages of its own release: run tasks/upgrade.py"),
+        (
+            replace(OLD, newer=("bash", "tar")),
+            f"{B} has 2 pending package updates for its current Debian release: run tasks/upgrade.py",
+        ),
         (replace(OLD, hour=900 << 20), 'wsrep_provider_options = {"gcache.size": "1G"}'),
         (replace(OLD, hour=0, kept=None), f"{B}: MariaDB does not answer"),
     ],

@@ -58,7 +58,9 @@ def build_configured_release(archive: str, checksum: str | None, app: App = apps
     """Return the release for a configured archive. Raises ReleaseError for a URL without a checksum."""
     release = Release(archive, checksum, app)
     if release.is_url and checksum is None:
-        raise ReleaseError(f"drupal_archive {archive} is a URL: set drupal_checksum (sha512:… or sha256:…) too")
+        raise ReleaseError(
+            f"drupal_archive {archive} is a URL, so it needs a checksum: set drupal_checksum (sha512:… or sha256:…) too"
+        )
     return release
 
 
@@ -82,7 +84,7 @@ def verify_archive(path: Path, checksum: str | None, app: App = apps.DRUPAL) -> 
         raise ReleaseError(f"drupal_checksum {checksum!r}: expected sha256:… or sha512:…")
     actual = compute_file_checksum(path, algorithm)
     if checksum is not None and actual != checksum.lower():
-        raise ReleaseError(f"{path} has the checksum {actual}, expected {checksum}: fetch the release again")
+        raise ReleaseError(f"{path} has the checksum {actual}, expected {checksum}: download the archive again")
     find_application_root(path, app)
     return actual
 

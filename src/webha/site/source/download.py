@@ -50,8 +50,8 @@ def choose_release(
     if request.archive is not None:
         if request.version is not None:
             raise ReleaseError(
-                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release: "
-                "set one of them"
+                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release "
+                "of Drupal to install: set only one of them"
             )
         folder = Path(request.archive).expanduser()
         archive = str(composer.pack_project(folder, CACHE_DIR, request.app)) if folder.is_dir() else request.archive
@@ -61,10 +61,14 @@ def choose_release(
     if request.app.package:
         return _choose_debian_release(request, packaged)
     if request.app.variant_of:
-        raise ReleaseError(f"{request.app.title} has no default release: set site_source to your project's folder")
+        raise ReleaseError(
+            f"{request.app.title} has no default release to download: set site_source to your project's folder"
+        )
     if not request.app.version:
         if has_release is None:
-            raise ReleaseError("your own application has no default release: name yours (site_source)")
+            raise ReleaseError(
+                "your own application has no default release to download: set site_source to its folder or archive"
+            )
         return Release(str(composer.create_placeholder_archive(CACHE_DIR)), None, request.app)
     release_feed, reason = _fetch_feed(url) if url else (None, "drupal_feed is not set")
     if release_feed is None:

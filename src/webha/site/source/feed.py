@@ -111,7 +111,7 @@ def parse_feed(text: bytes) -> Feed:
     try:
         root = ET.fromstring(text)  # noqa: S314 (from drupal.org over TLS; expat limits entity expansion)
     except ET.ParseError as error:
-        raise ReleaseError(f"{FEED_HOST} did not answer with a list of releases ({error})") from error
+        raise ReleaseError(f"{FEED_HOST} did not answer with a list of Drupal's releases ({error})") from error
     branches = tuple(
         branch.strip() for branch in (root.findtext("supported_branches") or "").split(",") if branch.strip()
     )
@@ -197,8 +197,8 @@ def _resolve_offline_release(request: ReleaseSettings, reason: str, today: date)
         return Release(ARCHIVE_URL_TEMPLATE.format(request.version), request.checksum), [warning]
     if not archive:
         raise ReleaseError(
-            f"{reason}, so the newest release of Drupal is unknown: let this machine reach {FEED_HOST}, "
-            "or fetch a release and set drupal_archive to the file (of a URL drupal_checksum, too)"
+            f"{reason}, so the newest release of Drupal is unknown: let this machine reach {FEED_HOST}, or fetch a "
+            "release and set drupal_archive to the file (a URL also needs drupal_checksum)"
         )
     age = f", the newest on {day[0]}, {(today - date.fromisoformat(day[0])).days} days ago" if day else ""
     return (
@@ -224,8 +224,8 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
         )
         if candidate is None:
             raise ReleaseError(
-                f"{FEED_HOST} names no release that Debian {debian}'s PHP runs and that is not insecure: "
-                "use a newer Debian, or name one by drupal_version, with drupal_insecure = True"
+                f"{FEED_HOST} lists no secure Drupal release that runs on the PHP of Debian {debian}: use a newer "
+                "Debian, or name one by drupal_version, with drupal_insecure = True"
             )
         return _build_release(candidate, request), [] if best else [_describe_end_of_support(candidate.version, debian)]
     published = next((release for release in feed.releases if str(release.version) == request.version), None)

@@ -171,7 +171,8 @@ def _read_limited_lines(source: io.BufferedReader) -> Iterator[bytes]:
         pieces.append(piece)
         if (len(pieces) - 1) * _PIECE_BYTES + len(piece) > MAX_LINE_BYTES:
             raise DumpError(
-                f"a statement has more than {MAX_LINE_BYTES >> 20} MB: dump again with --net-buffer-length=1M"
+                f"an SQL statement in the dump has more than {MAX_LINE_BYTES >> 20} MB: dump again with "
+                "--net-buffer-length=1M"
             )
         if piece.endswith(b"\n"):
             line, pieces = b"".join(pieces), []

@@ -23,5 +23,7 @@ class ImportFile:
 def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:
     """Return the paths of the files to import, with None for unset ones. Raises ReleaseError if all are unset."""
     if not any(paths):
-        raise ReleaseError("say what to import: --data database=DUMP, --data files=ARCHIVE, or both")
+        raise ReleaseError(
+            "no dump or archive was given; say what to import: --data database=DUMP, --data files=ARCHIVE, or both"
+        )
     return tuple(Path(str(path)).expanduser() if path else None for path in paths)

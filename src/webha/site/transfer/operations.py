@@ -129,7 +129,10 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     def export_and_download() -> None:
         remote_path = all_nodes.call_program(active_node, protocol.ExportSite()).strip().splitlines()[-1]
         if not remote_path.startswith(f"{SCRATCH_DIR}/{EXPORT_DIR_PREFIX}"):
-            raise PyinfraError(f"{active_node} says {remote_path!r} instead of where the archives are")
+            raise PyinfraError(
+                f"the export on {active_node} returned {remote_path!r} instead of the path of its archives: run this "
+                "again"
+            )
         try:
             folder.mkdir(mode=0o700, parents=True)
             for filename in (CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE):
@@ -160,7 +163,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
         )
     """
     if line is None:
-        raise shell.RefusedError('say what to run: --data run="status"')
+        raise shell.RefusedError('no drush command was given; say what to run: --data run="status"')
     active_node = _find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
 
@@ -197,5 +200,8 @@ def _download_file(name: str, remote_path: str, path: Path, all_nodes: NodeRunne
             read_command = f'tail -c +{file.tell() + 1} "$1" | head -c {_DOWNLOAD_CHUNK_BYTES} | base64 -w 76'
             chunk = base64.b64decode(all_nodes.run(name, shell.build_script(read_command, remote_path), 600))
             if not chunk:
-                raise PyinfraError(f"{name}: {remote_path} has {size} bytes, but only {file.tell()} arrived")
+                raise PyinfraError(
+                    f"{name}: {remote_path} has {size} bytes, but only {file.tell()} arrived in the download: run "
+                    "this again"
+                )
             file.write(chunk)

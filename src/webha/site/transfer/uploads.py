@@ -109,7 +109,8 @@ def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
     require_single_candidate(archive.path, folders, "folders named private", hint)
     if not folders:
         raise ReleaseError(
-            f"{archive.path} has no folder named private: rename the one in file_private_path, and {hint}"
+            f"{archive.path} has no folder named private: rename Drupal's private files folder (file_private_path) to "
+            f"private, and {hint}"
         )
     return archive.descend_into(folders[0])
 

@@ -144,7 +144,8 @@ def _send_mail(mail: EmailMessage, relay: Relay) -> str:
             is_ascii = (sender + recipient).isascii()
             if not is_ascii and not server.has_extn("smtputf8"):
                 raise SendError(
-                    f"the mail server takes no address such as {recipient}: use an address with only ASCII characters",
+                    f"the mail server does not accept the address {recipient}: use an address with only ASCII "
+                    "characters",
                     answered=True,
                 )
             code, reply = server.mail(sender, () if is_ascii else ("SMTPUTF8",))  # RFC 6531
@@ -159,7 +160,9 @@ def _send_mail(mail: EmailMessage, relay: Relay) -> str:
     except smtplib.SMTPResponseException as error:
         reason = f"the mail server answered {error.smtp_code} {_decode_reply(error.smtp_error)}"
         if isinstance(error, smtplib.SMTPAuthenticationError):
-            raise SendError(f"check site_mail_user and its password: {reason}", answered=False) from error
+            raise SendError(
+                f"the mail login failed, check site_mail_user and its password: {reason}", answered=False
+            ) from error
         raise SendError(reason, answered=error.smtp_code >= MIN_PERMANENT_SMTP_CODE) from error
     except (OSError, ValueError) as error:
         reason = f"the mail server {relay.address} cannot be used: {_describe_error(error)}"
@@ -182,7 +185,7 @@ _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}), _NoRedire
 
 def _send_http_request(url: str, body: bytes | None = None) -> str:
     if urlsplit(url).scheme not in ("http", "https"):
-        raise SendError("the address must begin with http:// or https://", answered=False)
+        raise SendError("the URL of an alert channel must begin with http:// or https://", answered=False)
     headers = {"User-Agent": "pyinfra-webha"} | ({"Content-Type": "application/json"} if body else {})
     try:
         request = urllib.request.Request(url, body, headers)  # noqa: S310  # the scheme was checked above

@@ -67,7 +67,10 @@ class Notifier:
             self.channels.check_connection(channel)
             # The first try may hit the kernel's cached ARP failure
             if self._is_site_served_by_others() or self._is_site_served_by_others():
-                raise SendError("other nodes serve the site, and may have sent this alert already", answered=False)
+                raise SendError(
+                    "the alert is held back, because other nodes serve the site, and may have sent this alert already",
+                    answered=False,
+                )
         return self.channels.send(channel, message)  # uses the current configuration
 
     def _read_peer_marks(self) -> AlertMarks:

@@ -80,7 +80,7 @@ def _pack_code(root: Path, path: Path) -> None:
             _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{folder}"))
     process = subprocess.run(("gzip", "-1", str(tar_path)), capture_output=True, check=False, text=True)
     if process.returncode != 0:
-        raise ChangeError(f"the code could not be packed: {process.stderr.strip()}")
+        raise ChangeError(f"the site's code could not be packed: {process.stderr.strip()}")
 
 
 def _append_to_tar(

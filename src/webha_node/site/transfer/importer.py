@@ -83,7 +83,9 @@ def import_database(application: Application, database_name: str, path: Path, ch
             f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py"
         )
     if _count_tables(database_name) > 0 and _count_tables(database_name, IMPORT_MARKER_TABLE) == 0:
-        raise ChangeRefusedError(f"the database {database_name} is not empty any more")
+        raise ChangeRefusedError(
+            f"the database {database_name} is not empty any more, and a dump can only be imported into an empty one"
+        )
     database.drop_all_objects(database_name)
     database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
     with open_temporary_login(application.site.user) as login:
@@ -133,7 +135,7 @@ def import_uploads(
         unpacked_count = sum(len(names) for _, _, names in os.walk(staging_dir))
         if files is not None and unpacked_count != files:
             raise ChangeError(
-                f"{unpacked_count} of {files} uploads arrived on the volume, so none was imported: run this again"
+                f"only {unpacked_count} of {files} uploads arrived on the volume, so none was imported: run this again"
             )
         skipped_count = _move_missing_files(staging_dir, uploads_dir)
     finally:

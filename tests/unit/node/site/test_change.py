@@ -112,7 +112,7 @@ def test_site_rollback_is_refused_if_the_old_database_dump_is_missing(root):
     site = FakeSite(root)
     update_site(site)
     change.get_dump_path(root, OLD).unlink()
-    with pytest.raises(ChangeError, match=r"the database of the release .* was not saved"):
+    with pytest.raises(ChangeError, match=r"the database of the site's release .* was not saved"):
         change.roll_back_with_database(site, OLD)
     assert_release_is_active(root, NEW)
 

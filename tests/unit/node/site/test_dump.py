@@ -143,8 +143,11 @@ def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, ex
 @pytest.mark.parametrize(
     ("lines", "message"),
     [
-        ((b"USE `a`;\n", b"USE `b`;\n"), r"it has several databases \(a, b\): dump only the site's \(mysqldump a\)"),
-        ((b"CREATE TABLE `a`.`t` (i INT);\n", b"CREATE TABLE b.t (i INT);\n"), "it has several databases"),
+        (
+            (b"USE `a`;\n", b"USE `b`;\n"),
+            r"the dump has several databases \(a, b\): dump only the site's \(mysqldump a\)",
+        ),
+        ((b"CREATE TABLE `a`.`t` (i INT);\n", b"CREATE TABLE b.t (i INT);\n"), "the dump has several databases"),
         ((b"  `a` text COLLATE utf8mb4_sv_0900_ai_ci,\n",), "no collation utf8mb4_sv_0900_ai_ci"),
         ((b"\\! touch /tmp/x\n",), "a command of the mariadb client"),
         ((b"system touch /tmp/x\n",), "a command of the mariadb client"),

@@ -105,7 +105,7 @@ def test_corrupt_release_archive_leaves_no_files_on_the_local_disk(root):
     add_release(root)
     clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).write_text("broken")
-    with pytest.raises(layout.LayoutError, match="tar of a release failed"):
+    with pytest.raises(layout.LayoutError, match="tar could not unpack a release of the site"):
         local_releases.ensure_local_copy(root, LOCAL)
     assert [path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
 
@@ -243,7 +243,7 @@ def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archi
     assert written == ["100"]
     clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).write_bytes(b"no archive" * 500_000)
-    with pytest.raises(layout.LayoutError, match="tar of a release failed: gzip"):
+    with pytest.raises(layout.LayoutError, match="tar could not unpack a release of the site: gzip"):
         local_releases.ensure_local_copy(root, LOCAL)
     assert not local_releases.is_on_local_disk(root, LOCAL)
 

@@ -102,7 +102,7 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
         ("exit 0", "drush updatedb left system_update_1"),
         (
             "echo 'Update failed: system_update_1'; exit 1",
-            "drush updatedb ended with 1: Update failed: system_update_1",
+            "drush updatedb ended with exit code 1: Update failed: system_update_1",
         ),
     ],
     ids=["succeeds", "does nothing", "fails"],
@@ -128,7 +128,7 @@ def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails
 def test_php_fatal_error_in_a_new_release_is_reported_and_changes_nothing(node, send_request):
     (node.parent / "notes/look").write_text("PHP Fatal error: too old in x.php\n#0 main\n")
     with pytest.raises(
-        SystemExit, match=r"^the code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
+        SystemExit, match=r"^the site's code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
     ):
         send_request(do="update", release=NEW, before=OLD)
     assert layout.has_flat_layout(node)

@@ -106,7 +106,7 @@ def test_release_upgrade_is_refused_if_packages_were_half_installed_before_it_be
 def test_apt_sources_are_restored_if_they_do_not_offer_the_next_debian_release(node):
     """With a pin, or a mirror that lacks the release, apt would silently do nothing."""
     node.pending = ["bash"]
-    with pytest.raises(UpkeepError, match="apt's sources bring no Debian trixie"):
+    with pytest.raises(UpkeepError, match="apt's sources offer no Debian trixie"):
         debian.upgrade_node_release(VALUES, "trixie")
     assert node.steps == ["put back before"]
 
@@ -123,7 +123,7 @@ def test_apt_sources_are_restored_if_the_node_cannot_leave_service_for_the_relea
 
 def test_release_upgrade_fails_if_the_node_still_runs_the_old_debian_after_apt_finishes(node):
     node.stuck_release = "bookworm"
-    with pytest.raises(UpkeepError, match="apt has ended, but this node still runs bookworm"):
+    with pytest.raises(UpkeepError, match="apt has finished the Debian upgrade, but this node still runs bookworm"):
         debian.upgrade_node_release(VALUES, "trixie")
 
 

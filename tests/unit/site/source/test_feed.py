@@ -59,7 +59,7 @@ def test_drupal_releases_marked_insecure_in_the_feed_are_skipped():
         archive, notes = choose_release(debian, insecure)
         assert (archive, notes) == (fallback[0], [fallback[1].format(debian)])
     last = ("<value>Bug fixes</value></term></terms>", "<value>Insecure</value></term></terms>")
-    with pytest.raises(ReleaseError, match="names no release that Debian 13's PHP runs and that is not insecure"):
+    with pytest.raises(ReleaseError, match="lists no secure Drupal release that runs on the PHP of Debian 13"):
         choose_release(13, insecure, last)
     assert choose_release(13, insecure, last, insecure=True)[0] == "drupal-11.4.7.tar.gz"
 
@@ -164,7 +164,7 @@ def test_drupal_version_needs_a_configured_checksum_if_the_release_feed_is_unava
         feed.choose_fallback_release(build_settings("11.4.16"), "no", TODAY)
     release, notes = feed.choose_fallback_release(build_settings("11.4.16", CHECKSUM), "no", TODAY)
     assert release == Release("https://ftp.drupal.org/files/projects/drupal-11.4.16.tar.gz", CHECKSUM)
-    assert notes == ["no, so cannot tell whether Drupal 11.4.16 is insecure"]
+    assert notes == ["no, so cannot tell whether Drupal 11.4.16 is insecure: see drupal.org/security"]
 
 
 _VERSIONS = st.builds(feed.Version, st.sampled_from([7, 10, 11, 12, 13]), st.integers(0, 9), st.integers(0, 30))
@@ -191,7 +191,7 @@ def test_automatic_choice_never_picks_a_drupal_that_is_insecure_or_too_new_for_p
     best = feed.find_newest_supported_release(release_feed, debian)
     assert (best.version if best else None) == max(eligible, default=None)
     if all(release.insecure for release in compatible):
-        with pytest.raises(ReleaseError, match="not insecure"):
+        with pytest.raises(ReleaseError, match="no secure Drupal release"):
             feed.choose_from_feed(release_feed, build_settings(), debian)
     else:
         release, notes = feed.choose_from_feed(release_feed, build_settings(), debian)

@@ -105,7 +105,9 @@ def test_sql_dump_in_utf_16_is_converted_with_its_accents_intact(tmp_path, encod
 @pytest.mark.parametrize("page", ["cp850", "cp437"])
 def test_sql_dump_garbled_by_powershell_is_refused_with_a_workaround(tmp_path, page):
     error = get_refusal(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
-    assert "where 'ñ' was meant: Windows PowerShell changed it. Dump again with --result-file=site.sql" in error
+    assert (
+        "where 'ñ' was meant: Windows PowerShell changed its encoding. Dump again with --result-file=site.sql" in error
+    )
 
 
 def test_sql_dump_resaved_as_windows_1252_is_refused_with_an_iconv_hint(tmp_path):
@@ -168,7 +170,7 @@ REFUSED_FILES = {
         "  INSERT INTO log VALUES (1);\nEND;;\nDELIMITER ;\n"
     ).encode(),
     "has no tables": mysqldump(sample_dumps.ROWS).encode(),
-    "it has several databases (a, b)": mysqldump(f"USE `a`;\n{table()}{sample_dumps.ROWS}USE `b`;\n").encode(),
+    "the dump has several databases (a, b)": mysqldump(f"USE `a`;\n{table()}{sample_dumps.ROWS}USE `b`;\n").encode(),
     "is damaged": gzip.compress(PLAIN.encode())[:-20],
     "has 2 files": build_zip(**{"a.sql": b"x", "b.sql": b"x"}),
 }

@@ -78,7 +78,7 @@ def test_alert_mail_encodes_international_domains_and_needs_smtputf8_for_non_asc
     receivers.channels = replace(receivers.channels, mail="wache@müller.example")
     assert "250" in receivers.channels.send("mail", MESSAGE)
     receivers.channels = replace(receivers.channels, mail="jörg@müller.example")
-    with pytest.raises(SendError, match=r"takes no address such as jörg@"):
+    with pytest.raises(SendError, match=r"does not accept the address jörg@"):
         receivers.channels.send("mail", MESSAGE)
     receivers.offers = "SMTPUTF8"
     assert "250" in receivers.channels.send("mail", MESSAGE)
