@@ -83,7 +83,7 @@ def temporary_change(name: str, change: str, undo: str) -> Iterator[None]:
     ],
     ids=["sshd_config", "ssh.socket"],
 )
-def test_firewall_follows_a_changed_ssh_port(change: str, undo: str) -> None:
+def test_firewall_opens_the_new_ssh_port_when_sshd_is_moved_to_another_port(change: str, undo: str) -> None:
     with temporary_change("nodoha2", change, undo):
         wait_until(lambda: can_connect_by_ssh("nodoha2", 2222), 10, "the firewall lets in at port 2222")
     wait_until(lambda: can_connect_by_ssh("nodoha2", 22), 10, "the firewall lets in at port 22 again")
@@ -147,7 +147,7 @@ def test_status_reports_an_uploads_directory_symlinked_to_a_local_disk() -> None
 
 
 @pytest.mark.spoils
-def test_status_reports_a_table_without_a_primary_key_and_its_slow_update() -> None:
+def test_status_reports_a_table_without_a_primary_key_and_the_slow_update_query_it_causes() -> None:
     create_table = (
         "CREATE TABLE old_log (a INT, b VARCHAR(100)); INSERT INTO old_log SELECT seq, MD5(seq) FROM seq_1_to_20000"
     )

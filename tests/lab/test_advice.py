@@ -182,7 +182,9 @@ def test_command_suggested_by_status_starts_a_stopped_daemon(daemon: str, tmp_pa
 
 
 @pytest.mark.parametrize("setting", ["firewall=False", "galera_tls=False", "gluster_tls=False"])
-def test_command_suggested_by_status_applies_a_changed_setting_and_its_reversal(setting: str, tmp_path: Path) -> None:
+def test_command_suggested_by_status_deploys_a_firewall_or_tls_setting_that_was_turned_off_or_on(
+    setting: str, tmp_path: Path
+) -> None:
     file = tmp_path / "report.json"
     for options in (("--data", setting), ()):
         follow_advice(read_report(file, *options)["diagnosis"]["step"], "nodoha", set(), *options)
@@ -196,7 +198,9 @@ def test_command_suggested_by_status_brings_a_node_back_from_maintenance(tmp_pat
     wait_until_status_is_healthy(file)
 
 
-def test_commands_suggested_by_status_lead_from_an_empty_backup_target_to_a_tested_backup(tmp_path: Path) -> None:
+def test_running_the_commands_that_status_suggests_clears_all_problems_of_an_empty_backup_target(
+    tmp_path: Path,
+) -> None:
     file, finished_tasks = tmp_path / "report.json", set[str]()
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     while diagnosis := read_report(file, *TARGET_OPTIONS)["diagnosis"]:

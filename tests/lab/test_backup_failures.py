@@ -53,7 +53,7 @@ def has_recovered(name: str, result: dict[str, Any]) -> bool:
 
 
 @pytest.mark.parametrize("name", MISHAPS)
-def test_fault_during_backup_or_restore_loses_no_data_and_the_next_attempt_succeeds(name: str) -> None:
+def test_failure_during_a_backup_or_restore_loses_no_data_and_the_next_attempt_succeeds(name: str) -> None:
     result = run_mishap(name)
     assert re.search(EXPECTED_OUTPUT[name], result["said"]), result
     assert has_recovered(name, result), result

@@ -71,7 +71,7 @@ def test_a_backup_runs_on_a_passive_node_and_is_incremental() -> None:
 
 
 @pytest.mark.usefixtures("_restore_point")
-def test_restore_drill_verifies_the_backup_and_cleans_up_afterwards() -> None:
+def test_trial_restore_verifies_the_backup_and_leaves_no_temporary_files_or_database_server() -> None:
     run = converge("tasks/drill.py", *TARGET_OPTIONS)
     assert re.search(r"the restore point [0-9a-f]{8,} works: \d+ files, \d+ rows in \d+ tables", run.text)
     backup_status = status()
@@ -80,7 +80,7 @@ def test_restore_drill_verifies_the_backup_and_cleans_up_afterwards() -> None:
 
 
 @pytest.mark.usefixtures("_restore_point")
-def test_the_backup_and_drill_timers_are_enabled() -> None:
+def test_systemd_timers_for_backups_and_trial_restores_are_enabled_on_all_nodes() -> None:
     assert set(everywhere("systemctl is-enabled webha-backup.timer webha-drill.timer").values()) == {"enabled\nenabled"}
     assert converge("tasks/backups.py", *TARGET_OPTIONS).converged
 
@@ -126,7 +126,7 @@ def test_full_restore_first_backs_up_the_current_state_and_then_restores_files_a
     assert "<title>" in page()
 
 
-def test_restore_drill_detects_one_corrupted_byte_in_the_backup_repository() -> None:
+def test_trial_restore_detects_one_corrupted_byte_in_the_backup_repository() -> None:
     converge("tasks/backup.py", *TARGET_OPTIONS)
     pack = on("nodoha", f"find {TARGET}/data -type f -printf '%s %p\\n' | sort -n | tail -n 1 | cut -d' ' -f2")
     flip = (

@@ -35,7 +35,9 @@ def sftp_options() -> Iterator[tuple[str, ...]]:
     on("nodoha3", f"userdel keeper; rm -rf {home}")
 
 
-def test_sftp_backup_checks_ssh_keys_and_can_be_opened_with_the_second_password(sftp_options: tuple[str, ...]) -> None:
+def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_repository_also_opens_with_a_second_password(
+    sftp_options: tuple[str, ...],
+) -> None:
     data = (*sftp_options, "--data", "backup_second_password=True")
     assert "does not accept the cluster's key" in expect_refusal("tasks/backup.py", *data)
     public_key = (ROOT / "secrets/backup_ssh_key.pub").read_text().strip()
@@ -84,7 +86,7 @@ def s3_options(tmp_path: Path) -> Iterator[tuple[str, ...]]:
 
 
 @pytest.mark.long
-def test_backup_drill_and_restore_work_with_an_s3_bucket(s3_options: tuple[str, ...]) -> None:
+def test_backup_trial_restore_and_table_restore_work_with_an_s3_bucket(s3_options: tuple[str, ...]) -> None:
     parse_restore_point_id(converge("tasks/backup.py", *s3_options))
     converge("tasks/drill.py", *s3_options)
     assert status(s3_options)["healthy"]

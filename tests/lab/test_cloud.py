@@ -66,7 +66,7 @@ def test_first_openstack_run_associates_the_floating_ip_and_a_second_run_changes
 
 
 @pytest.mark.usefixtures("associated_floating_ip")
-def test_openstack_step_is_fast_when_nothing_needs_changing() -> None:
+def test_openstack_step_without_changes_takes_less_than_four_times_as_long_as_skipping_it() -> None:
     """Compare the fastest of three runs with the fastest of three runs without a cloud."""
 
     def measure_seconds(*data: str) -> float:
@@ -90,7 +90,7 @@ def test_pyinfra_fact_command_shows_the_openstack_port_of_the_virtual_ip() -> No
 
 
 @pytest.mark.usefixtures("associated_floating_ip")
-def test_openstack_step_repairs_manual_removals_and_keeps_manually_added_address_pairs() -> None:
+def test_openstack_step_repairs_manually_changed_ports_and_keeps_manually_added_address_pairs() -> None:
     ports_before = list_ports()
     manual_pairs = [{"ip_address": "10.0.0.77"}]
     query_neutron(f"n.update_port({ports_before['10.0.0.134']['id']!r}, allowed_address_pairs={manual_pairs}).id")
@@ -104,7 +104,7 @@ def test_openstack_step_repairs_manual_removals_and_keeps_manually_added_address
 
 
 @pytest.mark.long
-def test_existing_unbound_neutron_port_with_the_virtual_ip_is_reused_unchanged() -> None:
+def test_existing_unattached_openstack_port_that_has_the_virtual_ip_is_reused_without_changes() -> None:
     create_foreign_port("10.0.0.67", bound=False)
     before = list_ports()["10.0.0.67"]
     data = (*CLOUD_OPTIONS, "--data", "vip=10.0.0.67")
@@ -120,7 +120,7 @@ def test_existing_unbound_neutron_port_with_the_virtual_ip_is_reused_unchanged()
 
 
 @pytest.mark.usefixtures("associated_floating_ip")
-def test_floating_ip_in_use_is_reassigned_when_takeover_is_enabled() -> None:
+def test_floating_ip_used_by_another_port_moves_to_the_virtual_ip_if_floating_ip_takeover_is_set() -> None:
     other_port = list_ports()["10.0.0.135"]["id"]
     query_neutron(
         f"[n.update_ip(f.id, port_id={other_port!r}).id for f in n.ips() if f.floating_ip_address == {FLOATING_IP!r}]"
@@ -187,7 +187,7 @@ def _set_address_pairs(address: str, pairs: list[str], tagged: bool) -> None:
 
 
 @pytest.mark.usefixtures("associated_floating_ip")
-def test_managed_cidr_address_pair_becomes_a_plain_ip_and_unmanaged_pairs_are_kept() -> None:
+def test_deploy_drops_the_netmask_from_its_own_openstack_address_pair_and_keeps_other_pairs() -> None:
     """Neutron's OVN driver recognizes the virtual IP's port only by the plain address."""
     first, second, third = ADDRESSES.values()
     try:

@@ -32,7 +32,7 @@ def test_site_is_served_at_the_openstack_floating_ip_after_a_deploy() -> None:
     assert f"{FLOATING_IP} {VIP}" in listed
 
 
-def test_lab_reset_also_replaces_the_openstack_container(machines: Machines) -> None:
+def test_resetting_the_test_cluster_also_replaces_its_openstack_container(machines: Machines) -> None:
     read_boot_id = "cat /proc/sys/kernel/random/boot_id"
     boot_id = on("cloud", read_boot_id)
     machines.state = None

@@ -75,7 +75,7 @@ def test_a_router_without_a_gateway_is_reported_with_openstacks_message() -> Non
 
 @pytest.mark.usefixtures("associated_floating_ip")
 @pytest.mark.long
-def test_openstack_step_fails_when_neutron_stops_midway_and_the_next_run_completes_it() -> None:
+def test_openstack_step_fails_if_the_neutron_api_dies_midway_and_the_next_run_finishes_the_setup() -> None:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=cloud", *CLOUD_OPTIONS)
     run = start("tasks/cloud.py", *CLOUD_OPTIONS, "-y")
     nodes.wait_until(lambda: VIP in list_ports(), 30, "the port is there", pause=0)

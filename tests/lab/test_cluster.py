@@ -50,7 +50,7 @@ def test_restarting_systemd_networkd_keeps_the_virtual_ip_and_fails_no_request(n
     assert converge("tasks/vip.py").converged
 
 
-def test_virtual_ip_does_not_become_the_source_address_when_the_node_address_is_readded() -> None:
+def test_node_does_not_send_from_the_virtual_ip_after_its_own_ip_is_removed_and_added_again() -> None:
     name = find_active_node()
     own_address = f"{ADDRESSES[name]}/24 dev eth0"
     other = next(address for node, address in ADDRESSES.items() if node != name)
@@ -105,7 +105,7 @@ def test_pacemaker_property_change_succeeds_while_node_attributes_change_constan
     assert list(changed) == ["Cluster: Pacemaker properties"]
 
 
-def test_mixed_debian_releases_are_refused_unless_an_upgrade_is_in_progress() -> None:
+def test_nodes_with_different_debian_versions_are_refused_unless_an_upgrade_is_in_progress() -> None:
     release, upgrade_marker = "/etc/os-release", "/var/lib/webha/upgrade"
     switch_version = "s/VERSION_ID=.*/VERSION_ID=\"'$((25 - $(. /etc/os-release; echo $VERSION_ID)))'\"/"
     on(
@@ -123,7 +123,7 @@ def test_mixed_debian_releases_are_refused_unless_an_upgrade_is_in_progress() ->
 
 @pytest.mark.needs("bare")
 @pytest.mark.spoils
-def test_deploy_refuses_a_node_whose_existing_pacemaker_has_unmanaged_resources() -> None:
+def test_deploy_refuses_a_node_that_already_has_pacemaker_resources_created_by_someone_else() -> None:
     """The order of the resource's XML attributes must not matter: Pacemaker keeps them as given."""
     install = "apt-get -q update && apt-get -q -y install --no-install-recommends pacemaker pacemaker-cli-utils"
     on("nodoha2", install)

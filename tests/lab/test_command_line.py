@@ -57,7 +57,7 @@ def install_package(source: str, directory: Path) -> Installation:
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
-def test_installed_webha_command_can_init_deploy_update_back_up_and_restore(
+def test_installed_webha_command_creates_a_project_and_deploys_updates_backs_up_and_restores_a_site(
     source: str, tmp_path: Path, machines: Machines
 ) -> None:
     machines.state = None  # this cluster has other secrets than the tests' own

@@ -72,7 +72,9 @@ def test_evicting_a_node_is_refused_while_mariadb_on_a_remaining_node_is_not_syn
         on(third, "systemctl start mariadb")
 
 
-def test_evicted_node_leaves_galera_shows_in_status_and_blocks_a_second_eviction(nodes: tuple[str, str, str]) -> None:
+def test_evicting_a_node_removes_it_from_galera_shows_in_status_and_prevents_evicting_another_node(
+    nodes: tuple[str, str, str],
+) -> None:
     active, slow, third = nodes
     converge("tasks/evict.py", "--data", f"node={slow}")
     assert on(active, _GALERA_SIZE) == "2"

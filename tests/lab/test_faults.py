@@ -61,7 +61,9 @@ def fast_failover_deploy() -> Run:
 
 @pytest.mark.spoils
 @pytest.mark.any_release
-def test_switching_to_the_fast_failover_profile_changes_only_the_cluster_timers(fast_failover_deploy: Run) -> None:
+def test_fast_failover_setting_shortens_cluster_timeouts_and_leaves_apache_and_drupal_unchanged(
+    fast_failover_deploy: Run,
+) -> None:
     assert "Gluster: replicated volume" in fast_failover_deploy.changed
     assert not any(name.startswith(("Hosts", "Apache", "Drupal")) for name in fast_failover_deploy.changed), (
         fast_failover_deploy.changed
@@ -78,7 +80,9 @@ def test_switching_to_the_fast_failover_profile_changes_only_the_cluster_timers(
 @pytest.mark.long
 @pytest.mark.usefixtures("fast_failover_deploy")
 @pytest.mark.parametrize("name", SHORT)
-def test_outage_after_a_fault_stays_within_the_documented_limit_and_loses_no_write(name: str, site: Site) -> None:
+def test_site_outage_after_a_simulated_failure_stays_within_the_documented_limit_and_loses_no_write(
+    name: str, site: Site
+) -> None:
     bound = FAULTS[name].bound
     assert bound is not None
     result = assert_survives_fault(name, site, "fast")

@@ -139,7 +139,7 @@ def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() ->
     assert nodes.converge("tasks/fencing.py").converged
 
 
-def test_fencing_can_be_turned_off_and_stays_off_with_a_wrong_password() -> None:
+def test_fencing_can_be_turned_off_and_turning_it_on_with_a_wrong_fence_password_is_refused() -> None:
     nodes.converge("tasks/fencing.py", "--data", "fencing={}")
     assert nodes.on("nodoha", f"{IS_ENABLED}; cibadmin -Q -o resources | grep -c webha-fence || :") == "false\n0"
     assert set(nodes.everywhere("ls /etc/webha | grep fencing || :").values()) == {""}
@@ -157,7 +157,7 @@ def test_rolling_upgrade_with_reboots_triggers_no_fencing() -> None:
     assert count_power_requests() == before
 
 
-def test_recover_powers_off_the_lost_nodes_and_adding_new_nodes_reenables_fencing() -> None:
+def test_single_node_recovery_powers_off_the_lost_nodes_and_adding_new_nodes_turns_fencing_back_on() -> None:
     (bmc.DIRECTORY / "nodoha3.dead").touch()
     (bmc.DIRECTORY / "nodoha2.dead").touch()  # or Pacemaker could reboot it before it loses quorum
     nodes.lab("isolate", "nodoha2")

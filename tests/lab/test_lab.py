@@ -71,7 +71,7 @@ def _ready() -> Iterator[None]:
     lab("up")
 
 
-def test_lab_up_prints_the_site_url_and_does_not_hold_its_output_pipe_open():
+def test_starting_the_test_cluster_prints_the_site_url_and_does_not_hang_when_piped():
     result = subprocess.run(
         ["sh", "-c", f"{LAB} up | cat"], capture_output=True, text=True, timeout=scale_timeout(30), check=True
     )
@@ -80,7 +80,7 @@ def test_lab_up_prints_the_site_url_and_does_not_hold_its_output_pipe_open():
 
 
 @pytest.mark.parametrize("node", NODES)
-def test_fresh_lab_node_is_a_running_debian_with_the_expected_hostname_and_address(node):
+def test_new_test_cluster_node_boots_with_the_expected_hostname_and_ip_address(node):
     facts = on(
         node, "systemctl is-system-running; hostname; hostname -f; cat /etc/hosts; dpkg --audit; systemctl --failed -q"
     )
@@ -89,24 +89,24 @@ def test_fresh_lab_node_is_a_running_debian_with_the_expected_hostname_and_addre
     assert NODES[node] in on(node, "ip -br address show eth0")
 
 
-def test_lab_nodes_have_distinct_machine_ids():
+def test_nodes_of_the_test_cluster_have_distinct_machine_ids():
     assert len({on(node, "cat /etc/machine-id") for node in NODES}) == len(NODES)
 
 
-def test_lab_nodes_have_no_route_out_of_the_lab_network():
+def test_nodes_of_the_test_cluster_have_no_route_out_of_their_network():
     assert on("nodoha", "ip route show default; ip -6 route show default") == ""
     assert not can_ping("nodoha", "192.0.2.1")
     assert "10.0.0." not in subprocess.check_output(["ip", "-br", "address"], text=True)
 
 
-def test_lab_proxy_allows_debian_packages_and_forbids_other_hosts():
+def test_http_proxy_of_the_test_cluster_allows_debian_mirrors_and_forbids_other_hosts():
     on("nodoha", "apt-get update -qq && apt-get install -qq --download-only --reinstall hostname")
     curl = ["curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "-x", "http://10.0.0.1:3142"]
     assert lab("run", *curl, "http://deb.debian.org/debian/dists/trixie/Release").stdout == "200"
     assert lab("run", *curl, "http://localhost/").stdout == "403"
 
 
-def test_debian_user_on_a_lab_node_has_sudo_and_cannot_log_in_without_an_ssh_key():
+def test_debian_user_on_a_test_cluster_node_has_sudo_and_cannot_log_in_without_an_ssh_key():
     login = (
         'ssh -F none -i "$WEBHA_SSH_KEY" -o UserKnownHostsFile="$WEBHA_SSH_KNOWN_HOSTS" -o BatchMode=yes {} '
         "debian@nodoha2"
@@ -115,7 +115,7 @@ def test_debian_user_on_a_lab_node_has_sudo_and_cannot_log_in_without_an_ssh_key
     assert lab("run", "sh", "-c", login.format("-o PubkeyAuthentication=no") + " true", check=False).returncode == 255
 
 
-def test_lab_run_sets_up_the_project_environment_and_returns_the_commands_exit_code(tmp_path):
+def test_command_run_in_the_test_cluster_network_gets_the_project_virtualenv_and_returns_its_exit_code(tmp_path):
     script = 'pwd; command -v python; echo "$WEBHA_LAB $PYINFRA_PROGRESS"; getent hosts nodoha3; exit 7'
     result = subprocess.run([LAB, "run", "sh", "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert result.returncode == 7
@@ -124,7 +124,7 @@ def test_lab_run_sets_up_the_project_environment_and_returns_the_commands_exit_c
     assert hosts.split()[0] == NODES["nodoha3"]
 
 
-def test_lab_node_cannot_use_sysrq_or_set_the_host_clock():
+def test_node_of_the_test_cluster_cannot_use_sysrq_or_set_the_host_clock():
     script = (
         "test ! -w /proc/sysrq-trigger; test -c /dev/fuse; sysctl -qw net.ipv4.ip_nonlocal_bind=1; date -s 2001-01-01"
     )
@@ -132,7 +132,7 @@ def test_lab_node_cannot_use_sysrq_or_set_the_host_clock():
     assert "cannot set date" in result.stderr
 
 
-def test_lab_isolate_disconnects_a_node_until_lab_rejoin():
+def test_isolating_a_test_cluster_node_makes_it_unreachable_until_it_is_reconnected():
     lab("isolate", "nodoha2")
     assert not can_ping("nodoha", NODES["nodoha2"])
     assert "unplugged" in lab("status").stdout
@@ -140,7 +140,7 @@ def test_lab_isolate_disconnects_a_node_until_lab_rejoin():
     assert can_ping("nodoha", NODES["nodoha2"], tries=4), "the peer may still be waiting for its last ARP question"
 
 
-def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
+def test_pausing_a_test_cluster_node_freezes_its_processes_until_it_is_resumed_or_power_cycled():
     count = 'systemd-run -q --unit count sh -c "while sleep 0.05; do echo >> /root/count; done"; sleep 0.3'
     on("nodoha2", f"rm -f /root/count; {count}")
     lab("pause", "nodoha2")
@@ -159,7 +159,7 @@ def test_lab_pause_freezes_a_node_until_it_is_resumed_or_power_cycled():
     assert "paused" not in lab("status").stdout
 
 
-def test_lab_drop_discards_packets_in_one_direction_until_undrop():
+def test_packets_between_test_cluster_nodes_can_be_dropped_in_one_direction_and_allowed_again():
     """The echo request arrives, but its reply does not."""
     count_echoes = "awk '/^Icmp: [0-9]/ {print $10}' /proc/net/snmp"  # InEchos
     assert can_ping("nodoha2", NODES["nodoha"], tries=4)
@@ -178,7 +178,7 @@ def test_lab_drop_discards_packets_in_one_direction_until_undrop():
     assert can_ping("nodoha", NODES["nodoha3"], tries=4)
 
 
-def test_lab_power_cut_closes_no_tcp_connection_and_preserves_only_the_disk():
+def test_simulated_power_cut_of_a_test_node_keeps_its_disk_and_does_not_close_peers_tcp_connections():
     """The peer's connection must stay open. A kernel that kept running would have closed it."""
     on("nodoha3", "echo kept > /root/kept; ip address add 10.0.0.250/24 dev eth0")
     before = read_boot_id("nodoha3")
@@ -200,7 +200,7 @@ def test_lab_power_cut_closes_no_tcp_connection_and_preserves_only_the_disk():
     assert can_ping("nodoha", NODES["nodoha3"])
 
 
-def test_lab_node_can_reboot_and_power_off_by_itself():
+def test_node_of_the_test_cluster_can_reboot_and_power_off_by_itself():
     before = read_boot_id("nodoha")
     on("nodoha", "ip address add 10.0.0.250/24 dev eth0")
     lab("ssh", "nodoha", "systemctl reboot", check=False)
@@ -214,7 +214,7 @@ def test_lab_node_can_reboot_and_power_off_by_itself():
     assert can_ping("nodoha2", NODES["nodoha"])
 
 
-def test_isolated_lab_node_stays_disconnected_after_a_power_cycle():
+def test_isolated_test_cluster_node_stays_disconnected_after_a_power_cycle():
     lab("isolate", "nodoha2")
     lab("cut", "nodoha2")
     lab("boot", "nodoha2")
@@ -224,7 +224,7 @@ def test_isolated_lab_node_stays_disconnected_after_a_power_cycle():
     assert can_ping("nodoha", NODES["nodoha2"], tries=4)
 
 
-def test_lab_reset_quickly_restores_bare_nodes_and_keeps_ssh_host_keys():
+def test_resetting_the_test_cluster_quickly_gives_clean_nodes_with_the_same_ssh_host_keys():
     on("nodoha", "touch /root/dirt")
     lab("cut", "nodoha2")
     lab("isolate", "nodoha3")
@@ -233,7 +233,7 @@ def test_lab_reset_quickly_restores_bare_nodes_and_keeps_ssh_host_keys():
 
 
 @pytest.mark.skipif(not Path("/dev/loop-control").exists(), reason="this machine has no loop devices")
-def test_simulated_full_or_failed_disk_affects_one_lab_node_and_can_be_repaired():
+def test_simulated_full_or_failed_disk_affects_one_test_cluster_node_and_can_be_repaired():
     node = BY_NAME["nodoha2"]
     on("nodoha2", "echo kept > /root/kept")
     lab("cut", "nodoha2")
@@ -253,7 +253,7 @@ def test_simulated_full_or_failed_disk_affects_one_lab_node_and_can_be_repaired(
     assert on("nodoha2", "touch /root/x; cat /root/kept /root/room").split() == ["kept", "room"]
 
 
-def test_lab_down_leaves_nothing_on_the_host_and_the_next_lab_up_is_fast():
+def test_shutting_down_the_test_cluster_leaves_nothing_on_the_host_and_the_next_start_is_fast():
     lab("down")
     assert list_leftovers() == {}
     lab("down")
@@ -267,7 +267,7 @@ def test_lab_down_leaves_nothing_on_the_host_and_the_next_lab_up_is_fast():
 
 @pytest.mark.parametrize("stop_signal", [signal.SIGKILL, signal.SIGTERM])
 @pytest.mark.parametrize("delay", [0.6, 1.2])
-def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(stop_signal, delay):
+def test_starting_the_test_cluster_succeeds_after_an_earlier_start_was_killed(stop_signal, delay):
     lab("down")
     first_up = subprocess.Popen([LAB, "up"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     time.sleep(delay)
@@ -279,7 +279,7 @@ def test_lab_up_succeeds_after_an_earlier_lab_up_was_killed(stop_signal, delay):
     assert on("nodoha3", "systemctl is-system-running") == "running"
 
 
-def test_lab_up_switches_the_debian_release_and_prints_a_notice():
+def test_starting_the_test_cluster_with_another_debian_version_switches_to_it_and_prints_a_notice():
     suites = {"trixie": "bookworm", "bookworm": "trixie"}
     before = lab("status").stdout.split()[3]
     result = lab("up", "--suite", suites[before], timeout=600)
@@ -289,7 +289,7 @@ def test_lab_up_switches_the_debian_release_and_prints_a_notice():
     lab("up", "--suite", before)
 
 
-def test_lab_up_without_root_fails_with_a_one_line_error():
+def test_starting_the_test_cluster_without_root_fails_with_a_one_line_error():
     result = subprocess.run(
         ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", LAB, "up"],
         capture_output=True,
@@ -301,7 +301,7 @@ def test_lab_up_without_root_fails_with_a_one_line_error():
     assert "root" in result.stderr
 
 
-def test_a_process_that_joins_a_cgroup_during_the_kill_is_killed_too(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_killing_a_cgroup_also_kills_a_process_that_joins_it_at_that_moment(monkeypatch: pytest.MonkeyPatch) -> None:
     """A test may open an SSH connection while a fence agent cuts the node's power."""
     group, is_populated = Cgroup("late-process"), Cgroup.is_populated
     process = subprocess.Popen(["sleep", "60"])

@@ -8,7 +8,7 @@ from lab import saves
 from .test_lab import NODES, lab, on
 
 
-def test_lab_load_restores_the_saved_disks_machine_identities_and_secrets(tmp_path):
+def test_loading_a_test_cluster_snapshot_restores_its_disks_machine_ids_and_secrets(tmp_path):
     """Bare nodes with a few files stand in for a cluster. Hard links must survive the save."""
     create_files = (
         "mkdir -p /gluster/a; echo kept > /gluster/a/file; ln /gluster/a/file /gluster/link; echo kept > /root/kept"

@@ -43,29 +43,29 @@ def assert_hardened() -> None:
     assert run_over_plain_ssh("debian", "sudo -n id -u")[-1] == "0"
 
 
-def test_hardened_lab_variant_applies_its_restrictions_and_lab_commands_still_work():
+def test_hardened_test_cluster_has_its_security_restrictions_and_still_runs_ssh_commands():
     assert_hardened()
     assert on("nodoha2", "umask") == "0022"
 
 
-def test_sftp_is_disabled_on_hardened_lab_nodes():
+def test_sftp_is_disabled_on_the_nodes_of_the_hardened_test_cluster():
     command = PLAIN_SSH.replace("ssh -F", "sftp -b /dev/null -F").format("root", "")
     assert lab("run", "sh", "-c", command, check=False).returncode != 0
 
 
-def test_hardened_lab_defaults_to_the_debian_ssh_user_unless_overridden():
+def test_ssh_user_for_the_hardened_test_cluster_is_debian_unless_overridden():
     variable = "${WEBHA_SSH_USER-nobody}"
     assert lab("run", "sh", "-c", f"echo {variable}").stdout == "debian\n"
     assert lab("run", "env", "WEBHA_SSH_USER=root", "sh", "-c", f"echo {variable}").stdout == "root\n"
 
 
-def test_lab_nodes_stay_hardened_after_lab_reset_and_a_plain_lab_up():
+def test_hardened_test_cluster_stays_hardened_after_a_reset_and_a_start_without_options():
     lab("reset")
     lab("up")
     assert_hardened()
 
 
-def test_lab_up_rejects_an_unknown_variant_and_lists_the_valid_ones():
+def test_starting_an_unknown_variant_of_the_test_cluster_fails_and_lists_the_valid_variants():
     result = subprocess.run(
         ["script/lab", "up", "--variant", "haunted"], capture_output=True, text=True, check=False, timeout=60
     )

@@ -56,7 +56,7 @@ def test_table_larger_than_galeras_transaction_limit_is_restored_completely(
     wait_for_healthy_cluster()
 
 
-def test_restore_drill_reports_a_row_larger_than_galeras_transaction_limit() -> None:
+def test_trial_restore_reports_a_row_larger_than_galeras_transaction_limit() -> None:
     """A row cannot be split across transactions."""
     everywhere("mariadb -e 'SET GLOBAL wsrep_max_ws_size=2147483647'")
     on("nodoha", f"mariadb drupal -e 'INSERT INTO large SELECT 0, REPEAT(\"x\", {2 * LIMIT})'")

@@ -66,7 +66,7 @@ def test_maintenance_of_the_active_node_behind_a_load_balancer_fails_no_request(
     assert client.failed == 0
 
 
-def test_access_log_shows_the_client_ip_behind_a_load_balancer_and_nodes_can_bypass_it() -> None:
+def test_apache_behind_a_load_balancer_logs_the_client_ip_and_still_answers_nodes_directly() -> None:
     active = nodes.find_active_node()
     nodes.lab("run", "curl", "-s", "-o", "/dev/null", "--interface", VIP, f"http://{VIP}/?visitor")
     assert nodes.on(active, "grep -F '?visitor' /var/log/apache2/access.log").split()[0] == VIP

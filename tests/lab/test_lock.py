@@ -87,7 +87,9 @@ def test_concurrent_deploy_is_refused_with_a_message_naming_the_lock_owner(other
     assert run_from(other_folder, SHORT_TASK).converged
 
 
-def test_a_killed_deploy_keeps_the_lock_until_it_is_taken_over(other_folder: Path, tmp_path: Path) -> None:
+def test_lock_of_a_killed_deploy_blocks_other_runs_until_one_explicitly_takes_it_over(
+    other_folder: Path, tmp_path: Path
+) -> None:
     before = everywhere("cat /var/lib/webha/journal | wc -l")
     killed_run = start_locked_deploy()
     os.killpg(killed_run.pid, signal.SIGKILL)
@@ -146,7 +148,9 @@ except lock.LockedError as error:
 
 
 @pytest.mark.long
-def test_only_one_node_program_gets_the_cluster_lock_and_a_deploy_is_refused_meanwhile(other_folder: Path) -> None:
+def test_only_one_of_three_jobs_started_on_the_nodes_gets_the_cluster_lock_and_it_blocks_a_deploy(
+    other_folder: Path,
+) -> None:
     with ThreadPoolExecutor() as pool:
         futures = {name: pool.submit(on, name, PROGRAM) for name in ADDRESSES}
         wait_until(lambda: any(everywhere(READ_LOCK).values()), 30, "a program holds the lock")

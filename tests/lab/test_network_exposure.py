@@ -176,7 +176,7 @@ class TestFirewallSettings:
 
 
 @pytest.mark.any_release
-def test_custom_nftables_rules_are_kept_and_cluster_rules_are_reloaded_after_a_flush() -> None:
+def test_cluster_firewall_rules_are_restored_after_an_nftables_flush_and_custom_tables_are_kept() -> None:
     foreign_table = "table inet theirs { chain input { type filter hook input priority 10; tcp dport 9 drop; }; }"
     on("nodoha2", f"nft flush ruleset; nft '{foreign_table}'")
     try:

@@ -15,12 +15,14 @@ UPLOAD = "sites/default/files/kept.txt"
 _backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_target)
 
 
-def test_backup_refuses_to_skip_a_node_that_is_still_a_corosync_member() -> None:
+def test_backup_is_refused_if_the_limit_option_excludes_a_node_that_is_still_running() -> None:
     message = nodes.expect_refusal("tasks/backup.py", *TARGET_OPTIONS, "--limit", "nodoha2", "--limit", "nodoha3")
     assert "this run does not reach nodoha, but it is running (nodoha2 sees it in Corosync" in message
 
 
-def test_backup_file_restore_and_rollback_work_with_one_node_down_and_it_catches_up_later(tmp_path: Path) -> None:
+def test_backup_restore_of_a_file_and_rollback_work_while_a_node_is_down_and_that_node_catches_up(
+    tmp_path: Path,
+) -> None:
     version, _ = read_running_release()
     nodes.converge("tasks/site.py", *build_release_options(tmp_path, "9.0.0", read_schema_version()))
     nodes.on("nodoha2", f"echo before > {nodes.DOCROOT}/{UPLOAD}")

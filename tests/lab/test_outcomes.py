@@ -35,7 +35,7 @@ def run_webha(command: str, *arguments: str, **environment: str) -> tuple[int, s
     return result.returncode, result.stdout.strip().splitlines()[-1].strip()
 
 
-def test_webha_exits_with_code_3_when_a_program_on_a_node_refuses_the_request() -> None:
+def test_webha_drush_exits_with_code_3_if_the_site_has_no_drush() -> None:
     request = shlex.quote(json.dumps({"do": "drush", "words": ["status"]}))
     output = nodes.on("nodoha", f"echo {request} | python3 {NODE_ARCHIVE} site 2>&1; echo $?").splitlines()
     assert (output[0].startswith("refused: the site has no drush"), output[-1]) == (True, "3"), output

@@ -114,7 +114,7 @@ def test_manually_added_virtual_host_that_sorts_first_does_not_become_the_defaul
     on(active, "rm -rf /srv/intranet")
 
 
-def test_systemctl_restart_or_stop_of_apache_and_logrotate_fail_no_request() -> None:
+def test_no_request_fails_when_logrotate_runs_or_systemctl_is_told_to_stop_or_restart_apache() -> None:
     active = find_active_node()
     with Client() as client:
         for action in ("restart apache2", "reload apache2", "stop apache2", "start apache2", "try-restart apache2"):
@@ -155,7 +155,7 @@ def drupal_tool_files() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("drupal_tool_files")
-def test_apache_serves_no_file_that_drupals_own_rules_hide() -> None:
+def test_apache_returns_403_for_files_that_drupals_own_access_rules_protect() -> None:
     assert set(fetch_status_codes("nodoha", f"http://{VIP}", HIDDEN).values()) == {"403"}
 
 

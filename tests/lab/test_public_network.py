@@ -91,7 +91,7 @@ def test_packet_from_the_public_network_with_a_spoofed_node_address_is_dropped()
         nodes.on("nodoha", "nft delete table inet probe")
 
 
-def test_active_node_releases_the_virtual_ips_when_its_public_link_goes_down() -> None:
+def test_virtual_ips_move_to_another_node_when_the_active_nodes_public_link_goes_down() -> None:
     active, pulled_at = nodes.find_active_node(), time.monotonic()
     set_public_cable(active, "down")
     try:

@@ -121,7 +121,7 @@ def test_recovered_single_node_serves_again_after_a_power_cut_without_losing_wri
     assert find_missing_writes("nodoha3", site) == set()
 
 
-def test_lost_nodes_cannot_rejoin_after_a_single_node_recovery(site: Site) -> None:
+def test_lost_nodes_that_boot_again_cannot_rejoin_a_cluster_that_was_recovered_from_one_node(site: Site) -> None:
     for name in ("nodoha", "nodoha2"):
         nodes.lab("boot", name)
     with site.client():

@@ -23,7 +23,7 @@ def count_uploads() -> int:
     return int(nodes.on("nodoha3", f"ls {nodes.DOCROOT}/{UPLOADS} 2>/dev/null | wc -l"))
 
 
-def test_recovery_on_an_out_of_date_node_warns_of_missing_files_and_a_backup_restores_them() -> None:
+def test_recovering_the_cluster_from_an_outdated_node_warns_of_missing_files_that_a_backup_restores() -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
     nodes.lab("cut", "nodoha3")

@@ -38,7 +38,7 @@ def test_a_configuration_that_mariadb_rejects_is_not_installed(data: str, messag
 
 
 @pytest.mark.long
-def test_mariadb_root_password_causes_no_failover_and_is_reported_by_status_and_deploy() -> None:
+def test_manually_set_mariadb_root_password_causes_no_failover_and_is_reported_by_status_and_deploy() -> None:
     active = find_active_node()
     for name in ADDRESSES:
         on(name, "mariadb -e \"ALTER USER root@localhost IDENTIFIED BY 'x'\"", check=False)

@@ -109,7 +109,7 @@ def test_upgrade_to_debian_13_resumes_after_a_power_cut_and_after_a_killed_run()
 
 
 @pytest.mark.usefixtures("debian_12_cluster")
-def test_mixed_debian_12_and_13_cluster_survives_a_power_cut_of_either_kind_of_node() -> None:
+def test_half_upgraded_cluster_survives_a_power_cut_of_a_debian_12_or_a_debian_13_node() -> None:
     prepare_backup_target()
     converge("tasks/backups.py", *WITH)
     old_nodes = [*ADDRESSES]

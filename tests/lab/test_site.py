@@ -59,7 +59,7 @@ def read_schema_version() -> int:
 
 
 @pytest.mark.core
-def test_site_update_under_load_serves_the_new_release_and_keeps_user_added_files(tmp_path: Path) -> None:
+def test_site_update_under_load_serves_the_new_code_and_keeps_files_added_by_the_user(tmp_path: Path) -> None:
     """The first release is at the volume's top level and must not change while it is served. Other files there stay."""
     on(
         "nodoha",
@@ -79,7 +79,7 @@ def test_site_update_under_load_serves_the_new_release_and_keeps_user_added_file
     assert converge("tasks/site.py", *release_options).converged
 
 
-def test_site_update_applies_the_database_updates_of_the_new_release(tmp_path: Path) -> None:
+def test_site_update_applies_the_database_schema_updates_of_the_new_code(tmp_path: Path) -> None:
     new_schema = read_schema_version() + 2
     with Client() as client:
         converge("tasks/site.py", *build_release_options(tmp_path, "3.0.0", new_schema))
@@ -157,6 +157,6 @@ def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_p
     assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
 
 
-def test_drupal_deploy_changes_nothing_on_an_updated_site() -> None:
+def test_rerunning_the_drupal_deploy_step_after_a_site_update_changes_nothing() -> None:
     rerun = converge("tasks/drupal.py")
     assert rerun.converged, rerun.changed

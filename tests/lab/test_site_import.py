@@ -113,7 +113,7 @@ def test_drush_task_runs_the_sites_own_drush_and_reports_its_failure() -> None:
     assert "fail" in expect_refusal("tasks/drush.py", "--data", "run=fail")
 
 
-def test_imported_site_can_be_updated_to_a_new_release_under_load(tmp_path: Path) -> None:
+def test_imported_site_can_be_updated_to_new_code_while_serving_requests(tmp_path: Path) -> None:
     with Client() as client:
         converge(
             "tasks/site.py", "--data", f"site_source={write(tmp_path / 'next.tar', '5.1.0', schema=1, docroot='web')}"

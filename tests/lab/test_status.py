@@ -94,7 +94,9 @@ def get_problems(report: dict[str, Any], layer: str) -> str:
 
 
 @pytest.mark.core
-def test_status_of_a_healthy_cluster_reports_every_layer_as_healthy(healthy_status: tuple[float, StatusResult]) -> None:
+def test_status_of_a_healthy_cluster_reports_every_component_as_healthy(
+    healthy_status: tuple[float, StatusResult],
+) -> None:
     _, (code, report, screen) = healthy_status
     assert code == 0, screen
     assert report["healthy"] is True
@@ -158,7 +160,7 @@ def test_status_reports_a_virtual_ip_that_is_held_by_two_nodes(run_status: Statu
 
 @pytest.mark.any_release
 @pytest.mark.long
-def test_status_reports_a_powered_off_node_as_unreachable_in_every_layer(run_status: StatusRunner) -> None:
+def test_status_reports_a_powered_off_node_as_unreachable_for_every_component(run_status: StatusRunner) -> None:
     lab("cut", "nodoha3")
     try:
         for _ in range(2):
@@ -174,7 +176,7 @@ def test_status_reports_a_powered_off_node_as_unreachable_in_every_layer(run_sta
 
 
 @pytest.mark.any_release
-def test_deploy_and_status_in_one_pyinfra_command_are_refused_and_change_nothing() -> None:
+def test_running_deploy_and_status_in_one_pyinfra_command_is_refused_and_changes_nothing() -> None:
     count_entries = "wc -l < /var/lib/webha/journal"
     before = everywhere(count_entries)
     output = expect_refusal("deploy.py", "tasks/status.py", "--data", "drupal_cron_minutes=17")
@@ -183,7 +185,7 @@ def test_deploy_and_status_in_one_pyinfra_command_are_refused_and_change_nothing
 
 
 @pytest.mark.any_release
-def test_status_finishes_in_time_when_one_nodes_sshd_hangs(run_status: StatusRunner) -> None:
+def test_status_does_not_hang_and_reports_a_node_as_unreachable_if_its_sshd_hangs(run_status: StatusRunner) -> None:
     """Only the listening sshd is stopped. The open connection can resume it, and a timer does so otherwise."""
     passive = next(node for node in ADDRESSES if node != find_active_node())
     on(passive, "systemd-run -q --on-active=60 systemctl kill -s CONT ssh; systemctl kill --kill-whom=main -s STOP ssh")

@@ -187,7 +187,7 @@ def test_killed_run_to_enter_or_leave_maintenance_is_finished_by_the_next_run() 
             wait_for_healthy_cluster(30)
 
 
-def test_node_stays_in_maintenance_while_the_site_returns_500_only_on_that_node() -> None:
+def test_ending_a_nodes_maintenance_is_refused_while_the_site_returns_500_only_on_that_node() -> None:
     """This can happen after an upgrade to a PHP version that cannot run the site's code."""
     wait_for_healthy_cluster()
     node = next(name for name in ADDRESSES if name != find_active_node())

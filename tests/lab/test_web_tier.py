@@ -83,7 +83,7 @@ def test_file_added_to_one_nodes_local_web_root_is_kept_and_reported_by_status(t
         on("nodoha2", f"rm -f {WEBROOT}/mine.txt")
 
 
-def test_cron_calls_terminate_on_the_drupal_kernel() -> None:
+def test_drupal_cron_script_shuts_down_the_drupal_kernel_before_it_exits() -> None:
     if "Stand-in" not in page():
         pytest.skip("only the stand-in logs the end of its kernel")
     assert "the kernel has terminated" in on(

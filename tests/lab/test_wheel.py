@@ -47,7 +47,9 @@ def run_pyinfra(project_folder: Path, *arguments: str) -> subprocess.CompletedPr
 
 
 @pytest.mark.parametrize("file", [pytest.param("deploy.py", marks=pytest.mark.long), "tasks/galera.py"])
-def test_deploy_from_an_installed_wheel_changes_nothing_on_an_existing_cluster(project_folder: Path, file: str) -> None:
+def test_deploy_run_from_the_installed_python_wheel_changes_nothing_on_an_already_deployed_cluster(
+    project_folder: Path, file: str
+) -> None:
     totals = json.loads(run_pyinfra(project_folder, file, "-y", "--json").stdout)["results"]["totals"]
     assert (totals["success"], totals["error"]) == (0, 0)
     assert totals["no_change"] > 0
@@ -57,7 +59,7 @@ def test_status_run_from_an_installed_wheel_reports_a_healthy_cluster(project_fo
     assert "vip      healthy" in run_pyinfra(project_folder, "tasks/status.py").stdout
 
 
-def test_setting_in_a_webha_init_folder_is_applied_to_the_cluster(project_folder: Path) -> None:
+def test_setting_added_to_a_project_created_by_webha_init_is_applied_to_the_cluster(project_folder: Path) -> None:
     """The setting is applied, checked, and reverted by a run without it."""
     data = project_folder / "group_data/all.py"
     before = data.read_text()
@@ -121,7 +123,7 @@ def run_custom_deploy(project_folder: Path, custom_folder: Path, *arguments: str
     return run_command(*command, cwd=custom_folder, check=False)
 
 
-def test_operation_in_a_custom_deploy_passes_its_sudo_option_to_all_nodes(
+def test_webha_operation_in_a_users_own_deploy_script_uses_its_sudo_option_on_all_nodes(
     project_folder: Path, custom_folder: Path
 ) -> None:
     result = run_custom_deploy(project_folder, custom_folder, "volume.py", "-y", "--json")
@@ -129,7 +131,7 @@ def test_operation_in_a_custom_deploy_passes_its_sudo_option_to_all_nodes(
     assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, 3), result.stdout + result.stderr
 
 
-def test_failure_on_one_node_stops_a_custom_deploy_that_has_no_config_py(
+def test_failure_on_one_node_stops_a_users_own_deploy_script_even_without_a_pyinfra_config_py(
     project_folder: Path, custom_folder: Path
 ) -> None:
     assert not (custom_folder / "config.py").exists()

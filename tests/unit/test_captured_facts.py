@@ -20,7 +20,7 @@ on_bare = pytest.mark.parametrize("suite", BARE)
 
 
 @on_converged
-def test_galera_fact_parses_a_synced_cluster_member(suite):
+def test_galera_query_recognises_a_synced_member_of_a_three_node_cluster(suite):
     member = parse_capture(suite, "galera")
     assert member.installed
     assert member.is_synced
@@ -35,7 +35,7 @@ def test_galera_fact_parses_a_synced_cluster_member(suite):
 
 
 @on_bare
-def test_galera_fact_parses_a_node_without_mariadb(suite):
+def test_galera_query_reports_not_installed_on_a_node_without_mariadb(suite):
     member = parse_capture(suite, "galera")
     assert not member.installed
     assert not member.is_running
@@ -44,17 +44,17 @@ def test_galera_fact_parses_a_node_without_mariadb(suite):
 
 
 @on_converged
-def test_grants_fact_reports_usage_for_a_database_account_without_privileges(suite):
+def test_sql_grants_query_returns_the_usage_grant_for_an_account_without_privileges(suite):
     assert "USAGE" in parse_capture(suite, "account")
 
 
 @on_bare
-def test_grants_fact_fails_on_a_node_without_mariadb(suite):
+def test_sql_grants_query_fails_on_a_node_without_mariadb(suite):
     with pytest.raises(FactProcessError, match="mariadb"):
         parse_capture(suite, "account")
 
 
-def test_grants_fact_is_empty_for_a_nonexistent_database_account():
+def test_sql_grants_query_returns_no_grants_for_a_nonexistent_database_account():
     output = (
         "ERROR 1141 (42000) at line 1: No existe permiso definido para usuario 'www-data' en el servidor 'localhost'"
     )
@@ -62,7 +62,7 @@ def test_grants_fact_is_empty_for_a_nonexistent_database_account():
 
 
 @on_converged
-def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
+def test_pacemaker_query_reports_quorum_online_nodes_and_resources_on_a_healthy_node(suite):
     peer = parse_capture(suite, "cluster")
     assert peer.installed
     assert peer.is_running
@@ -84,7 +84,7 @@ def test_cluster_fact_parses_a_healthy_corosync_and_pacemaker_node(suite):
 
 
 @on_converged
-def test_daemon_fact_shows_that_a_deployed_daemon_runs_the_installed_version(suite):
+def test_daemon_query_shows_that_a_deployed_daemon_runs_the_installed_version(suite):
     daemon = parse_capture(suite, "daemon")
     assert (daemon.active, daemon.enabled) == ("active", "enabled")
     assert re.fullmatch(r"[0-9a-f]{64}", daemon.configured)
@@ -92,12 +92,12 @@ def test_daemon_fact_shows_that_a_deployed_daemon_runs_the_installed_version(sui
 
 
 @on_bare
-def test_daemon_fact_reports_inactive_on_an_undeployed_node(suite):
+def test_daemon_query_reports_inactive_on_a_node_before_the_first_deploy(suite):
     assert parse_capture(suite, "daemon") == node.DaemonState("inactive", "", None, None)
 
 
 @on_bare
-def test_cluster_fact_parses_a_node_without_corosync_and_pacemaker(suite):
+def test_pacemaker_query_reports_not_installed_on_a_node_without_corosync_and_pacemaker(suite):
     peer = parse_capture(suite, "cluster")
     assert not peer.installed
     assert not peer.is_running
@@ -106,7 +106,7 @@ def test_cluster_fact_parses_a_node_without_corosync_and_pacemaker(suite):
 
 
 @on_converged
-def test_cib_fact_returns_pacemakers_configuration_without_the_status_section(suite):
+def test_cib_query_returns_pacemakers_configuration_without_the_status_section(suite):
     cib = parse_capture(suite, "cib")
     assert re.fullmatch(r"\d+\.\d+", cib.version)
     assert cib.configuration.startswith("<configuration>")
@@ -115,13 +115,13 @@ def test_cib_fact_returns_pacemakers_configuration_without_the_status_section(su
 
 
 @on_bare
-def test_cib_fact_fails_on_a_node_without_pacemaker(suite):
+def test_cib_query_fails_on_a_node_without_pacemaker(suite):
     with pytest.raises(FactProcessError, match="cibadmin"):
         parse_capture(suite, "cib")
 
 
 @on_converged
-def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
+def test_gluster_query_reports_the_peers_bricks_and_mount_of_a_deployed_volume(suite):
     gluster = parse_capture(suite, "gluster")
     assert (gluster.installed, gluster.glusterd, gluster.brick) == (True, "active", "used")
     assert (gluster.mounted, gluster.reachable, gluster.sealed) == ("fuse.glusterfs", True, True)
@@ -134,14 +134,14 @@ def test_gluster_fact_parses_a_mounted_three_brick_volume(suite):
 
 
 @on_bare
-def test_gluster_fact_parses_a_node_without_glusterfs(suite):
+def test_gluster_query_reports_not_installed_on_a_node_without_glusterfs(suite):
     gluster = parse_capture(suite, "gluster")
     assert (gluster.installed, gluster.pool, gluster.volumes, gluster.brick) == (False, None, None, "absent")
     assert (gluster.mounted, gluster.reachable, gluster.sealed) == (None, False, None)
 
 
 @on_converged
-def test_apache_fact_parses_a_deployed_running_server(suite):
+def test_apache_query_reports_a_running_server_with_its_modules_and_sites_on_a_deployed_node(suite):
     server = parse_capture(suite, "apache")
     assert server.installed
     assert server.modules >= {"rewrite", "headers", "expires", "status"}
@@ -154,14 +154,14 @@ def test_apache_fact_parses_a_deployed_running_server(suite):
 
 
 @on_bare
-def test_apache_fact_parses_a_node_without_apache(suite):
+def test_apache_query_reports_not_installed_on_a_node_without_apache(suite):
     server = parse_capture(suite, "apache")
     assert (server.installed, server.running, server.loaded_at, server.needs_reload) == (False, False, None, False)
     assert server.modules == server.sites == frozenset()
 
 
 @on_converged
-def test_site_fact_parses_an_installed_drupal(suite):
+def test_site_query_reports_the_code_database_and_settings_of_an_installed_drupal(suite):
     site = parse_capture(suite, "drupal")
     assert site.mounted
     assert site.primary
@@ -176,14 +176,14 @@ def test_site_fact_parses_an_installed_drupal(suite):
 
 
 @on_bare
-def test_site_fact_reports_code_and_tables_as_unknown_on_an_undeployed_node(suite):
+def test_site_query_reports_code_and_tables_as_unknown_before_the_first_deploy(suite):
     site = parse_capture(suite, "drupal")
     assert (site.mounted, site.primary, site.database, site.installing) == (False,) * 4
     assert (site.code, site.tables, site.release, site.password_hash) == (None,) * 4
 
 
 @on_converged
-def test_hosts_fact_shows_the_managed_block_on_a_deployed_node(suite):
+def test_etc_hosts_query_finds_the_block_of_cluster_entries_on_a_deployed_node(suite):
     state = parse_capture(suite, "hosts")
     assert state.hosts.endswith("\n")
     assert BEGIN_MARKER in state.hosts.splitlines()
@@ -191,7 +191,7 @@ def test_hosts_fact_shows_the_managed_block_on_a_deployed_node(suite):
 
 
 @on_bare
-def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
+def test_etc_hosts_query_finds_no_block_of_cluster_entries_before_the_first_deploy(suite):
     assert BEGIN_MARKER not in parse_capture(suite, "hosts").hosts
 
 
@@ -199,7 +199,7 @@ def test_hosts_fact_shows_no_managed_block_on_an_undeployed_node(suite):
     ("suite", "status"),
     [*((suite, PageResponse(200, "hacloud")) for suite in CONVERGED), *((suite, None) for suite in BARE)],
 )
-def test_site_page_fact_returns_200_after_a_deploy_and_fails_before(suite, status):
+def test_front_page_query_returns_http_200_after_a_deploy_and_fails_before_it(suite, status):
     if status is None:
         with pytest.raises(FactProcessError):
             parse_capture(suite, "http")
@@ -208,7 +208,7 @@ def test_site_page_fact_returns_200_after_a_deploy_and_fails_before(suite, statu
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(suite, monkeypatch):
+def test_machine_query_reports_debian_release_clock_memory_addresses_and_listening_ports(suite, monkeypatch):
     clock = float(re.search(r"^(\d+\.\d{9})$", read_capture(suite, "machine"), re.MULTILINE).group(1))
     monkeypatch.setattr("time.time", lambda: clock - 2.5)
     machine = parse_capture(suite, "machine")
@@ -225,7 +225,7 @@ def test_machine_fact_parses_release_clock_memory_addresses_and_listening_ports(
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
+def test_file_package_and_systemd_unit_queries_report_the_right_state_before_and_after_a_deploy(suite):
     bare = suite in BARE
     files = parse_capture(suite, "files")
     assert (files["/etc/hosts"].mode, files["/etc/hosts"].owner) == ("644", "root:root")
@@ -260,7 +260,7 @@ def test_file_package_and_unit_facts_parse_deployed_and_undeployed_nodes(suite):
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_units_fact_marks_a_unit_stale_if_systemd_has_not_loaded_its_drop_in(suite):
+def test_systemd_unit_is_reported_as_stale_if_its_drop_in_has_not_been_loaded(suite):
     loaded_line = "DropInPaths=/etc/systemd/system/corosync.service.d/webha.conf"
     assert loaded_line in read_capture(suite, "units")
     units = node.Units().process(read_capture(suite, "units").replace(loaded_line, "DropInPaths=").splitlines())
@@ -269,7 +269,7 @@ def test_units_fact_marks_a_unit_stale_if_systemd_has_not_loaded_its_drop_in(sui
 
 
 @on_converged
-def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
+def test_firewall_query_finds_the_listening_ports_and_no_problems_on_a_deployed_node(suite):
     state = parse_capture(suite, "firewall")
     assert find_firewall_problems(state, enabled=True) == []
     assert (state.ssh, state.others) == ((22,), ())
@@ -277,7 +277,7 @@ def test_firewall_fact_parses_a_deployed_node_without_problems(suite):
 
 
 @on_bare
-def test_firewall_fact_parses_a_node_without_firewall_rules(suite):
+def test_firewall_query_reports_no_rules_loaded_before_the_first_deploy(suite):
     state = parse_capture(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
     assert find_firewall_problems(state, enabled=False) == []
@@ -287,7 +287,7 @@ def test_firewall_fact_parses_a_node_without_firewall_rules(suite):
 
 
 @on_converged
-def test_connections_fact_lists_only_cluster_peers_and_the_control_machine(suite):
+def test_network_connections_of_a_deployed_node_show_only_cluster_peers_and_the_control_machine(suite):
     nodes = {"10.0.0.133", "10.0.0.134", "10.0.0.135"}
     connections = parse_capture(suite, "connections")
     assert {connection.peer for connection in connections} >= nodes - {"10.0.0.133"}

@@ -40,7 +40,7 @@ def plan():
     return get_cached_plan("deploy.py")
 
 
-def test_deploy_runs_its_steps_in_the_order_of_the_original_how_to(plan):
+def test_deploy_sets_up_the_cluster_components_in_the_expected_order(plan):
     layers = [layer for layer, _ in groupby(name.split(":")[0] for name in plan.operations)]
     assert [layer for layer in layers if layer in LAYERS] == LAYERS
 
@@ -113,7 +113,7 @@ def test_every_deploy_operation_includes_all_nodes_so_they_stay_in_step(plan):
 
 
 @pytest.mark.parametrize("name", ["Galera: nodes join one by one", "Galera: current configuration is active"])
-def test_rolling_galera_steps_have_one_operation_per_node(plan, name):
+def test_galera_join_and_config_activation_are_planned_as_a_separate_step_for_each_node(plan, name):
     assert plan.operations.count(name) == len(NAMES)
 
 
@@ -158,12 +158,12 @@ def test_invalid_vip_stops_the_deploy_and_the_vip_task(file, overrides, message)
 
 
 @pytest.mark.parametrize("overrides", [{}, {"confirm": "yes"}, {"confirm": "hacloud", "layer": "nonsense"}])
-def test_reset_is_refused_without_confirmation_or_with_an_unknown_layer(overrides):
+def test_reset_is_refused_without_confirmation_or_for_an_unknown_component(overrides):
     with pytest.raises(PyinfraError):
         prepare("tasks/reset.py", **overrides)
 
 
-def test_reset_removes_the_layers_from_top_to_bottom():
+def test_reset_removes_the_cluster_components_from_the_top_of_the_stack_down():
     names = prepare("tasks/reset.py", confirm="hacloud", openstack_cloud="lab").operations
     packages_index = next(number for number, name in enumerate(names) if name.endswith(": packages"))
     layers = [
@@ -176,7 +176,7 @@ def test_reset_removes_the_layers_from_top_to_bottom():
     assert names[packages_index + 1] == "Reset galera: databases", "whose MariaDB stays, keeps his data"
 
 
-def test_a_reset_of_one_layer_touches_no_other():
+def test_reset_of_apache_alone_touches_no_other_component():
     names = prepare("tasks/reset.py", confirm="hacloud", layer="apache").operations
     assert names
     assert all(name.startswith("Reset apache") for name in names)

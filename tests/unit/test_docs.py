@@ -91,7 +91,7 @@ def test_every_doc_page_mentioned_in_the_code_exists():
 
 
 @every_page
-def test_every_lab_and_benchmark_command_in_the_docs_exists(page):
+def test_every_test_cluster_and_benchmark_command_mentioned_in_the_docs_exists(page):
     verbs = (ROOT / "lab/__main__.py").read_text()
     benches = (ROOT / "script/bench").read_text()
     text = extract_code(page)
@@ -140,6 +140,6 @@ def test_changelog_starts_with_the_current_version():
     assert re.search(r"^## (.+)$", changes, re.MULTILINE)[1] == version
 
 
-def test_every_accepted_difference_from_a_single_server_is_documented():
+def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from_a_single_server():
     rows = re.findall(r"^\| (.+?) \| ", (ROOT / "docs/single-server.md").read_text(), re.MULTILINE)
     assert [name for name in RULES if name not in rows] == []

@@ -54,7 +54,7 @@ def test_full_stack_example_ends_with_the_openstack_step_if_a_cloud_is_configure
     assert plan.operations[-1].startswith("Cloud: ")
 
 
-def test_every_layer_package_offers_deploy_without_importing_pyinfra() -> None:
+def test_each_component_package_has_a_deploy_function_and_importing_it_does_not_load_pyinfra() -> None:
     program = (
         f"import sys, webha\nfor one in {LAYERS}: __import__(f'webha.{{one}}'); assert callable(getattr(webha, "
         "one).deploy)\n"

@@ -47,25 +47,25 @@ FACTS_WITHOUT_CAPTURE = {WebConfiguration, NodeResources} | {
 }
 
 
-def test_captured_command_output_exists_for_deployed_and_undeployed_nodes():
+def test_test_data_includes_command_output_recorded_on_nodes_before_and_after_a_deploy():
     assert CONVERGED
     assert BARE
 
 
 @pytest.mark.parametrize("suite", SUITES)
-def test_every_fact_has_captured_output_from_real_nodes(suite):
+def test_every_pyinfra_fact_has_sample_output_recorded_on_real_nodes(suite):
     assert {path.stem for path in (CAPTURED / suite).iterdir()} == set(FACTS)
     assert list_fact_classes() - FACTS_WITHOUT_CAPTURE == {fact_class for fact_class, _ in FACTS.values()}
 
 
 @pytest.mark.parametrize("fact_class", sorted(list_fact_classes(), key=lambda cls: cls.__name__))
-def test_every_fact_defaults_to_none(fact_class):
+def test_every_pyinfra_fact_has_none_as_its_default_value(fact_class):
     assert fact_class.default() is None
     assert fact_class().default() is None
 
 
 @pytest.mark.parametrize("name", FACTS)
-def test_every_fact_command_has_valid_shell_syntax(name):
+def test_shell_command_of_every_pyinfra_fact_has_valid_syntax(name):
     fact_class, arguments = FACTS[name]
     command = fact_class().command(**arguments)
     assert not isinstance(command, StringCommand)
@@ -74,7 +74,7 @@ def test_every_fact_command_has_valid_shell_syntax(name):
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
-def test_captured_output_has_every_section_that_the_fact_queries(suite, name):
+def test_recorded_sample_output_covers_every_command_that_its_pyinfra_fact_runs(suite, name):
     fact_class, arguments = FACTS[name]
     sections = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact_class().command(**arguments))  # skips nested probes
     assert re.findall(r"^@@webha-begin (.+)$", read_capture(suite, name), re.MULTILINE) == sections
@@ -82,7 +82,7 @@ def test_captured_output_has_every_section_that_the_fact_queries(suite, name):
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("suite", SUITES)
-def test_truncated_fact_output_never_yields_a_value(suite, name):
+def test_pyinfra_fact_never_returns_a_value_from_truncated_command_output(suite, name):
     output = read_capture(suite, name).rstrip("\n")
     parser = FACTS[name][0]()
     ends = set(range(0, len(output), max(1, len(output) // 60)))
@@ -109,13 +109,13 @@ def test_pyinfra_can_print_every_fact_as_json(suite, name):
     assert json.loads(shown) is not None or name == "account"
 
 
-def test_site_fact_json_omits_the_database_password_hash():
+def test_site_state_printed_as_json_omits_the_database_password_hash():
     assert "password_hash" not in json.dumps(parse_capture(CONVERGED[0], "drupal"), default=json_encode)
 
 
 @pytest.mark.parametrize("name", FACTS)
 @pytest.mark.parametrize("output", [[], [""], ["bash: command not found"], ["@@webha-begin x", "@@webha-end x 0"]])
-def test_every_fact_fails_on_empty_or_unrelated_output(name, output):
+def test_every_pyinfra_fact_raises_an_error_on_empty_or_unrelated_command_output(name, output):
     with pytest.raises(FactProcessError):
         FACTS[name][0]().process(output)
 
@@ -135,7 +135,9 @@ def test_every_fact_fails_on_empty_or_unrelated_output(name, output):
 )
 @pytest.mark.parametrize("has_output", [True, False], ids=["said", "silent"])
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_fact_fails_instead_of_reporting_nothing_when_a_required_command_fails(suite, name, section, has_output):
+def test_pyinfra_fact_raises_an_error_instead_of_an_empty_result_if_a_required_command_fails(
+    suite, name, section, has_output
+):
     frame = f"@@webha-begin {re.escape(section)}\n(.*?)@@webha-end {re.escape(section)} 0"
     broken, count = re.subn(
         frame,

@@ -26,7 +26,7 @@ def parse(machine, name):
 
 @pytest.mark.parametrize("name", VM_FACTS)
 @pytest.mark.parametrize("machine", MACHINES)
-def test_every_fact_parses_output_captured_on_virtual_machines(machine, name):
+def test_every_pyinfra_fact_parses_command_output_recorded_on_virtual_machines(machine, name):
     fact, arguments = VM_FACTS[name]
     sections = re.findall(r"(?<!\")'@@webha-begin ([^']+)'", fact().command(**arguments))
     assert re.findall(r"^@@webha-begin (.+)$", read_output(machine, name), re.MULTILINE) == sections, "capture it again"
@@ -38,7 +38,7 @@ def test_every_fact_parses_output_captured_on_virtual_machines(machine, name):
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-def test_facts_distinguish_cloud_image_vms_from_debian_installer_vms(machine):
+def test_netplan_file_and_hosts_template_are_found_on_cloud_image_vms_but_not_debian_installer_vms(machine):
     is_cloud = "cloud" in machine
     state = parse(machine, "machine")
     assert (state.release, state.root, state.vip_link.device) == (13 if "trixie" in machine else 12, True, "ens3")
@@ -50,7 +50,7 @@ def test_facts_distinguish_cloud_image_vms_from_debian_installer_vms(machine):
 
 
 @pytest.mark.parametrize("machine", DEPLOYED)
-def test_status_fact_shows_a_deployed_vm_as_a_healthy_cluster_member(machine):
+def test_status_output_recorded_on_a_deployed_vm_is_parsed_as_a_healthy_cluster_member(machine):
     status = parse(machine, "status")
     assert status.galera.is_synced
     assert status.cluster.status.quorate

@@ -49,7 +49,9 @@ MEMBER = (
         (f"{FRESH}\nf mysql-bin.000001\nf mysql-bin.index\nf db1.pid\nf db1.err", True, (), ()),
     ],
 )
-def test_mariadb_datadir_listing_is_split_into_databases_and_foreign_files(listing, here, databases, strangers):
+def test_mariadb_data_directory_listing_is_split_into_databases_and_files_not_from_mariadb(
+    listing, here, databases, strangers
+):
     datadir = parse_datadir_listing(listing)
     assert (datadir.here, datadir.databases, datadir.strangers) == (here, databases, strangers)
 
@@ -88,7 +90,7 @@ def by_node(*states):
         "logs of a member",
     ],
 )
-def test_galera_deploy_proceeds_if_no_foreign_data_would_be_lost(members):
+def test_galera_deploy_proceeds_if_no_pre_existing_data_would_be_lost(members):
     assert galera.find_deploy_blockers(members) == []
 
 
@@ -121,7 +123,7 @@ def test_galera_deploy_proceeds_if_no_foreign_data_would_be_lost(members):
         (by_node(synced(), replace(stopped(Grastate(OTHER, 5, False)), configured=None), BARE), ("nodoha2", OTHER)),
     ],
 )
-def test_galera_deploy_refuses_to_overwrite_foreign_data_and_says_how_to_proceed(members, fragments):
+def test_galera_deploy_refuses_to_overwrite_pre_existing_data_and_says_how_to_proceed(members, fragments):
     (problem,) = galera.find_deploy_blockers(members)
     assert [fragment for fragment in fragments if fragment not in problem] == []
 
@@ -133,7 +135,7 @@ def test_galera_deploy_refuses_a_first_node_with_its_own_databases_if_a_stopped_
     assert "first in inventory.py" not in problem
 
 
-def test_galera_deploy_refuses_a_foreign_database_with_the_sites_database_name():
+def test_galera_deploy_refuses_if_a_database_it_did_not_create_has_the_name_of_the_site_database():
     foreign = replace(SHOP, databases=("drupal",), configured=None)
     assert galera.find_deploy_blockers(by_node(foreign, BARE, BARE), "shop_site") == []
     (problem,) = galera.find_deploy_blockers(by_node(foreign, BARE, BARE), "drupal")
@@ -141,12 +143,12 @@ def test_galera_deploy_refuses_a_foreign_database_with_the_sites_database_name()
     assert galera.find_deploy_blockers(by_node(replace(foreign, made=("drupal",)), BARE, BARE), "drupal") == []
 
 
-def test_galera_deploy_accepts_an_unconfigured_node_with_the_clusters_own_uuid():
+def test_galera_deploy_accepts_a_former_member_without_config_whose_data_has_this_clusters_uuid():
     returning = replace(stopped(Grastate(OURS, 5, False)), configured=None)
     assert galera.find_deploy_blockers(by_node(synced(), synced(), returning)) == []
 
 
-def test_galera_join_accepts_a_managed_database_but_refuses_foreign_files():
+def test_node_may_join_galera_with_a_database_from_the_deploy_but_not_with_unknown_files_in_its_datadir():
     managed = replace(BARE, databases=("drupal",), made=("drupal",))
     assert decide_join("nodoha3", by_node(synced(), synced(), managed)).action == "join"
     assert (
@@ -196,12 +198,12 @@ def test_gluster_deploy_accepts_empty_directories_and_the_volumes_own_bricks():
         (replace(NOTHING, under=("index.html",)), ("nodoha2: /var/www/html/drupal", "(index.html)")),
     ],
 )
-def test_gluster_deploy_refuses_foreign_files_or_mounts_and_names_them(state, fragments):
+def test_gluster_deploy_refuses_and_names_pre_existing_files_or_mounts_in_its_directories(state, fragments):
     (problem,) = find_storage_problems(NOTHING, state, NOTHING)
     assert [fragment for fragment in fragments if fragment not in problem] == []
 
 
-def test_site_deploy_refuses_a_volume_with_foreign_files_or_an_unreadable_node():
+def test_site_deploy_is_refused_if_the_volume_has_unknown_files_or_a_node_cannot_be_queried():
     assert len(find_data_conflicts(by_node(build_site_state(), build_site_state(), None), "/r")) == 1
     assert (
         find_data_conflicts(
@@ -215,14 +217,14 @@ def test_site_deploy_refuses_a_volume_with_foreign_files_or_an_unreadable_node()
     assert "nodoha2" in problem
 
 
-def test_unmounted_volume_on_one_node_does_not_make_the_sites_database_look_foreign():
+def test_deploy_still_accepts_the_existing_site_database_if_a_node_has_the_volume_unmounted():
     old = build_site_state(tables=70, made=False)
     unmounted = build_site_state(tables=70, made=False, mounted=False, settings="absent", release=None, code=None)
     assert find_data_conflicts(by_node(old, unmounted, old), "/r") == []
     assert find_data_conflicts(by_node(unmounted, unmounted, unmounted), "/r") == []
 
 
-def test_site_install_refuses_a_database_with_foreign_tables():
+def test_site_install_refuses_a_database_with_tables_not_created_by_the_deploy():
     foreign = build_site_state(code="none", release=None, settings="absent", made=False, tables=7)
     (problem,) = find_data_conflicts(by_node(foreign, foreign, foreign), "/r")
     assert "7 tables that pyinfra-webha did not make: set drupal_db to another name" in problem

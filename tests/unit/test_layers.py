@@ -47,12 +47,12 @@ def build_nodes_with_example(stopped_on):
     }
 
 
-def test_deploy_file_includes_the_steps_of_the_layer_table_in_its_order():
+def test_deploy_py_includes_the_tasks_in_the_same_order_as_the_table_of_cluster_components():
     included = re.findall(r'include\("tasks/(\w+)\.py"\)', (ROOT / "deploy.py").read_text())
     assert included == [step.task for step in table.TABLE if step.task]
 
 
-def test_full_reset_removes_every_part_of_every_layer():
+def test_full_reset_has_a_removal_step_for_everything_that_each_component_installs():
     operations = prepare("tasks/reset.py", confirm="hacloud").operations
     expected = [f"Reset {name}: {part.name}" for name, layer in table.LAYERS.items() for part in layer.parts(13)]
     assert "Reset backup: binary logs" in expected
@@ -61,7 +61,7 @@ def test_full_reset_removes_every_part_of_every_layer():
 
 @pytest.mark.usefixtures("example_layer")
 @pytest.mark.parametrize("is_enabled", [True, False])
-def test_new_layer_has_its_package_and_port_only_while_it_is_enabled(is_enabled):
+def test_newly_added_component_gets_its_package_and_firewall_port_only_while_it_is_enabled(is_enabled):
     data = Settings({"metrics": not is_enabled})
     assert ("example-daemon" in lists.list_deploy_packages(data)) is is_enabled
     assert (7777 in [port.first for port in lists.list_ports(data)]) is is_enabled
@@ -69,7 +69,7 @@ def test_new_layer_has_its_package_and_port_only_while_it_is_enabled(is_enabled)
 
 
 @pytest.mark.usefixtures("example_layer")
-def test_status_reports_a_new_layers_stopped_daemon_on_that_layers_line_and_page_row():
+def test_status_text_and_html_page_report_the_stopped_daemon_of_a_newly_added_component():
     nodes = build_nodes_with_example(stopped_on=NAMES[1])
     report = status.build_report(nodes, EXPECTED)
     assert {name: layer.problems for name, layer in report.layers.items() if not layer.healthy} == {
@@ -83,6 +83,6 @@ def test_status_reports_a_new_layers_stopped_daemon_on_that_layers_line_and_page
 
 
 @pytest.mark.usefixtures("example_layer")
-def test_status_ignores_the_daemon_of_a_disabled_layer():
+def test_status_ignores_the_stopped_daemon_of_a_disabled_component():
     report = status.build_report(build_nodes_with_example(stopped_on=NAMES[1]), build_expected_stack(metrics=True))
     assert (report.healthy, report.layers["example"].state) == (True, "off")

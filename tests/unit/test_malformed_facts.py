@@ -80,7 +80,7 @@ def corrupted_outputs(draw):
 
 @limited_examples
 @given(corrupted_outputs())
-def test_corrupted_command_output_never_crashes_a_fact_parser(example):
+def test_corrupted_command_output_never_crashes_the_parser_of_a_pyinfra_fact(example):
     name, lines = example
     with suppress(FactProcessError):
         FACTS[name][0]().process(lines)
@@ -103,7 +103,7 @@ def parse_with_exit_status(name, section, status, output):
 
 
 @pytest.mark.parametrize(("name", "section"), SECTIONS)
-def test_unexpected_exit_status_of_any_command_fails_the_fact(name, section):
+def test_pyinfra_fact_raises_an_error_if_one_of_its_commands_has_an_unexpected_exit_status(name, section):
     for status in {1, 2, 4, 124, 126, 127, 137} - set(FACTS[name][0].statuses.get(section, ())):
         for output in ("", "sh: 1: orden no encontrada"):
             with pytest.raises(FactProcessError, match=re.escape(section)):
@@ -129,7 +129,9 @@ def test_unexpected_exit_status_of_any_command_fails_the_fact(name, section):
     ],
 )
 @pytest.mark.parametrize("status", [1, 124, 127])
-def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, section, unknown, status):
+def test_failed_optional_command_in_a_node_query_makes_only_the_values_it_supplies_unknown(
+    name, section, unknown, status
+):
     value = parse_with_exit_status(name, section, status, "sh: 1: orden no encontrada")
     assert {key: getattr(value, key) for key in unknown} == unknown
 
@@ -149,18 +151,18 @@ def test_failed_optional_command_makes_only_its_own_fact_fields_unknown(name, se
         ("units", "units"),
     ],
 )
-def test_facts_ignore_a_stray_message_after_a_complete_list(name, section):
+def test_node_queries_ignore_a_stray_warning_printed_after_complete_command_output(name, section):
     output, end = read_capture("trixie", name), f"@@webha-end {section} "
     with_message = output.replace(end, f"Failed to open a file of no interest\n{end}")
     assert FACTS[name][0]().process(with_message.splitlines()) == FACTS[name][0]().process(output.splitlines())
 
 
-def test_units_fact_fails_if_systemctl_prints_a_message_instead_of_units():
+def test_systemd_unit_query_fails_if_systemctl_prints_a_message_instead_of_units():
     with pytest.raises(FactProcessError, match="no answer from systemd"):
         parse_with_exit_status("units", "units", 0, "Running in chroot, ignoring command 'show'")
 
 
-def test_site_fact_fails_on_a_mariadb_error_instead_of_reporting_no_site():
+def test_site_query_fails_on_a_mariadb_error_instead_of_reporting_that_no_site_exists():
     """Otherwise a reset would leave the site in place, and a deploy would install it again."""
     for section in ("database", "made", "user"):
         with pytest.raises(FactProcessError, match=section):

@@ -65,7 +65,7 @@ def find_signature_problem(kind: str, module: str, name: str, arguments: list[st
 
 
 @pytest.mark.parametrize("kind", ["operation", "fact", "function"])
-def test_released_operations_facts_and_functions_still_accept_their_arguments(kind: str) -> None:
+def test_python_api_still_accepts_the_arguments_of_earlier_versions(kind: str) -> None:
     problems = [
         find_signature_problem(kind, module, name, arguments) for module, name, *arguments in list_released(kind)
     ]
@@ -73,31 +73,31 @@ def test_released_operations_facts_and_functions_still_accept_their_arguments(ki
     assert [problem for problem in problems if problem] == []
 
 
-def test_released_settings_still_accept_their_old_values() -> None:
+def test_setting_values_from_earlier_versions_are_still_accepted() -> None:
     assert prepare("tasks/hosts.py", **load_released_values("setting")).operations
 
 
-def test_released_task_options_are_still_accepted() -> None:
+def test_task_options_from_earlier_versions_are_still_accepted() -> None:
     assert prepare("tasks/hosts.py", **load_released_values("data")).operations
 
 
-def test_released_task_files_still_exist() -> None:
+def test_task_files_from_earlier_versions_still_exist() -> None:
     assert [name for (name,) in list_released("task") if not (ROOT / "tasks" / name).is_file()] == []
 
 
-def test_released_cli_commands_still_accept_their_options() -> None:
+def test_cli_commands_still_accept_the_options_of_earlier_versions() -> None:
     released = list(list_released("cli"))
     assert released
     for name, *options in released:
         assert set(options) <= {option for parameter in cli.commands[name].params for option in parameter.opts}, name
 
 
-def test_webha_init_still_creates_the_files_of_earlier_releases(project: Path) -> None:
+def test_webha_init_still_creates_every_file_that_earlier_versions_created(project: Path) -> None:
     ((_, *files),) = list_released("command")
     assert [name for name in files if not (project / name).is_file()] == []
 
 
-def test_project_folder_from_an_earlier_release_still_deploys(project: Path) -> None:
+def test_project_folder_created_by_an_earlier_version_still_deploys(project: Path) -> None:
     """Its deploy.py has fewer steps than today's, and its settings are those of the release."""
     ((name, *steps),) = list_released("default")
     includes = "\n".join(f'local.include("tasks/{step}.py")' for step in steps)
@@ -128,7 +128,7 @@ def test_galera_uses_the_inventory_address_instead_of_the_ssh_hostname(project: 
     assert "10.9.9" not in written
 
 
-def test_released_environment_variables_still_set_the_ssh_login(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ssh_login_environment_variables_from_earlier_versions_still_work(monkeypatch: pytest.MonkeyPatch) -> None:
     for variable, _ in list_released("login"):
         monkeypatch.setenv(variable, f"of {variable}")
     nodes = runpy.run_path(str(ROOT / "inventory.py"))["nodes"]
@@ -136,7 +136,7 @@ def test_released_environment_variables_still_set_the_ssh_login(monkeypatch: pyt
         assert {data[field] for _, data in nodes} == {f"of {variable}"}
 
 
-def test_released_environment_variable_still_sets_the_drupal_archive(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_drupal_archive_environment_variable_from_earlier_versions_still_works(monkeypatch: pytest.MonkeyPatch) -> None:
     ((variable, setting),) = list_released("archive")
     monkeypatch.setenv(variable, "/srv/drupal.tar.gz")
     assert runpy.run_path(str(ROOT / "group_data/all.py"))[setting] == "/srv/drupal.tar.gz"
@@ -153,7 +153,7 @@ def test_secret_from_an_environment_variable_is_not_written_to_the_secrets_folde
     assert [name for _, name in list_released("secret") if (tmp_path / "secrets" / name).exists()] == []
 
 
-def test_status_of_an_unhealthy_cluster_exits_1_and_writes_the_released_report_fields(project: Path) -> None:
+def test_status_of_an_unhealthy_cluster_exits_1_and_writes_the_json_fields_of_earlier_versions(project: Path) -> None:
     """run/test_real_command_line.py covers exit code 0."""
     (project / "config.py").write_text(SILENT_NODES_CONFIG)
     run = ended(Run(project, project, "inventory.py", "tasks/status.py", "--data", f"report={project}/status.json"))

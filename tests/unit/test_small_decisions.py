@@ -59,7 +59,7 @@ def test_reset_is_refused_unless_confirmed_with_the_cluster_name(confirm):
     assert "confirm=hacloud" in plan.refusal
 
 
-def test_full_reset_plans_all_layers_from_top_to_bottom():
+def test_full_reset_covers_all_components_in_order_from_cloud_and_vip_down_to_etc_hosts():
     released = [
         "cloud",
         "vip",
@@ -87,12 +87,12 @@ def test_full_reset_plans_all_layers_from_top_to_bottom():
         ("vip,vip", ("vip",)),
     ],
 )
-def test_reset_orders_the_selected_layers_from_top_to_bottom(layer, layers):
+def test_reset_removes_selected_components_top_of_the_stack_first_whatever_order_they_are_given_in(layer, layers):
     assert reset.plan_reset(layer, "hacloud", "hacloud") == reset.ResetPlan(layers)
 
 
 @pytest.mark.parametrize("layer", ["mysql", "vip,mysql", "vip,mysql,galera"])
-def test_reset_refuses_an_unknown_layer_by_name(layer):
+def test_reset_refuses_an_unknown_component_and_names_it_in_the_error(layer):
     plan = reset.plan_reset(layer, "hacloud", "hacloud")
     assert plan.layers == ()
     assert plan.refusal.startswith("no layer mysql:")

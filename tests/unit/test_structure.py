@@ -44,11 +44,11 @@ def listed():
 
 
 @pytest.mark.parametrize("name", ["utils", "util", "helpers", "misc"])
-def test_no_module_is_a_drawer_for_everything(name):
+def test_no_module_or_folder_is_named_utils_helpers_or_misc(name):
     assert [path for path in listed() if path.stem == name or name in path.relative_to(ROOT).parts[:-1]] == []
 
 
-def test_decisions_know_nothing_of_pyinfra():
+def test_modules_with_pure_decision_logic_do_not_import_pyinfra():
     rooms = [
         path
         for path in (ROOT / "src/webha").rglob("*.py")
@@ -73,7 +73,7 @@ def floor(package):
     return FLOORS.index(package if package in FLOORS else "above" if package in ABOVE else "layers")
 
 
-def test_imports_go_down_only_and_no_layer_uses_anothers_operations():
+def test_no_package_imports_a_higher_level_package_or_the_operations_of_a_sibling_package():
     """The ground knows nobody; what two layers need goes down a floor."""
     wrong = []
     for path in (ROOT / "src/webha").glob("*/**/*.py"):
@@ -87,7 +87,7 @@ def test_imports_go_down_only_and_no_layer_uses_anothers_operations():
 
 
 @pytest.mark.parametrize("package", ["webha/gluster", "webha_node/gluster", "webha_node/sql", "webha_node/web"])
-def test_the_volume_sql_and_web_server_packages_do_not_import_the_site(package):
+def test_gluster_sql_and_web_server_python_packages_do_not_import_the_site_package(package):
     imports = [name for path in (ROOT / "src" / package).rglob("*.py") for name in list_imports(path)]
     assert imports
     assert [name for name in imports if name.startswith(("webha.site.", "webha_node.site."))] == []
@@ -100,7 +100,7 @@ def list_imports(path):
 
 
 @pytest.mark.parametrize("package", ["webha", "webha.site", "webha_node", "webha_node.monitor"])
-def test_the_entries_of_a_package_form_no_import_cycle(package):
+def test_modules_and_subpackages_of_a_package_have_no_circular_imports(package):
     folder, graph = ROOT / "src" / package.replace(".", "/"), {}
     for path in folder.rglob("*.py"):
         entry = path.relative_to(folder).parts[0].removesuffix(".py")
@@ -111,7 +111,7 @@ def test_the_entries_of_a_package_form_no_import_cycle(package):
     TopologicalSorter(graph).prepare()  # raises CycleError
 
 
-def test_only_the_settings_package_reads_the_site_settings():
+def test_only_the_settings_package_reads_the_raw_drupal_and_site_settings():
     """All other code reads ``Settings.site`` or ``Settings.volume_mount``."""
     paths = [*(ROOT / "src").rglob("*.py"), *(ROOT / "tasks").glob("*.py")]
     site_setting = re.compile(r"\b(?:data|settings(?:\(\))?)\.(?:drupal_\w+|site_(?:source|code|keep)|app)\b")

@@ -64,7 +64,7 @@ def test_every_template_renders_on_every_node_without_leftover_placeholders(rend
                 assert not re.search(r"\bNone\b|\bTrue\b|\bFalse\b", remainder)
 
 
-def test_behind_a_load_balancer_the_handover_unit_stops_before_pacemaker_and_gets_the_grace_time(rendered):
+def test_load_balancer_setup_drains_a_node_for_the_grace_time_before_pacemaker_stops_at_shutdown(rendered):
     plan = prepare("tasks/vip.py", vip=None, web_sources=["10.0.0.2"], balancer_grace_seconds=100)
     unit = next(text for _, template, _, text in plan.rendered if template == "vip/webha-handover.service.j2")
     assert "\nAfter=pacemaker.service webha-ready.service" in unit
@@ -138,7 +138,7 @@ def test_drupal_settings_php_returns_503_only_during_installation(rendered):
 SETTINGS = ("drupal/settings.php.j2", "drupal/settings.webha.php.j2", "wordpress/wp-config.php.j2", "php/webha.php.j2")
 
 
-def test_secrets_appear_only_in_site_settings_and_backup_env_and_are_quoted_for_php(rendered):
+def test_passwords_are_rendered_only_into_the_sites_php_settings_properly_quoted_and_backup_env(rendered):
     password = SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]
     assert "'" in password
     quoted = "'" + password.replace("'", "\\'") + "'"
@@ -149,7 +149,7 @@ def test_secrets_appear_only_in_site_settings_and_backup_env_and_are_quoted_for_
 
 
 @pytest.mark.parametrize("template", SETTINGS)
-def test_site_php_settings_check_the_restore_flag_before_the_request_locks(rendered, template):
+def test_site_php_settings_check_for_a_running_restore_before_taking_the_per_request_file_locks(rendered, template):
     for text in rendered[template][NAMES[0]]:
         gates = [
             text.index(path)
@@ -178,7 +178,7 @@ def test_every_systemd_unit_has_only_sections_keys_and_comments(rendered, templa
             assert re.fullmatch(r"(#.*|\[[A-Z][a-z]+\]|[A-Za-z]+=.*)?", line), line
 
 
-def test_daemon_units_always_restart_and_only_the_vip_guard_has_oom_protection(rendered):
+def test_daemon_units_always_restart_and_only_the_vip_release_daemon_has_oom_protection(rendered):
     texts = rendered["node/daemon.service.j2"][NAMES[0]]
     for name, text in zip(("aside", "galera-keeper", "watch", "ready", "guard"), texts, strict=True):
         assert f"\nExecStart=/usr/bin/python3 -Iu /usr/local/lib/webha/node.pyz {name} webha-{name}.service\n" in text
@@ -193,7 +193,7 @@ def test_daemon_units_always_restart_and_only_the_vip_guard_has_oom_protection(r
     ]  # the guard must run when nothing else does
 
 
-def test_vip_handover_unit_stops_before_mariadb_gluster_and_the_network(rendered):
+def test_at_shutdown_the_virtual_ip_is_handed_over_before_mariadb_gluster_and_the_network_stop(rendered):
     text = get_last_text(rendered, "vip/webha-handover.service.j2")
     (after,) = re.findall(r"^After=(.*)$", text, re.MULTILINE)
     assert {"mariadb.service", "glusterd.service", "var-www-html-drupal.mount", "network.target"} <= set(after.split())

@@ -37,7 +37,7 @@ def units():
     return texts
 
 
-def test_every_node_program_with_a_systemd_unit_declares_its_capabilities():
+def test_every_webha_program_run_as_a_systemd_unit_declares_its_linux_capabilities():
     for name in set(PROGRAMS) - WITHOUT_A_UNIT:
         assert rights.get_program_rights(name).capabilities
     with pytest.raises(KeyError):

@@ -6,18 +6,20 @@ from tests import without_lab
 from tests.without_lab import SLOW, UNIT, list_unaffected_slow_files
 
 
-def test_fast_test_run_skips_all_slow_files_if_nothing_was_edited():
+def test_quick_test_run_skips_all_slow_test_files_if_nothing_was_edited():
     assert list_unaffected_slow_files(frozenset()) == [name for name in SLOW if (UNIT / name).is_file()]
 
 
-def test_fast_test_run_includes_a_slow_file_if_it_or_its_imports_were_edited():
+def test_quick_test_run_includes_a_slow_test_file_if_it_or_a_module_it_imports_was_edited():
     edited = frozenset({Path("src/webha_node/monitor/alerts/outbox.py"), Path("tests/unit/test_wheel.py")})
     skipped = list_unaffected_slow_files(edited)
     assert not {"node/monitor/alerts/test_delivery.py", "test_wheel.py"} & set(skipped)
     assert "node/backup/test_restic.py" in skipped
 
 
-def test_test_runner_summary_reports_a_failure_in_the_first_half_of_the_files(tmp_path, monkeypatch, capsys):
+def test_test_runner_fails_if_the_first_batch_of_test_files_fails_even_though_the_second_passes(
+    tmp_path, monkeypatch, capsys
+):
     (tmp_path / "test_a.py").write_text("def test_a():\n    assert False\n")
     (tmp_path / "test_b.py").write_text("def test_b():\n    assert True\n")
     monkeypatch.setattr(without_lab, "UNIT", tmp_path)

@@ -145,7 +145,7 @@ def test_sbd_fences_a_node_whose_ipmi_device_times_out(cluster: Cluster) -> None
             lab("rejoin", VM)
 
 
-def test_self_isolated_node_is_reset_before_pacemaker_counts_it_as_fenced(cluster: Cluster) -> None:
+def test_partly_isolated_node_is_reset_by_its_watchdog_before_pacemaker_considers_it_fenced(cluster: Cluster) -> None:
     write_settings(CONTAINER_DEVICES, [VM])
     cluster.run("tasks/fencing.py", "-y")
     vm, peer = ADDRESSES[VM], ADDRESSES[CONTAINERS[0]]
@@ -155,7 +155,7 @@ def test_self_isolated_node_is_reset_before_pacemaker_counts_it_as_fenced(cluste
 
 
 @pytest.mark.usefixtures("cluster")
-def test_node_whose_corosync_crashes_is_reset_before_it_counts_as_fenced() -> None:
+def test_node_whose_corosync_crashes_is_reset_by_its_watchdog_before_pacemaker_considers_it_fenced() -> None:
     with expect_reset_before_fencing_ends():
         on(VM, "systemctl kill --kill-whom=main -s KILL corosync")
         wait_until(list_fencing_results, 300, "the end of the first attempt")
@@ -179,14 +179,14 @@ def test_documented_way_to_stop_pacemaker_and_corosync_triggers_no_watchdog_rese
     assert on(VM, BOOT_ID) == boot_id
 
 
-def test_fencing_task_refuses_to_remove_sbd_without_the_cluster_task(cluster: Cluster) -> None:
+def test_fencing_task_run_on_its_own_refuses_to_turn_off_sbd(cluster: Cluster) -> None:
     write_settings({}, [])
     assert cluster.start("tasks/fencing.py", "-y").wait() == 1
     assert "SBD is still set up here" in LOG.read_text()
     assert on(VM, "systemctl is-enabled sbd") == "enabled"
 
 
-def test_wrong_fence_password_is_refused_before_an_sbd_change_suspends_fencing(cluster: Cluster) -> None:
+def test_wrong_fence_device_password_stops_an_sbd_change_while_fencing_is_still_enabled(cluster: Cluster) -> None:
     write_settings(ALL_DEVICES, [])
     password_file = FOLDER / f"secrets/fence_password_{VM}"
     password_file.touch(mode=0o600)

@@ -15,7 +15,7 @@ from ..stubs import NAMES, execute_operation
 SECRET = "https://hooks.example.org/a-secret"
 
 
-def test_node_reads_back_the_alert_channels_rendered_from_the_settings(tmp_path, monkeypatch):
+def test_alert_mail_and_url_settings_are_written_to_a_config_file_that_the_node_can_read_back(tmp_path, monkeypatch):
     data = Settings({"alert_mail": "ops@example.org", "site_mail_relay": "mail.example.org", "alert_url": SECRET})
     monkeypatch.setattr(on_the_node, "CHANNELS_FILE", tmp_path / "alerts.json")
     on_the_node.CHANNELS_FILE.write_text(channels.render_channels_file(data))

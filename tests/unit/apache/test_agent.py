@@ -41,7 +41,7 @@ def run_script(tmp_path):
 
 
 @pytest.mark.parametrize(("stock_status", "expected_status"), [(6, 1), (0, 0), (1, 1), (2, 2), (5, 5), (7, 7), (8, 8)])
-def test_apache_resource_agent_reports_a_configuration_error_as_local_and_passes_other_exit_codes_on(
+def test_apache_resource_agent_turns_a_config_error_into_a_generic_error_and_keeps_other_exit_codes(
     run_script, stock_status, expected_status
 ):
     run_script.add_program("apache-agent", f'echo "$OCF_RESKEY_configfile"; exit {stock_status}')
@@ -91,7 +91,7 @@ def test_apache_resource_agent_has_a_shebang_and_valid_shell_syntax(template, va
 @pytest.mark.parametrize(
     ("is_running", "curl_status", "stock_agent_runs"), [(True, 0, False), (True, 22, True), (False, 0, True)]
 )
-def test_apache_monitor_skips_the_stock_resource_agent_only_if_apache_is_healthy(
+def test_apache_monitor_calls_the_standard_ocf_agent_only_if_apache_is_down_or_its_status_url_fails(
     run_script, is_running, curl_status, stock_agent_runs
 ):
     run_script.add_program("apache-agent", "exit 7")

@@ -31,7 +31,7 @@ def server(running_server, monkeypatch):
     return running_server
 
 
-def test_front_page_check_detects_a_broken_release_behind_the_redirect_to_https(server):
+def test_front_page_check_follows_the_redirect_to_https_and_detects_a_500_error_there(server):
     site = application.Application(application.Site("/srv/site", NAME, "drupal", ""))
     server.publish("code.txt", "the site")
     assert server.ask("/", "http", Host=NAME)[0] == 301
@@ -51,14 +51,14 @@ def test_front_page_check_follows_redirects_only_within_the_site(server, locatio
     assert front_page.fetch_front_page(["192.0.2.250", NAME]).status == status
 
 
-def test_front_page_check_returns_the_redirect_if_https_is_closed_and_fails_if_http_is_closed_too(server):
+def test_front_page_check_returns_the_301_if_the_https_port_is_closed_and_fails_if_http_is_closed_too(server):
     front_page.PORTS["https"] = server.ports["unused"]
     assert front_page.fetch_front_page([NAME]).status == 301
     front_page.PORTS["http"] = server.ports["unused"]
     assert not front_page.fetch_front_page([NAME]).is_served
 
 
-def test_front_page_check_detects_an_error_behind_a_redirect_that_expects_x_forwarded_proto(monkeypatch):
+def test_front_page_check_detects_a_500_on_a_site_that_redirects_requests_without_x_forwarded_proto(monkeypatch):
     redirect = f"if (empty($_SERVER['HTTP_X_FORWARDED_PROTO'])) {{ header('Location: https://{NAME}/'); exit; }}"
     with run_apache(app="php", https="off", status_page=False, server_name=NAME) as server:
         server.publish("index.php", f"<?php {redirect} http_response_code(500);")

@@ -34,7 +34,7 @@ def choose_tier(*nodes, rules="", **settings):
         ((FPM, WebNode("fpm", 9, is_switching=True, htaccess="all"), FPM), {}, WebTier("fpm", 9, ("b",))),
     ],
 )
-def test_php_handler_and_cache_lifetime_follow_the_settings_or_else_what_the_cluster_runs(nodes, settings, tier):
+def test_php_handler_and_page_cache_lifetime_keep_their_deployed_values_unless_set_explicitly(nodes, settings, tier):
     assert choose_tier(*nodes, **settings) == tier
 
 
@@ -42,7 +42,7 @@ def test_php_handler_and_cache_lifetime_follow_the_settings_or_else_what_the_clu
     ("configured", "settings", "htaccess", "is_upgrade"),
     [(None, {}, "access", True), (None, {"htaccess": "all"}, "all", True), ("access", {}, "access", False)],
 )
-def test_existing_cluster_applies_all_htaccess_rules_only_if_htaccess_is_set_to_all(
+def test_existing_cluster_honours_only_access_rules_in_htaccess_files_unless_set_to_honour_all(
     configured, settings, htaccess, is_upgrade
 ):
     node = WebNode("fpm", 5, htaccess=configured)
@@ -64,18 +64,20 @@ def test_existing_cluster_applies_all_htaccess_rules_only_if_htaccess_is_set_to_
         ((MOD_PHP, MOD_PHP, MOD_PHP), {"page_cache_seconds": 5}, "needs PHP-FPM"),
     ],
 )
-def test_php_handler_choice_is_refused_for_conflicting_settings_or_inconsistent_nodes(nodes, settings, message):
+def test_choosing_mod_php_or_fpm_is_refused_if_settings_conflict_or_nodes_use_different_handlers(
+    nodes, settings, message
+):
     with pytest.raises(ValueError, match=message):
         choose_tier(*nodes, **settings)
 
 
-def test_apache_body_limit_and_request_timeout_follow_the_php_settings():
+def test_apache_request_size_limit_and_timeout_are_derived_from_the_php_settings():
     limits = [choose_body_limit({"post_max_size": size}) for size in ("32M", "4G", "0")]
     assert limits == [1 << 30, 4 << 30, 0]
     assert [choose_request_timeout({"max_execution_time": seconds}) for seconds in (30, 600)] == [300, 660]
 
 
-def test_web_configuration_fact_reads_the_deployed_php_handler_and_cache_lifetime(tmp_path):
+def test_deployed_php_handler_and_page_cache_lifetime_are_read_from_a_nodes_config_files(tmp_path):
     def read_fact():
         command = re.sub(r"/(etc|run|var)/", rf"{tmp_path}\g<0>", WebConfiguration().command())
         return WebConfiguration().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())

@@ -89,7 +89,7 @@ def site(server, request):
     (server.root / ".htaccess").unlink()
 
 
-def test_top_level_htaccess_redirects_headers_and_rewrite_rules_apply(site):
+def test_apache_applies_redirects_headers_and_rewrite_rules_from_the_top_level_htaccess(site):
     site.publish(f"{UPLOADS}/members/a.pdf", "secret")
     status, _, headers = site.ask("/old")
     assert (status, headers["Location"].endswith("/new")) == (301, True)
@@ -115,14 +115,14 @@ def test_custom_htaccess_rules_cannot_open_protected_files(site, path):
     assert site.ask(f"/{path}")[0] == 403
 
 
-def test_htaccess_rules_in_a_plugin_folder_apply(server):
+def test_apache_applies_the_htaccess_rules_in_a_wordpress_plugin_folder(server):
     server.publish("wp-content/plugins/b/.htaccess", "RewriteEngine On\nRewriteRule \\.log$ - [F]\n")
     for name in ("a.log", "a.css"):
         server.publish(f"wp-content/plugins/b/{name}", "content")
     assert [server.ask(f"/wp-content/plugins/b/{name}")[0] for name in ("a.log", "a.css")] == [403, 200]
 
 
-def test_htaccess_mode_access_applies_access_rules_but_no_redirects():
+def test_htaccess_setting_limited_to_access_rules_enforces_deny_rules_and_ignores_redirects():
     with run_apache(app="wordpress", htaccess="access") as server:
         server.publish(".htaccess", "Redirect 301 /old /new\n")
         server.publish("wp-content/plugins/a/.htaccess", "deny from all\n")
@@ -131,7 +131,7 @@ def test_htaccess_mode_access_applies_access_rules_but_no_redirects():
 
 
 @pytest.mark.parametrize("name", [*GUARDS, *HARMLESS])
-def test_upload_folder_is_denied_only_if_its_htaccess_has_a_blocking_rule_that_apache_ignores(server, name):
+def test_upload_folder_returns_403_if_its_htaccess_has_an_unsupported_rule_meant_to_block_access(server, name):
     text, folder = (GUARDS | HARMLESS)[name], f"{UPLOADS}/guarded"
     server.publish(f"{folder}/.htaccess", text)
     for path in (f"{folder}/a.pdf", f"{folder}/deep/er/a b.pdf", f"{UPLOADS}/beside.pdf"):
@@ -151,7 +151,7 @@ def test_upload_folder_blocked_by_htaccess_does_not_serve_its_index_page(server)
     assert "secret" not in server.ask(f"/{UPLOADS}/listing/")[1]
 
 
-def test_webha_keep_open_variable_serves_an_upload_folder_despite_its_blocking_htaccess(server):
+def test_upload_folder_explicitly_kept_open_is_served_even_though_its_htaccess_blocks_access(server):
     server.publish(f"{UPLOADS}/exempt/.htaccess", GUARDS["forbidden"])
     server.publish(f"{UPLOADS}/exempt/a.pdf", "content")
     assert server.ask(f"/{UPLOADS}/exempt/a.pdf")[0] == 200
@@ -203,7 +203,7 @@ def test_webp_version_of_an_image_is_served_unless_the_original_is_denied(server
     (server.root / ".htaccess").unlink()
 
 
-def test_top_level_htaccess_denial_applies_in_an_upload_folder_that_inherits_it(server):
+def test_deny_rule_in_the_top_level_htaccess_also_blocks_an_upload_folder_that_inherits_its_rules(server):
     server.publish(".htaccess", "RewriteEngine On\nRewriteCond %{REQUEST_URI} /inheriting/\nRewriteRule ^ - [F]\n")
     server.publish(f"{UPLOADS}/inheriting/.htaccess", f"RewriteOptions Inherit\n{HARMLESS['WebP']}")
     server.publish(f"{UPLOADS}/inheriting/a.pdf", "secret")

@@ -77,7 +77,7 @@ def test_php_and_the_access_log_get_the_visitors_address_through_the_proxy_proto
     assert wait_until(lambda: f"{VISITOR} GET /echo.php" in (server.folder / "access.log").read_text(), 10, 0.1)
 
 
-def test_port_80_behind_haproxy_redirects_serves_acme_challenges_and_ignores_x_forwarded_proto(server):
+def test_http_behind_haproxy_redirects_to_https_serves_acme_challenges_and_ignores_x_forwarded_proto(server):
     set_active(server, is_active=True)
     with run_haproxy(server, "http") as curl:
         assert fetch(curl, "-o", "/dev/null", "-w", "%{redirect_url}", f"http://{NAME}/a") == f"https://{NAME}/a"
@@ -99,7 +99,9 @@ def test_local_health_and_front_page_checks_work_without_the_proxy_protocol(serv
 
 
 @pytest.mark.parametrize("is_planned", [True, False], ids=["planned", "unplanned"])
-def test_open_request_through_haproxy_survives_only_a_planned_switchover(server, monkeypatch, is_planned):
+def test_running_request_through_haproxy_finishes_in_a_planned_switchover_but_not_in_an_unplanned_one(
+    server, monkeypatch, is_planned
+):
     marker = server.write(str(vip.HANDOVER_MARKER_PATH), "")
     monkeypatch.setattr(vip, "HANDOVER_MARKER_PATH", marker)
     release = server.root / "release"
@@ -134,7 +136,7 @@ def test_apache_starts_if_web_sources_allows_all_addresses():
         assert server.ask("/", "active")[0] == 503
 
 
-def test_drupal_trusts_no_forwarded_headers_with_the_proxy_protocol():
+def test_drupal_does_not_trust_x_forwarded_headers_when_the_proxy_protocol_is_used():
     assert not any("reverse_proxy" in text for *_, text in prepare("tasks/drupal.py", **BALANCED).rendered)
 
 

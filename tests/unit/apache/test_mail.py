@@ -98,7 +98,7 @@ def test_mail_relay_without_login_works_with_or_without_tls(server, send, port, 
     assert ("esmtps" in mail) == is_encrypted
 
 
-def test_site_mail_user_requires_a_relay_and_a_password(tmp_path, monkeypatch):
+def test_smtp_user_setting_is_refused_without_a_mail_relay_and_a_password(tmp_path, monkeypatch):
     monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
     with pytest.raises(ValueError, match="set site_mail_relay"):
         read_mail_settings(Settings({"site_mail_user": USER}))
@@ -109,7 +109,7 @@ def test_site_mail_user_requires_a_relay_and_a_password(tmp_path, monkeypatch):
     assert read_mail_settings(settings) == MailSettings(Relay("mail.test:465", USER, PASSWORD), USER)
 
 
-def test_default_mail_sender_address_causes_a_warning():
+def test_warning_is_shown_if_a_mail_relay_is_configured_without_a_sender_address():
     relay = {"site_mail_relay": "mail.test"}
     assert "set site_mail_from" in describe_sender_problem(read_mail_settings(Settings(relay)))
     assert describe_sender_problem(read_mail_settings(Settings(relay | {"site_mail_from": SENDER}))) == ""

@@ -90,7 +90,7 @@ def test_running_mpm_is_parsed_from_apache_server_status(status, mpm):
     assert parse_running_mpm(status) == mpm
 
 
-def test_captured_apache_of_a_deployed_node_runs_the_configured_prefork_mpm():
+def test_apache_state_recorded_on_a_real_node_is_parsed_as_running_the_prefork_mpm():
     for suite in CONVERGED:
         server = parse_capture(suite, "apache")
         assert server.mpm == "mpm_prefork" in server.modules

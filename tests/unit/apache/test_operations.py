@@ -42,7 +42,7 @@ def run_sites_operation(server, files=DEPLOYED_FILES):
     )
 
 
-def test_apache_sites_change_only_if_they_differ_and_are_validated_before_they_are_applied():
+def test_apache_site_configuration_is_applied_only_if_it_changed_and_only_after_a_syntax_check():
     assert run_sites_operation(SERVER).idle
     for server, files in (
         (SERVER, DEPLOYED_FILES | {VHOST.path: ABSENT}),
@@ -60,7 +60,7 @@ def test_apache_sites_change_only_if_they_differ_and_are_validated_before_they_a
     )
 
 
-def test_apache_unit_is_handed_to_pacemaker_once_and_an_unknown_state_is_refused():
+def test_control_of_apache_moves_to_pacemaker_only_once_and_is_refused_if_apaches_state_is_unknown():
     def run_handover(server):
         return execute_operation(apache.hand_over_to_pacemaker, 8081, facts={Apache: server})
 

@@ -65,14 +65,14 @@ def test_site_wide_custom_access_rule_does_not_open_protected_files(tmp_path, ru
 
 @needs_apache
 @pytest.mark.parametrize("app", APPS)
-def test_private_files_stay_denied_even_if_apache_rules_turn_auth_merging_off(tmp_path, app):
+def test_private_files_stay_denied_even_if_custom_apache_rules_set_authmerging_off(tmp_path, app):
     with serve_site(tmp_path, '<Location "/">\nAuthMerging Off\nRequire all granted\n</Location>\n', app) as get_status:
         assert {path: get_status(path) for path in ALWAYS_DENIED[app]} == dict.fromkeys(ALWAYS_DENIED[app], 403)
         assert get_status(f"{APPS[app].uploads_url}/a.jpg") == 200
 
 
 @needs_apache
-def test_apache_rules_can_combine_a_site_password_an_allowed_php_folder_and_a_public_path(tmp_path):
+def test_custom_apache_rules_can_require_a_password_exempt_one_path_and_allow_php_in_one_folder(tmp_path):
     rules = f'{TOOLS}<Location "/">\n{LOGIN}</Location>\n<Location "/public">\nRequire all granted\n</Location>\n'
     with serve_site(tmp_path, rules) as get_status:
         for path in ("tools/a.php", "robots.txt"):
@@ -93,7 +93,9 @@ def test_apache_rules_can_combine_a_site_password_an_allowed_php_folder_and_a_pu
     ],
 )
 @pytest.mark.parametrize("password", ["", f'<Location "/">\n{LOGIN}</Location>\n'], ids=["alone", "with a password"])
-def test_php_file_denied_by_apache_rules_stays_denied_with_or_without_a_site_password(tmp_path, section, password):
+def test_php_file_denied_by_custom_apache_rules_stays_denied_with_or_without_a_site_password(
+    tmp_path, section, password
+):
     with serve_site(tmp_path, f"<{section}>\nRequire all denied\n</{section.split()[0]}>\n{password}") as get_status:
         assert get_status("modules/own/tool.php") == 403
 
@@ -105,5 +107,5 @@ def test_php_file_denied_by_apache_rules_stays_denied_with_or_without_a_site_pas
         "</Location>\n<Location\nRequire local",
     ],
 )
-def test_apache_rules_without_a_complete_require_section_get_no_auth_merging(rules):
+def test_authmerging_is_not_added_to_custom_apache_rules_without_a_complete_require_section(rules):
     assert add_auth_merging(rules, "/www", "files") == rules

@@ -162,7 +162,7 @@ def test_concurrent_requests_for_a_private_page_are_rendered_separately(server, 
 
 
 @pytest.mark.parametrize("query", ["vary=Accept-Language", "unbuffered"])
-def test_varying_or_unbuffered_response_is_not_shared_between_concurrent_visitors(server, query):
+def test_response_with_a_vary_header_or_unbuffered_output_is_not_shared_between_concurrent_visitors(server, query):
     def fetch_language(language):
         page = fetch(server, f"/languages?sleep=1500000&{query}", Accept_Language=language)
         return json.loads(page)["HTTP_ACCEPT_LANGUAGE"]
@@ -212,7 +212,7 @@ def test_conditional_request_does_not_change_the_cached_page_for_the_next_visito
     assert fetch(server, path) == "the page"
 
 
-def test_cached_page_keeps_its_body_and_status_after_a_refresh(short_cache_server):
+def test_cached_page_keeps_its_body_and_status_200_after_it_expires_and_is_cached_again(short_cache_server):
     short_cache_server.publish("index.php", VALIDATED_PAGE)
     paths = ["/jsonapi?type=application/vnd.api%2Bjson", "/feed/?type=text/xml&early"]
     for pause in (0, 0, 3, 0, 3, 0):
@@ -260,12 +260,12 @@ def test_page_cache_loses_no_output_of_a_php_script_that_uses_output_buffering(s
 
 
 @pytest.mark.parametrize("path", ["/disabled/a", "/excluded/a", "/section/a", "/variable/a", "/any?vary=*"])
-def test_page_excluded_by_apache_rules_or_vary_is_not_cached(server, path):
+def test_page_is_not_cached_if_custom_apache_rules_or_its_vary_header_exclude_it(server, path):
     assert fetch(server, path) != fetch(server, path)
 
 
 @pytest.mark.parametrize("headers", [{"X_HTTP_Method_Override": "DELETE"}, {"X_Original_URL": "/b"}, {"content": b"a"}])
-def test_request_with_override_headers_or_a_body_does_not_fill_the_page_cache(server, headers):
+def test_response_is_not_cached_if_the_request_has_a_body_or_a_method_or_url_override_header(server, headers):
     path = f"/override?{next(iter(headers))}"
     assert fetch(server, path, **headers) != fetch(server, path)
 
@@ -287,7 +287,7 @@ def test_flushed_php_output_reaches_the_visitor_while_the_script_still_runs(serv
 
 
 @pytest.mark.parametrize(("setting", "lifetime"), [(None, None), (False, None), (True, "30")])
-def test_php_gets_the_cache_lifetime_variable_only_if_page_cache_public_is_set(setting, lifetime):
+def test_php_is_told_the_page_cache_lifetime_only_if_the_page_cache_public_setting_is_on(setting, lifetime):
     with run_apache(
         app="php", page_cache_seconds=30, **({} if setting is None else {"page_cache_public": setting})
     ) as server:
@@ -306,7 +306,7 @@ def test_page_made_private_by_an_htaccess_header_rule_is_neither_cached_nor_shar
         assert len(set(pool.map(lambda _: fetch(server, f"/{folder}/a.php?sleep=200000"), range(6)))) == 6
 
 
-def test_php_script_that_drains_all_output_buffers_is_redirected_and_then_served_in_full(server):
+def test_php_page_that_closes_all_output_buffers_redirects_to_itself_and_is_then_served_in_full(server):
     server.publish("collect.php", PUBLIC + "for ($all = ''; ob_get_level(); $all .= ob_get_clean()); echo $all, 'end';")
     status, _, headers = server.ask("/collect.php")
     assert (status, headers["Location"]) == (307, "/collect.php")
@@ -330,7 +330,7 @@ def test_htaccess_access_rules_match_the_visitors_url_and_not_the_internal_cache
     assert server.ask(f"/{folder}/other.php")[0] == 403
 
 
-def test_an_access_rule_for_index_php_covers_all_of_its_cached_pages(tmp_path):
+def test_apache_access_rule_for_index_php_also_protects_all_cached_pages_that_it_generated(tmp_path):
     (tmp_path / "rules.conf").write_text("<Files index.php>\nRequire ip 127.0.0.2\n</Files>\n")
     with run_apache(app="drupal", apache_rules=str(tmp_path / "rules.conf")) as server:
         server.publish("index.php", PAGE)

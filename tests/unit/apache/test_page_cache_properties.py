@@ -85,7 +85,7 @@ def check_random_requests(server, seed):
     return hits
 
 
-def test_random_requests_cannot_poison_the_page_cache_for_a_plain_request():
+def test_random_requests_cannot_poison_the_cached_page_that_a_normal_visitor_gets():
     with run_apache(app="php", page_cache_seconds=LIFETIME, php_workers=8) as server, ThreadPoolExecutor(4) as pool:
         server.publish("index.php", APPLICATION)
         assert all(pool.map(lambda seed: check_random_requests(server, seed), SEEDS)), "the cache was never used"

@@ -82,7 +82,7 @@ def test_acme_challenge_on_the_shared_volume_is_served_at_once(server):
 
 
 @pytest.mark.parametrize(("closed", "state"), [("true", "maintenance"), ("false", "closed")])
-def test_503_from_the_application_gets_a_header_that_says_maintenance_or_closed(server, closed, state):
+def test_503_from_php_gets_a_header_that_tells_whether_the_site_is_in_maintenance_mode(server, closed, state):
     script = f"<?php $wpdb = 1; function webha_closed() {{ return {closed}; }} http_response_code(503); echo 'later';"
     server.publish(f"{state}.php", script)
     status, body, headers = server.ask(f"/{state}.php", Cookie=CACHE_BYPASS_COOKIE)
@@ -103,7 +103,7 @@ def test_http2_is_offered_only_with_php_fpm(server):
     assert subprocess.check_output(command, text=True) == f"the site {2 if server.is_fpm else 1.1}"
 
 
-def test_php_fpm_serves_the_new_release_after_a_switch_and_finishes_running_requests():
+def test_php_fpm_serves_new_site_code_right_after_an_update_and_lets_running_requests_finish():
     with run_apache(app="php", page_cache_seconds=0) as server, ThreadPoolExecutor(1) as pool:
         for release in ("old", "new"):
             script = server.write(f"/releases/{release}.php", f"<?php echo '{release}';")

@@ -131,7 +131,7 @@ def serve_aggregate(**settings: object) -> Iterator[Server]:
         yield server
 
 
-def test_drupal_css_aggregate_is_served_from_the_local_brick_only_while_the_brick_is_complete() -> None:
+def test_aggregated_drupal_css_is_read_from_the_local_gluster_brick_only_while_that_brick_is_in_sync() -> None:
     with serve_aggregate() as server:
         status, body, headers = server.ask(f"/{STYLE}?delta=0")
         assert (status, body, headers["Cache-Control"]) == (200, "brick", "max-age=1209600")
@@ -142,7 +142,7 @@ def test_drupal_css_aggregate_is_served_from_the_local_brick_only_while_the_bric
         assert server.ask(f"/{STYLE}")[1] == "volume"
 
 
-def test_only_drupal_css_and_js_aggregates_are_served_directly_from_the_brick() -> None:
+def test_only_aggregated_drupal_css_and_js_files_are_read_directly_from_the_local_gluster_brick() -> None:
     with serve_aggregate() as server:
         for name in ("css/theme.css", "css/css_a.js", "css/css_a.css.php", "css/a/css_a.css", "private/css/css_a.css"):
             server.write(f"{BRICK}/sites/default/files/{name}", "brick")
@@ -160,7 +160,9 @@ def test_only_drupal_css_and_js_aggregates_are_served_directly_from_the_brick() 
         ("RedirectMatch 403 \\.css$", 403, ""),
     ],
 )
-def test_top_level_htaccess_still_applies_to_drupal_css_aggregates(added: str, status: int, body: str) -> None:
+def test_top_level_htaccess_access_rules_also_apply_to_drupal_css_read_from_the_local_gluster_brick(
+    added: str, status: int, body: str
+) -> None:
     with serve_aggregate() as server:
         server.publish(".htaccess", htaccess.adapt_top_level_file(f"{TEMPLATE}{added}\n", TEMPLATE, APPS["drupal"]))
         response = server.ask(f"/{STYLE}")
@@ -168,7 +170,7 @@ def test_top_level_htaccess_still_applies_to_drupal_css_aggregates(added: str, s
 
 
 @pytest.mark.parametrize("rules", ["Require ip 192.0.2.1", "RewriteEngine On\nRewriteRule ^ - [F]"])
-def test_htaccess_in_the_uploads_still_applies_to_drupal_css_aggregates(rules: str) -> None:
+def test_upload_folder_htaccess_also_applies_to_drupal_css_read_from_the_local_gluster_brick(rules: str) -> None:
     with serve_aggregate() as server:
         server.write(f"{BRICK}/sites/default/files/css/.htaccess", rules)
         assert server.ask(f"/{STYLE}")[0] == 403
@@ -182,7 +184,9 @@ def test_htaccess_in_the_uploads_still_applies_to_drupal_css_aggregates(rules: s
         "RewriteRule ^/sites/ - [F]",
     ],
 )
-def test_apache_rules_still_apply_to_drupal_css_aggregates(tmp_path: Path, rules: str) -> None:
+def test_custom_apache_rules_also_apply_to_drupal_css_read_from_the_local_gluster_brick(
+    tmp_path: Path, rules: str
+) -> None:
     (tmp_path / "rules.conf").write_text(rules)
     with serve_aggregate(apache_rules=str(tmp_path / "rules.conf")) as server:
         assert server.ask(f"/{STYLE}")[0] == 403

@@ -44,7 +44,7 @@ def test_status_page_requires_the_correct_password(server: Server) -> None:
         assert "the state" not in body
 
 
-def test_status_page_is_never_cached_and_auto_refreshes_only_with_a_language_in_the_query(server: Server) -> None:
+def test_status_page_is_never_cached_and_reloads_itself_only_if_the_url_selects_a_language(server: Server) -> None:
     for query in ("", "?"):
         headers = server.ask(f"/webha-status/{query}", password=PASSWORD)[2]
         assert (headers["Refresh"], headers["Cache-Control"]) == (None, "no-store")
@@ -73,7 +73,7 @@ def test_urls_other_than_the_status_page_are_served_by_the_site(server: Server) 
     assert server.ask("/webha-statusx")[:2] == (200, "the site")
 
 
-def test_status_page_works_without_the_volume_and_answers_404_if_it_was_never_generated(server: Server) -> None:
+def test_status_page_is_served_while_the_site_files_are_missing_and_returns_404_until_generated(server: Server) -> None:
     index, page = (
         Path(f"{server.folder}{path}") for path in (f"{get_document_root()}/index.php", live.STATUS_PAGE_PATH)
     )

@@ -84,7 +84,7 @@ def test_restore_points_are_listed_with_their_age_and_size():
     )
 
 
-def test_status_reports_a_restore_drill_dated_in_the_future():
+def test_status_reports_a_problem_if_the_last_trial_restore_is_dated_in_the_future():
     future_drill = replace(HEALTHY, drill=DrillResult(NOW + 86400, "c", "", 20))
     assert find_backup_problems(key_by_node(future_drill, future_drill, future_drill), "/b", NOW, 30)[0].startswith(
         "c: the last drill is dated 24 hours in the future"
@@ -148,7 +148,7 @@ def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
         (replace(HEALTHY, drill=DrillResult(NOW - 9 * 86400, "c", "", 1)), "the last drill was 9 days ago"),
     ],
 )
-def test_status_reports_each_problem_with_the_backup_target_last_backup_or_restore_drill(state, message):
+def test_status_reports_each_problem_with_the_backup_target_last_backup_or_last_trial_restore(state, message):
     assert any(message in line for line in find_backup_problems(key_by_node(state, state, state), "/b", NOW, 30))
 
 

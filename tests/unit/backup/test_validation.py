@@ -31,7 +31,7 @@ def repository(tmp_path_factory: pytest.TempPathFactory) -> str:
     ],
     ids=["typo", "correction", "neither works", "first deploy", "new target"],
 )
-def test_new_backup_password_is_refused_only_if_it_fails_and_the_installed_one_works(
+def test_changed_backup_password_is_refused_only_if_it_cannot_open_the_repository_but_the_old_one_can(
     repository: str, tmp_path: Path, *, installed: str | None, new: str, suffix: str, is_accepted: bool
 ) -> None:
     for name, target, password in (("new", repository + suffix, new), ("installed", repository, installed)):

@@ -96,7 +96,7 @@ def test_every_task_file_is_available_as_a_webha_command_or_a_deploy_step() -> N
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
-def test_options_in_each_task_docstring_are_parsed_as_known_webha_options(task: catalog.TaskCommand) -> None:
+def test_every_option_documented_in_a_task_file_is_a_known_webha_option(task: catalog.TaskCommand) -> None:
     description, task_options = options.read_task_usage(task.file)
     assert "Options:" not in description
     assert {option.key for option in task_options} <= KNOWN_KEYS

@@ -110,7 +110,7 @@ def list_messages() -> list[tuple[str, str]]:
     ]
 
 
-def test_every_data_option_suggested_in_a_message_exists() -> None:
+def test_every_pyinfra_data_key_that_a_message_suggests_is_a_known_setting_or_option() -> None:
     keys = {key for _, text in list_messages() for key in re.findall(r"--data (\w+)", text)}
     assert {"confirm", "takeover"} <= keys <= KNOWN_KEYS
 
@@ -134,7 +134,7 @@ FAILURE_WITH_HINT = 'says(name="A step", command="echo run tasks/site.py >&2; fa
 
 
 @pytest.mark.parametrize("options", [[], ["-v"]])
-def test_webha_rewrites_suggested_commands_in_printed_output_the_summary_and_node_errors(
+def test_webha_shows_suggested_pyinfra_commands_as_webha_commands_in_output_summary_and_errors(
     tmp_path: Path, options: list[str]
 ) -> None:
     control = Control(tmp_path / "control", tmp_path / "nodes")

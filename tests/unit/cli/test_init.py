@@ -80,7 +80,7 @@ def test_webha_init_without_options_lists_the_placeholders_to_replace(tmp_path: 
     assert "placeholders: the nodes in inventory.py, vip in group_data/all.py" in run_init(tmp_path).output
 
 
-def test_webha_init_with_vip_none_configures_no_virtual_ip_and_mentions_web_sources(tmp_path: Path) -> None:
+def test_webha_init_with_vip_none_sets_no_virtual_ip_and_points_to_the_web_sources_setting(tmp_path: Path) -> None:
     assert "web_sources" in run_init(tmp_path, *NODES, "--vip", "none").output
     assert read_settings(tmp_path)["vip"] is None
 

@@ -101,7 +101,7 @@ def test_command_fails_without_changes_if_the_limit_option_excludes_nodes(folder
 
 
 @pytest.mark.parametrize("cell", [cell for cell in list_cells() if cell.command.name == "status"], ids=str)
-def test_status_changes_nothing_and_exits_with_1_under_every_simulated_fault(folder: Path, cell: Cell) -> None:
+def test_status_changes_nothing_and_exits_with_1_for_every_simulated_failure(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     # The captured answers are those of one node, so even without a fault they are not healthy.
     is_blind = cell.column in ("no node reachable", "wrong SSH key", "--limit without nodes")
@@ -173,7 +173,7 @@ def test_backup_fails_if_only_a_host_outside_the_cluster_is_reachable(tmp_path: 
     )
 
 
-def test_reset_of_the_cloud_layer_skips_the_nodes_only_if_limited_to_the_control_machine(folder: Path) -> None:
+def test_resetting_openstack_resources_needs_no_node_login_only_if_limited_to_the_control_machine(folder: Path) -> None:
     reset = COMMAND_BY_NAME["reset"]
     outcome = run_command(folder, Fault(), "pyinfra", reset, "-y --layer cloud", limit="control")
     assert_ending(outcome, 0, "nothing is looked for in OpenStack")
@@ -189,7 +189,7 @@ def control(tmp_path: Path) -> Control:
     return control
 
 
-def test_remote_command_that_fails_silently_is_reported_as_failed_without_a_message(control: Control) -> None:
+def test_error_for_a_remote_command_that_fails_without_output_says_that_it_gave_no_message(control: Control) -> None:
     run = control.run('says(name="A step", command="[ $(basename $PWD) != nodoha2 ]")\n')
     assert run.err.endswith("--> Failed in A step:\n    [nodoha2] a command failed without a message\n")
 
@@ -206,7 +206,7 @@ def test_pyinfra_run_stopped_by_a_signal_exits_with_128_plus_the_signal_and_prin
     assert (result.code, result.err.splitlines()[-1][:12]) == (128 + number, "Interrupted.")
 
 
-def test_deploy_fails_if_conditions_skip_all_of_its_operations(control: Control) -> None:
+def test_deploy_exits_with_an_error_if_pyinfra_skipped_all_of_its_operations(control: Control) -> None:
     (control.place / "deploy.py").write_text(
         "from pyinfra.operations import server\nserver.shell(name='A job', commands='true', _if=lambda: False)\n"
     )

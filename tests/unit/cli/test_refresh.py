@@ -46,7 +46,9 @@ def project(released_folder: Path, tmp_path: Path) -> Path:
     return Path(shutil.copytree(released_folder, tmp_path / "project"))
 
 
-def test_webha_refresh_updates_an_older_releases_folder_and_keeps_the_users_files(project: Path) -> None:
+def test_webha_refresh_updates_a_project_folder_from_an_earlier_version_and_keeps_the_users_files(
+    project: Path,
+) -> None:
     for name in ("secrets/drupal_db_password", "tasks/mine.py", "docs/notes.txt"):
         (project / name).parent.mkdir(exist_ok=True)
         (project / name).write_text("mine")

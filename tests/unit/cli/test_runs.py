@@ -89,7 +89,7 @@ def test_webha_deploy_verbose_shows_pyinfras_full_output(control: Control) -> No
         ),
     ],
 )
-def test_webha_deploy_exits_with_3_for_a_refused_check_and_1_for_a_failed_command(
+def test_webha_deploy_exits_with_3_if_a_safety_check_stops_it_and_with_1_if_a_command_fails(
     control: Control, body: str, expected_code: int, message: str
 ) -> None:
     exit_code, output = run_deploy(control, body, "-y")

@@ -53,7 +53,7 @@ def test_malformed_or_unreadable_clouds_yaml_is_reported_with_the_reason(write_f
     assert find_file_problems("envvars", write_files()) == []
 
 
-def test_malformed_clouds_yaml_is_reported_if_the_next_clouds_yaml_lacks_the_cloud(write_files):
+def test_malformed_clouds_yaml_is_reported_if_no_other_clouds_yaml_defines_the_cloud(write_files):
     (problem,) = find_file_problems("lab", write_files("clouds:\n\tlab: {}\n", "clouds:\n  other: {}\n"))
     assert "clouds0.yaml, line 2" in problem
 
@@ -93,7 +93,7 @@ def test_clouds_yaml_without_a_password_is_reported_without_contacting_openstack
     assert "'openstack' has no password in clouds.yaml" in json.loads(result.stdout)["problem"]
 
 
-def test_clouds_yaml_password_quoting_check_follows_yaml_merge_keys(write_files):
+def test_unquoted_clouds_yaml_password_is_also_detected_when_inherited_through_a_yaml_merge_key(write_files):
     text = "clouds:\n  first: &first\n    auth: {{password: {}}}\n  lab:\n    <<: *first\n"
     assert find_quoting_problems("lab", write_files(text.format("word"))) == []
     assert len(find_quoting_problems("lab", write_files(text.format("0123")))) == 1

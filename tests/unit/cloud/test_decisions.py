@@ -61,7 +61,7 @@ def get_refusal(plan, *arguments):
     return str(caught.value)
 
 
-def test_openstack_response_with_only_an_error_is_parsed_as_that_error():
+def test_error_message_in_an_openstack_query_result_is_kept_when_the_result_is_parsed():
     assert parse_project('{"problem": "cloud x is not reached"}') == Cloud(problem="cloud x is not reached")
 
 
@@ -93,7 +93,7 @@ def project_with_two_networks(**changes):
 
 
 @pytest.mark.parametrize("network", ["twin", "net-twin"])
-def test_openstack_network_setting_selects_among_two_networks_with_the_same_addresses(network):
+def test_configured_openstack_network_is_used_if_two_networks_contain_the_nodes_addresses(network):
     location = find_cluster_network(project_with_two_networks(), replace(DESIRED, network=network))
     assert location.network == "net-twin"
     assert {port.network for port in location.nodes.values()} == {"net-twin"}
@@ -153,7 +153,7 @@ def test_subnet_containing_the_virtual_ip_is_chosen_in_an_openstack_network_with
 
 
 @pytest.mark.parametrize("plan", [find_cluster_network, find_vip_port, plan_vip_port, plan_address_pairs])
-def test_openstack_connection_error_stops_network_and_port_planning_with_that_error(plan):
+def test_openstack_network_and_port_setup_is_refused_with_the_connection_error_if_the_cloud_is_down(plan):
     assert get_refusal(plan, Cloud(problem="cloud x is not reached"), DESIRED) == "cloud x is not reached"
 
 
@@ -171,7 +171,7 @@ def test_missing_openstack_port_for_the_virtual_ip_is_created_and_tagged():
     assert list_verbs_and_paths(creation.then) == [("PUT", "/ports/{id}/tags/webha-hacloud")]
 
 
-def test_virtual_ip_port_is_created_even_if_another_openstack_network_uses_the_same_address():
+def test_openstack_port_for_the_virtual_ip_is_created_even_if_another_network_uses_that_address():
     assert list_verbs_and_paths(
         plan_vip_port(build_project(unmanaged_port(network="net-twin", owner="compute:nova")), DESIRED)
     ) == [("POST", "/ports")]
@@ -224,14 +224,14 @@ def test_openstack_port_with_other_addresses_besides_the_virtual_ip_is_refused(p
         ({"name": "", "description": "x"}, {"name": "vip-hacloud", "description": DESIRED.description}),
     ],
 )
-def test_manually_changed_name_or_description_of_the_managed_virtual_ip_port_is_restored(changes, repaired):
+def test_deploy_restores_the_name_and_description_of_its_openstack_port_after_a_manual_change(changes, repaired):
     (request,) = plan_vip_port(build_project(managed_port(**changes)), DESIRED)
     assert list_verbs_and_paths([request]) == [("PUT", "/ports/port-vip")]
     assert request.body == {"port": repaired}
     assert request.revision == 2
 
 
-def test_managed_virtual_ip_port_without_its_tag_is_recognized_by_description_and_tagged_again():
+def test_deploy_recognizes_its_openstack_port_by_description_and_restores_the_missing_tag():
     tagged = ("PUT", "/ports/port-vip/tags/webha-hacloud")
     assert list_verbs_and_paths(plan_vip_port(build_project(managed_port(tags=frozenset({"x"}))), DESIRED)) == [tagged]
     renamed = build_project(managed_port(tags=frozenset(), name="mine"))
@@ -282,7 +282,7 @@ def test_second_run_sends_no_openstack_request_after_allowed_address_pairs_were_
     assert plan_address_pairs(build_project(ports=after), DESIRED) == []
 
 
-def test_allowed_address_pair_with_another_mac_address_does_not_count_as_allowing_the_virtual_ip():
+def test_openstack_address_pair_for_the_virtual_ip_is_ignored_if_it_has_another_mac_address():
     assert not find_allowed_pair(
         replace(unmanaged_port(), mac="02:01", pairs=({"ip_address": VIP, "mac_address": "02:02"},)), VIP
     )

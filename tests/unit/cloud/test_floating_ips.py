@@ -75,7 +75,7 @@ def test_floating_ip_in_use_on_another_port_is_refused_with_that_ports_name(othe
 
 
 @pytest.mark.parametrize("others", [(DB,), ()])
-def test_floating_ip_in_use_on_another_port_is_reassigned_if_takeover_is_enabled(others):
+def test_floating_ip_used_by_another_port_is_reassigned_if_floating_ip_takeover_is_set(others):
     (request,) = plan_floating_ip(
         project_with_ips(floating_ip_on_other_port(), others=others), replace(WITH_FLOATING_IP, takeover=True)
     )
@@ -89,14 +89,14 @@ def previous_vip_port(**changes):
 
 @pytest.mark.parametrize("tags", [(), MANAGED_TAGS, {DESIRED.associated_tag}])
 @pytest.mark.parametrize("port", [previous_vip_port(), previous_vip_port(tags=frozenset())])
-def test_configured_floating_ip_moves_from_the_clusters_previous_virtual_ip_without_takeover(tags, port):
+def test_floating_ip_moves_from_the_old_virtual_ip_to_the_new_one_without_the_takeover_setting(tags, port):
     cloud = project_with_ips(build_floating_ip(port="port-former", fixed=PREVIOUS_VIP, tags=tags), others=(port,))
     (request,) = plan_floating_ip(cloud, WITH_FLOATING_IP)
     assert list_verbs_and_paths([request]) == [("PUT", f"/floatingips/id-{ADDRESS}")]
     assert request.body == ASSOCIATED
 
 
-def test_floating_ip_on_another_clusters_virtual_ip_is_refused():
+def test_floating_ip_already_used_by_another_cluster_is_refused():
     other_port = previous_vip_port(
         name="vip-other", description="Virtual IP of the cluster other", tags=frozenset({"webha-other"})
     )
@@ -203,7 +203,7 @@ def test_old_floating_ip_is_kept_if_the_configured_one_is_unavailable():
 
 
 @pytest.mark.parametrize("existing", [(build_floating_ip(),), ()])
-def test_floating_ip_on_a_manually_created_virtual_ip_port_is_not_replaced_without_takeover(existing):
+def test_existing_floating_ip_on_a_manually_created_port_is_not_replaced_without_the_takeover_setting(existing):
     message = get_refusal(
         plan_floating_ip,
         project_with_ips(floating_ip_on_vip(OTHER), *existing, port=unmanaged_port()),
@@ -214,7 +214,7 @@ def test_floating_ip_on_a_manually_created_virtual_ip_port_is_not_replaced_witho
     assert "floating_ip_takeover = True" in message
 
 
-def test_floating_ip_on_a_manually_created_virtual_ip_port_is_replaced_if_takeover_is_enabled():
+def test_existing_floating_ip_on_a_manually_created_port_is_replaced_with_the_takeover_setting():
     cloud = project_with_ips(floating_ip_on_vip(OTHER), build_floating_ip(), port=unmanaged_port())
     release, associate = plan_floating_ip(cloud, replace(WITH_FLOATING_IP, takeover=True))
     assert (release.path, release.body) == (f"/floatingips/id-{OTHER}", RELEASED)
@@ -222,7 +222,7 @@ def test_floating_ip_on_a_manually_created_virtual_ip_port_is_replaced_if_takeov
 
 
 @pytest.mark.parametrize("tags", [MANAGED_TAGS, {DESIRED.associated_tag}])
-def test_floating_ip_tagged_for_the_cluster_is_replaced_even_on_a_manually_created_port(tags):
+def test_floating_ip_assigned_by_an_earlier_deploy_can_be_replaced_even_on_a_manually_created_port(tags):
     cloud = project_with_ips(floating_ip_on_vip(OTHER, tags=tags), build_floating_ip(), port=unmanaged_port())
     assert [request.path for request in plan_floating_ip(cloud, WITH_FLOATING_IP)] == [
         f"/floatingips/id-{OTHER}",
@@ -237,7 +237,7 @@ def test_floating_ip_association_is_refused_while_the_virtual_ip_has_no_openstac
     )
 
 
-def test_openstack_connection_error_stops_floating_ip_planning_with_that_error():
+def test_floating_ip_setup_is_refused_with_the_connection_error_if_openstack_is_unreachable():
     assert (
         get_refusal(plan_floating_ip, Cloud(problem="cloud x is not reached"), WITH_FLOATING_IP)
         == "cloud x is not reached"

@@ -89,7 +89,7 @@ def test_openstack_operations_change_nothing_if_the_project_is_already_configure
         build_project(unmanaged_port(), ports=node_ports(pairs=(PAIR,)), floating=(floating_ip_on_vip(),)),
     ],
 )
-def test_openstack_cleanup_removes_nothing_if_the_project_has_no_managed_resources(project):
+def test_openstack_cleanup_removes_nothing_if_the_deploy_created_no_resources(project):
     assert run_operation(cloud.remove_cloud_resources, project).idle
 
 
@@ -97,7 +97,7 @@ def test_openstack_cleanup_removes_nothing_if_the_project_has_no_managed_resourc
 @pytest.mark.parametrize(
     "project", [None, empty_project(), build_project(managed_port("10.0.0.249"), groups=(build_group(),))]
 )
-def test_openstack_operations_send_no_query_or_change_from_cluster_nodes(monkeypatch, queries, operation, project):
+def test_openstack_api_is_never_called_from_the_cluster_nodes(monkeypatch, queries, operation, project):
     monkeypatch.setattr(cloud, "is_control_host", lambda: False)
     assert run_operation(operation, project).idle
     assert queries == []
@@ -206,7 +206,7 @@ def test_openstack_is_queried_again_after_a_change(queries):
     assert len(queries) == 2
 
 
-def test_openstack_is_queried_again_for_another_run_stage_cloud_or_floating_ip(queries, monkeypatch):
+def test_cached_openstack_state_is_not_reused_for_another_pyinfra_phase_cloud_or_floating_ip(queries, monkeypatch):
     for stage in ("prepare", "execute"):
         set_stage(monkeypatch, stage)
         run_operation(cloud.vip_port, configured_project())
@@ -232,7 +232,7 @@ def test_openstack_security_groups_are_queried_only_if_one_is_configured_or_duri
 
 
 @pytest.mark.parametrize("dry", [True, False])
-def test_only_a_dry_run_lists_planned_openstack_requests_and_errors_in_its_final_notes(monkeypatch, dry):
+def test_planned_openstack_requests_and_errors_are_listed_in_the_summary_only_in_a_dry_run(monkeypatch, dry):
     notes = []
     monkeypatch.setattr(cloud, "add_final_note", notes.append)
     monkeypatch.setattr(sys, "argv", ["pyinfra", *(["--dry"] if dry else [])])

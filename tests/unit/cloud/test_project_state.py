@@ -141,7 +141,7 @@ def test_openstack_query_also_fetches_the_port_that_uses_the_configured_floating
     assert [params["id"] for _, params in project.queries if "id" in params] == ["p"]
 
 
-def test_egress_ipv6_and_source_restricted_security_group_rules_are_ignored():
+def test_reading_a_security_group_skips_outbound_rules_ipv6_rules_and_rules_limited_to_a_subnet():
     rules = [raw_rule(direction="egress"), raw_rule(ethertype="IPv6"), raw_rule(remote_ip_prefix="10.0.0.0/8")]
     project = FakeConnection(security_groups=[{"id": "g", "name": "web", "security_group_rules": rules}])
     assert query_project(project).groups[0].rules == frozenset()
@@ -154,7 +154,7 @@ def test_egress_ipv6_and_source_restricted_security_group_rules_are_ignored():
         ({"remote_address_group_id": "a"}, set()),
     ],
 )
-def test_security_group_rule_counts_as_public_for_source_0_0_0_0_but_not_for_an_address_group(rule, rules):
+def test_security_group_rule_is_read_as_open_to_all_for_source_0_0_0_0_but_not_for_an_address_group(rule, rules):
     project = FakeConnection(security_groups=[{"id": "g", "name": "web", "security_group_rules": [raw_rule(**rule)]}])
     assert query_project(project).groups[0].rules == rules
 

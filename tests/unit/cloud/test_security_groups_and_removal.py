@@ -87,7 +87,7 @@ def test_missing_security_group_is_created_and_tagged_and_then_gets_its_rules():
 
 
 @pytest.mark.parametrize("extra", [frozenset(), MANUAL_RULES])
-def test_security_group_with_all_required_rules_is_unchanged_and_keeps_manually_added_rules(extra):
+def test_deploy_leaves_a_security_group_alone_if_it_has_all_required_rules_even_with_extra_ones(extra):
     assert plan_security_group(project_with_groups(build_group(rules=RULES | extra)), DESIRED_WITH_GROUP) == []
 
 
@@ -110,18 +110,18 @@ def test_security_group_rule_is_added_if_the_existing_one_differs_in_source_prot
 
 
 @pytest.mark.parametrize("change", [{"tags": frozenset()}, {"description": "mine"}])
-def test_managed_security_group_is_recognized_by_its_tag_or_its_description(change):
+def test_deploy_recognizes_its_own_security_group_by_tag_or_description(change):
     assert find_managed_group(project_with_groups(build_group(**change)), DESIRED_WITH_GROUP) == build_group(**change)
 
 
-def test_managed_security_group_without_its_tag_is_tagged_again():
+def test_deploy_restores_the_missing_tag_on_its_own_security_group():
     assert list_verbs_and_paths(
         plan_security_group(project_with_groups(build_group(tags=frozenset({"x"}))), DESIRED_WITH_GROUP)
     ) == [TAGGED]
 
 
 @pytest.mark.parametrize("plan", [plan_security_group, plan_group_attachments])
-def test_unmanaged_security_group_with_the_configured_name_is_refused(plan):
+def test_deploy_is_refused_if_someone_elses_security_group_has_the_configured_name(plan):
     unmanaged = build_group(description="the shop's", tags=frozenset({"webha-other"}))
     message = get_refusal(plan, project_with_groups(unmanaged), DESIRED_WITH_GROUP)
     assert "'web' exists but is not managed here" in message
@@ -170,7 +170,7 @@ def test_attaching_a_security_group_that_does_not_exist_yet_is_refused():
         plan_previous_vip_removal,
     ],
 )
-def test_openstack_connection_error_stops_security_group_and_cleanup_planning_with_that_error(plan):
+def test_security_group_setup_and_cleanup_are_refused_with_the_connection_error_if_openstack_is_down(plan):
     assert get_refusal(plan, Cloud(problem="cloud x is not reached"), DESIRED_WITH_GROUP) == "cloud x is not reached"
 
 
@@ -247,7 +247,7 @@ def test_openstack_cleanup_deletes_virtual_ip_ports_recognized_by_tag_or_descrip
 
 
 @pytest.mark.parametrize("plan", [plan_full_removal, plan_previous_vip_removal])
-def test_openstack_cleanup_keeps_a_managed_port_that_an_instance_now_uses(plan):
+def test_openstack_cleanup_keeps_a_port_created_by_the_deploy_if_an_instance_now_uses_it(plan):
     used = previous_vip_port(owner="compute:nova", device="machine-9")
     assert ("DELETE", "/ports/port-former") not in list_verbs_and_paths(
         plan(build_project(managed_port(), used), DESIRED)
@@ -289,7 +289,7 @@ def test_openstack_cleanup_removes_the_leftover_tag_of_a_manually_removed_addres
 
 
 @pytest.mark.parametrize("mark", [{"tags": frozenset()}, {"description": ""}])
-def test_openstack_cleanup_detaches_the_managed_security_group_from_all_ports_and_deletes_it(mark):
+def test_openstack_cleanup_detaches_the_clusters_security_group_from_all_ports_and_deletes_it(mark):
     first, second, third = node_ports(groups=("default", "sg", "ssh"))
     cloud = project_with_groups(
         build_group(**mark),
@@ -302,7 +302,7 @@ def test_openstack_cleanup_detaches_the_managed_security_group_from_all_ports_an
     assert list_verbs_and_paths([removed]) == [("DELETE", "/security-groups/sg")]
 
 
-def test_changing_the_virtual_ip_removes_only_the_previous_ones_openstack_port_and_address_pairs():
+def test_changing_the_virtual_ip_removes_only_the_openstack_port_and_address_pairs_of_the_old_ip():
     first, *others = project_with_pairs(VIP, PREVIOUS_VIP, "10.9.0.1", tags=(PAIR_TAG, PREVIOUS_PAIR_TAG)).ports
     cloud = build_project(
         managed_port(),
@@ -317,7 +317,7 @@ def test_changing_the_virtual_ip_removes_only_the_previous_ones_openstack_port_a
     assert list_verbs_and_paths([port]) == [("DELETE", "/ports/port-former")]
 
 
-def test_changing_the_virtual_ip_keeps_the_previous_ones_manually_created_openstack_port():
+def test_changing_the_virtual_ip_keeps_the_old_ips_openstack_port_if_it_was_created_manually():
     assert (
         plan_previous_vip_removal(
             build_project(managed_port(), unmanaged_port(PREVIOUS_VIP, id="port-former")), DESIRED

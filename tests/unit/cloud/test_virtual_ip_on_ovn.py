@@ -53,7 +53,7 @@ def is_virtual_port_on_ovn(ports):
         (("10.9.0.0/16", RANGE), MANAGED_TAGS, ["10.9.0.0/16", VIP]),
     ],
 )
-def test_allowed_address_pairs_get_the_virtual_ip_without_a_netmask_for_ovn_in_a_single_run(existing, tags, expected):
+def test_virtual_ip_is_added_to_openstack_address_pairs_without_a_netmask_as_ovn_requires(existing, tags, expected):
     before = node_ports(mac="02:00:0a:00:00:01", pairs=tuple(map(build_pair, existing)), tags=tags)
     ports = apply_requests(before, plan_address_pairs(build_project(ports=before), DESIRED))
     assert is_virtual_port_on_ovn(ports)
@@ -68,7 +68,7 @@ def test_allowed_address_pair_with_another_mac_address_is_kept_when_the_virtual_
         assert port.pairs == (unmanaged, build_pair(VIP))
 
 
-def test_openstack_cleanup_removes_the_virtual_ip_address_pair_but_keeps_an_unmanaged_range():
+def test_openstack_cleanup_removes_the_virtual_ip_address_pair_but_keeps_a_manually_added_ip_range():
     ports = node_ports(mac="02:00:0a:00:00:01", pairs=(build_pair(RANGE), build_pair(VIP)), tags=MANAGED_TAGS)
     requests = plan_full_removal(build_project(ports=ports), DESIRED)
     assert list_verbs_and_paths(requests) == [("PUT", f"/ports/{port.id}") for port in ports]

@@ -44,7 +44,7 @@ def test_cloud_and_reset_modules_can_be_imported_without_openstacksdk():
     assert result.returncode == 0, result.stderr
 
 
-def test_missing_dependency_of_openstacksdk_is_reported_under_its_own_module_name(tmp_path):
+def test_import_error_inside_openstacksdk_names_the_module_that_is_really_missing(tmp_path):
     (tmp_path / "keystoneauth1.py").write_text("import missing_beneath")
     result = run_without_sdk(
         f"del sys.modules['keystoneauth1']; sys.path.insert(0, {str(tmp_path)!r}); {RUN_NEUTRON}", "observe"

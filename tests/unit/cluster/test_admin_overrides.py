@@ -86,7 +86,7 @@ def test_each_manual_pacemaker_override_is_reported_once_with_the_command_that_u
     assert list_overrides(*changes) == [message]
 
 
-def test_manual_move_of_the_virtual_ip_is_reported_as_overriding_node_readiness():
+def test_manual_move_of_the_virtual_ip_is_reported_because_it_pins_the_ip_even_to_an_unhealthy_node():
     moved = '<rsc_location id="cli-prefer-HA_VIP" rsc="HA_VIP" role="Started" node="nodoha2" score="INFINITY"/>'
     assert list_overrides(constraints=moved) == [
         "HA_VIP must run on nodoha2 (cli-prefer-HA_VIP), whether that node is ready or not: crm resource clear HA_VIP"
@@ -111,7 +111,7 @@ UNAME = '<expression id="e" attribute="#uname" operation="eq" value="nodoha2"/>'
         ),
     ],
 )
-def test_manual_location_preference_that_outweighs_node_readiness_is_reported(body, score):
+def test_manual_location_constraint_is_reported_if_it_can_keep_the_virtual_ip_on_an_unhealthy_node(body, score):
     """Pacemaker adds up the scores, and a ready node leads any other by at least 250."""
     assert list_overrides(constraints=f'<rsc_location id="mine" {body}') == [
         f"HA_VIP prefers nodoha2 by {score} (mine), {PREFERENCE_ADVICE}"
@@ -137,7 +137,7 @@ def test_manual_location_preference_that_outweighs_node_readiness_is_reported(bo
         'rsc="HA_VIP"><rule id-ref="r"/></rsc_location>',
     ],
 )
-def test_weak_or_unrelated_location_constraints_are_not_reported_as_overrides(body):
+def test_location_constraints_with_a_low_score_or_for_other_resources_are_not_reported_as_problems(body):
     assert list_overrides(constraints=f'<rsc_location id="mine" {body}') == []
 
 
@@ -166,7 +166,7 @@ def test_disabled_symmetric_cluster_property_is_reported_with_the_command_to_ena
 BANNED = '<bans><ban id="mine" resource="{}" node="nodoha2" weight="{}" promoted-only="false"/></bans><resources>'
 
 
-def test_manual_ban_of_the_web_server_from_a_node_is_reported_unless_its_score_is_weak():
+def test_manual_constraint_that_bans_apache_from_a_node_is_reported_unless_it_is_only_a_preference():
     """The web server must run on every node, so a deploy would wait for it."""
     banned = ("<resources>", BANNED.format("WebServer-clone", -1000000))
     assert list_overrides(banned) == [
@@ -175,7 +175,7 @@ def test_manual_ban_of_the_web_server_from_a_node_is_reported_unless_its_score_i
     assert list_overrides(("<resources>", BANNED.format("WebServer-clone", -50))) == []
 
 
-def test_manual_overrides_on_a_foreign_pacemaker_resource_are_not_reported():
+def test_manual_stop_or_ban_of_a_pacemaker_resource_not_created_by_the_deploy_is_not_reported():
     unmanaged = replace(PEER.status.resources[0], id="theirs", managed=False, stopped=True)
     ban = Placement("cli-ban-theirs-on-nodoha", "theirs", "nodoha", ban=True)
     status = replace(PEER.status, resources=(*PEER.status.resources, unmanaged), bans=(ban,))
@@ -183,7 +183,9 @@ def test_manual_overrides_on_a_foreign_pacemaker_resource_are_not_reported():
 
 
 @pytest.mark.parametrize("active_nodes", [("nodoha",), ()])
-def test_deploy_reports_manual_overrides_and_refuses_to_wait_for_a_manually_stopped_resource(monkeypatch, active_nodes):
+def test_deploy_reports_pacemaker_maintenance_mode_and_fails_if_the_virtual_ip_was_stopped_manually(
+    monkeypatch, active_nodes
+):
     notes = []
     monkeypatch.setattr(operations.summary, "add_final_note", notes.append)
     vip = replace(PEER.status.resources[0], id="HA_VIP", nodes=active_nodes, stopped=not active_nodes)
@@ -212,7 +214,9 @@ def build_failed_state(**changes):
 
 
 @pytest.mark.parametrize("changes", [{"preferences": (MOVE,)}, {"bans": (BAN,)}], ids=["move", "ban of the address"])
-def test_deploy_cleans_up_a_failed_web_server_despite_a_manual_move_or_ban_of_the_virtual_ip(monkeypatch, changes):
+def test_deploy_clears_apaches_pacemaker_failures_even_if_the_virtual_ip_was_manually_moved_or_banned(
+    monkeypatch, changes
+):
     notes = []
     monkeypatch.setattr(operations.summary, "add_final_note", notes.append)
     result = execute_operation(
@@ -236,7 +240,7 @@ WEB_BAN = Placement("cli-ban-WebServer-clone-on-nodoha2", "WebServer-clone", "no
     ],
     ids=["maintenance", "all stopped", "ban of the web server", "ban by hand", "standby"],
 )
-def test_maintenance_standby_and_bans_are_reported_as_blocking_a_failed_web_server(changes):
+def test_pacemaker_maintenance_mode_standby_or_a_ban_is_reported_as_preventing_apache_from_starting(changes):
     assert len(describe_blocking_overrides(build_failed_state(**changes), "WebServer", "HA_VIP")) == 1
 
 
@@ -250,7 +254,7 @@ def test_time_limited_manual_move_of_the_virtual_ip_is_not_reported():
     assert list_overrides(constraints=moved) == []
 
 
-def test_handwritten_constraint_that_bans_the_virtual_ip_from_a_node_is_not_reported():
+def test_handwritten_constraint_that_bans_the_virtual_ip_from_one_node_is_not_treated_as_a_problem():
     assert list_overrides(("<resources>", BANNED.format("HA_VIP", -1000000))) == []
 
 

@@ -236,7 +236,7 @@ def test_cib_merge_keeps_an_administrators_parameter_when_the_virtual_ip_changes
 
 
 @pytest.mark.parametrize("tag", ["clone", "group"])
-def test_cib_merge_finds_a_managed_resource_inside_a_group_or_clone(tag):
+def test_cib_merge_changes_nothing_if_an_administrator_moved_a_resource_into_a_group_or_clone(tag):
     root = element(build_full_cib().configuration)
     resources = root.find("resources")
     moved = resources.find("primitive[@id='WebServer']")

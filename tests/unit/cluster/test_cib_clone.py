@@ -76,7 +76,7 @@ def test_cib_merge_creates_the_web_server_resource_inside_its_clone():
     assert list_remaining_changes(text) == []
 
 
-def test_cib_merge_converts_an_older_versions_single_web_server_into_a_clone():
+def test_cib_merge_converts_the_single_apache_resource_from_earlier_versions_into_a_clone():
     text, changes = merge_desired_objects(build_live_cib(LEGACY), DESIRED)
     assert changes == [
         "rsc_colocation WebServer-with-HA_VIP is no more",
@@ -193,7 +193,7 @@ def test_pacemaker_alerts_and_location_constraints_can_be_removed_by_id():
     assert find_element(text, "constraints/rsc_location") is None
 
 
-def test_cib_merge_removes_an_older_versions_alert_and_keeps_a_foreign_alert():
+def test_cib_merge_removes_the_pacemaker_alert_from_earlier_versions_and_keeps_an_administrators_alert():
     text, changes = merge_desired_objects(
         build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), DesiredCib(gone=OBSOLETE_CIB_IDS)
     )
@@ -212,7 +212,7 @@ def test_cib_merge_finds_no_difference_in_a_cib_captured_from_a_deployed_cluster
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_removing_the_managed_resources_from_a_captured_cib_leaves_no_clone_or_constraint(suite):
+def test_removing_the_deployed_resources_from_a_real_clusters_cib_leaves_no_clone_or_constraint(suite):
     text, _ = remove_objects(parse_capture(suite, "cib"), ["HA_VIP", "WebServer", "WebServer-clone"])
     assert list(find_element(text, "resources")) == []
     assert list(find_element(text, "constraints")) == []

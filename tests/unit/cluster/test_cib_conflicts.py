@@ -68,7 +68,7 @@ def assert_valid_cib(text):
 
 @limit_examples
 @given(cibs())
-def test_merge_into_a_random_cib_keeps_foreign_objects_stays_valid_and_is_idempotent(cib):
+def test_merging_into_a_random_cib_keeps_user_created_objects_gives_a_valid_cib_and_is_idempotent(cib):
     assert_valid_cib(cib.configuration)
     conflicts = find_merge_conflicts(cib, DESIRED)
     if conflicts:
@@ -94,7 +94,7 @@ def test_merge_into_a_random_cib_keeps_foreign_objects_stays_valid_and_is_idempo
 
 @limit_examples
 @given(cibs())
-def test_reset_of_a_random_cib_leaves_no_managed_object_and_no_dangling_reference(cib):
+def test_cluster_reset_removes_all_deployed_objects_from_a_random_cib_and_leaves_no_broken_reference(cib):
     conflicts = find_removal_conflicts(cib, CIB_OBJECT_IDS)
     if conflicts:
         assert all("crm configure " in line for line in conflicts)
@@ -166,7 +166,7 @@ DEPENDENT_OBJECTS = {
 
 
 @pytest.mark.parametrize("live", DEPENDENT_OBJECTS.values(), ids=DEPENDENT_OBJECTS)
-def test_reset_removes_foreign_cib_objects_that_refer_only_to_managed_resources(live):
+def test_cluster_reset_removes_user_created_cib_objects_that_refer_only_to_deployed_resources(live):
     assert find_removal_conflicts(live, CIB_OBJECT_IDS) == []
     text, removed = remove_objects(live, CIB_OBJECT_IDS)
     assert "mine" in {line.split()[1] for line in removed}
@@ -174,7 +174,7 @@ def test_reset_removes_foreign_cib_objects_that_refer_only_to_managed_resources(
     assert_valid_cib(text)
 
 
-def test_reset_keeps_foreign_cib_tags_and_sets_but_drops_their_references_to_managed_resources():
+def test_cluster_reset_keeps_user_created_cib_tags_and_sets_but_removes_deployed_resources_from_them():
     live = build_deployed_cib(
         ('<constraints>', (
 '<constraints><rsc_order id="o"><resource_set id="s"><resource_ref id="own"/><resource_ref '
@@ -191,7 +191,7 @@ def test_reset_keeps_foreign_cib_tags_and_sets_but_drops_their_references_to_man
     ]
 
 
-def test_reset_removes_a_constraint_on_a_cib_tag_that_lists_only_managed_resources():
+def test_cluster_reset_removes_a_constraint_on_a_cib_tag_that_lists_only_deployed_resources():
     live = build_deployed_cib(
         ("</constraints>", '<rsc_location id="l" rsc="mine" node="nodoha" score="1"/></constraints>'),
         ("</constraints>", TAGS.format('<obj_ref id="HA_VIP"/>')),
@@ -235,7 +235,7 @@ REMOVAL_CONFLICTS = {
 
 
 @pytest.mark.parametrize(("live", "message"), REMOVAL_CONFLICTS.values(), ids=REMOVAL_CONFLICTS)
-def test_reset_is_refused_if_a_foreign_cib_object_depends_on_a_managed_resource(live, message):
+def test_cluster_reset_is_refused_if_a_user_created_cib_object_depends_on_a_deployed_resource(live, message):
     assert find_removal_conflicts(live, CIB_OBJECT_IDS) == [message]
     result = execute_operation(
         reset.remove_pacemaker_objects,
@@ -290,14 +290,14 @@ f'<resources><group id="mine">{DUMMY.replace("own", "WebServer")}{DUMMY}</group>
 
 
 @pytest.mark.parametrize(("live", "message"), MERGE_CONFLICTS.values(), ids=MERGE_CONFLICTS)
-def test_deploy_is_refused_if_a_foreign_cib_object_wraps_a_managed_resource_or_uses_its_id(live, message):
+def test_deploy_is_refused_if_a_user_created_cib_object_contains_one_of_its_resources_or_uses_its_id(live, message):
     assert message in find_merge_conflicts(live, DESIRED)
     result = execute_operation(cluster.cib_objects, DESIRED, facts={LiveCib: live})
     assert result.refused
     assert message in execute(result.commands[0]).stderr
 
 
-def test_cib_merge_accepts_a_foreign_group_that_contains_the_virtual_ip():
+def test_cib_merge_accepts_a_user_created_resource_group_that_contains_the_virtual_ip():
     """The group's other members follow the virtual IP to a ready node (checked with Pacemaker's scheduler)."""
     live = wrap_vip('<group id="mine">', DUMMY)
     assert find_merge_conflicts(live, DESIRED) == []

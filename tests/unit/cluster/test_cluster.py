@@ -103,7 +103,7 @@ def test_corosync_conf_is_parsed_into_dotted_keys_with_numbered_nodes():
         ("totem {\n token: 5\n", {"totem.token": "5"}),
     ],
 )
-def test_corosync_conf_parser_tolerates_any_spacing_comments_and_unbalanced_braces(text, values):
+def test_corosync_conf_parser_returns_the_values_despite_odd_spacing_comments_or_unbalanced_braces(text, values):
     assert parse_dotted_keys(text) == values
 
 
@@ -169,7 +169,7 @@ def test_deploy_is_refused_if_two_nodes_have_different_corosync_keys():
         (build_peer(configuration=None), "refuse"),
     ],
 )
-def test_kind_of_change_in_corosync_conf_decides_between_reload_restart_and_refusal(state, action):
+def test_corosync_conf_change_causes_a_reload_a_restart_or_a_refusal_depending_on_the_setting(state, action):
     assert decide_config_activation(state).action == action
 
 
@@ -179,7 +179,7 @@ def test_refusal_of_a_corosync_conf_change_names_the_changed_settings():
     assert "totem.cluster_name, totem.token changed" in verdict.reason
 
 
-def test_changed_corosync_key_is_reported_instead_of_other_configuration_changes():
+def test_only_the_corosync_key_is_reported_as_changed_if_both_the_key_and_corosync_conf_changed():
     assert decide_config_activation(build_peer(running_key="old", configuration=configuration(token=5))).differing == (
         "authkey",
     )

@@ -78,7 +78,7 @@ def test_corosync_is_not_reloaded_if_it_is_stopped_or_its_configuration_is_curre
     assert execute_operation(cluster.activate_configuration, facts={Cluster: state}).idle
 
 
-def test_changed_token_timeout_reloads_corosync_and_records_the_running_configuration():
+def test_changing_the_token_timeout_reloads_corosync_without_a_restart_and_records_the_loaded_config():
     (command,) = execute_operation(
         cluster.activate_configuration, facts={Cluster: build_peer(configuration=configuration(token=5000))}
     ).texts
@@ -88,7 +88,7 @@ def test_changed_token_timeout_reloads_corosync_and_records_the_running_configur
     assert "systemctl" not in command
 
 
-def test_unknown_running_configuration_restarts_corosync_and_waits_for_the_node():
+def test_deploy_restarts_corosync_and_waits_for_quorum_if_the_loaded_configuration_is_unknown():
     restart, wait = execute_operation(
         cluster.activate_configuration, on="nodoha2", facts={Cluster: build_peer(running_configuration=None)}
     ).texts
@@ -162,7 +162,7 @@ def wait_for_resources(*resources, **options):
     return execute_operation(cluster.wait_for_resources, *RESOURCES, NAMES, facts=facts, **options)
 
 
-def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip_on_one():
+def test_deploy_leaves_pacemaker_resources_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip_on_one():
     result = wait_for_resources(*EVERYWHERE, ON_ONE)
     assert result.idle
     assert result.noops == ["WebServer runs on all nodes, HA_VIP on nodoha"]
@@ -183,7 +183,7 @@ def test_resources_are_left_alone_if_apache_runs_on_all_nodes_and_the_virtual_ip
     ],
     ids=["one missing", "one stopped", "nowhere", "on two", "failed", "blocked", "no address", "no server", "nothing"],
 )
-def test_failed_or_misplaced_pacemaker_resources_are_cleaned_up_and_waited_for(resources):
+def test_deploy_clears_failures_and_waits_if_pacemaker_resources_failed_or_run_on_the_wrong_nodes(resources):
     first, second, wait = wait_for_resources(*resources).texts
     assert [first, second] == [f"crm_resource --cleanup --resource {name}" for name in RESOURCES]
     assert "WebServer to run on all nodes and HA_VIP on one" in wait
@@ -253,7 +253,7 @@ def test_wait_for_resources_succeeds_only_with_apache_on_all_nodes_and_the_virtu
         *((page, False) for page in (PageResponse(0), PageResponse(200), PageResponse(200, "another"), None)),
     ],
 )
-def test_site_check_waits_unless_the_expected_site_already_answers_without_a_server_error(page, idle):
+def test_deploy_waits_for_the_site_at_the_virtual_ip_unless_it_already_answers_without_a_5xx_error(page, idle):
     reports = []
     with patch.object(cluster.summary, "report_page_served", side_effect=lambda *arguments: reports.append(arguments)):
         result = execute_operation(
@@ -283,7 +283,7 @@ def test_site_check_waits_unless_the_expected_site_already_answers_without_a_ser
     assert idle or "a page of this site at https://10.0.0.250/" in result.text
 
 
-def test_reset_removes_objects_from_the_cib_and_is_refused_if_the_cib_cannot_be_read():
+def test_cluster_reset_removes_pacemaker_resources_and_is_refused_if_the_cib_cannot_be_read():
     live = parse_live_cib(
         '<cib admin_epoch="0" epoch="7"><configuration><resources><primitive '
         'id="HA_VIP"/></resources></configuration></cib>'

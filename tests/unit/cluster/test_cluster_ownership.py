@@ -28,7 +28,7 @@ DEBIAN_DEFAULT = {"configuration": configuration("debian"), "shipped": True}
     ],
     ids=["ours", "bare", "shipped, never started", "our file of another name, never started", "no name"],
 )
-def test_node_with_a_managed_cluster_or_no_cluster_needs_no_cleanup_before_a_deploy(state):
+def test_node_that_is_already_in_this_cluster_or_in_no_cluster_needs_no_cleanup_before_a_deploy(state):
     assert classify_existing_cluster(state, "hacloud").action == "nothing"
 
 
@@ -41,11 +41,11 @@ def test_node_with_a_managed_cluster_or_no_cluster_needs_no_cleanup_before_a_dep
     ],
     ids=["runs", "runs under our file", "left a CIB"],
 )
-def test_debians_default_one_node_cluster_is_marked_for_removal(state):
+def test_deploy_decides_to_remove_the_default_one_node_cluster_of_debians_corosync_package(state):
     assert classify_existing_cluster(state, "hacloud").action == "remove"
 
 
-def test_managed_cluster_named_debian_is_not_mistaken_for_debians_default_cluster():
+def test_deployed_cluster_named_debian_is_not_mistaken_for_debians_default_cluster():
     debian = f"# Written by pyinfra-webha.\n{configuration('debian')}"
     assert (
         classify_existing_cluster(build_peer(configuration=debian, running_configuration=None), "debian").action
@@ -63,13 +63,13 @@ def test_managed_cluster_named_debian_is_not_mistaken_for_debians_default_cluste
         build_peer(configuration=configuration("debian"), running_configuration=configuration("shop")),
     ],
 )
-def test_node_in_a_foreign_cluster_is_refused_with_that_clusters_name(state):
+def test_deploy_refuses_a_node_that_belongs_to_another_cluster_and_names_that_cluster(state):
     verdict = classify_existing_cluster(state, "hacloud")
     assert verdict.action == "refuse"
     assert "'shop', not to 'hacloud'" in verdict.reason
 
 
-def test_debians_default_cluster_with_foreign_resources_is_refused_and_they_are_listed():
+def test_deploy_refuses_to_remove_debians_default_cluster_if_it_has_user_resources_and_lists_them():
     used = build_peer(**DEBIAN_DEFAULT, running_configuration=None, has_cib=True, resources=("shop_ip",))
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
     assert "(shop_ip)" in classify_existing_cluster(used, "hacloud").reason
@@ -107,13 +107,13 @@ MANAGED_CIB = {"has_cib": True, "resources": ("HA_VIP", "WebServer", "shop_ip"),
     ],
     ids=["line 1 edited", "Debian's on disk", "no file", "Debian's, stopped", "line 1 edited, stopped"],
 )
-def test_managed_cluster_with_a_lost_or_edited_corosync_conf_gets_the_file_restored(state):
+def test_deploy_restores_a_lost_or_edited_corosync_conf_on_a_cluster_that_it_created(state):
     verdict = classify_existing_cluster(state, "hacloud")
     assert verdict.action == "nothing"
     assert "is restored" in verdict.reason
 
 
-def test_edited_corosync_conf_is_accepted_if_a_managed_node_has_the_same_corosync_key():
+def test_node_with_an_edited_corosync_conf_counts_as_a_member_if_a_deployed_node_has_the_same_key():
     edited = build_peer(
         configuration="# by hand\n" + configuration(), running_configuration=None, resources=("shop_ip",)
     )
@@ -124,14 +124,14 @@ def test_edited_corosync_conf_is_accepted_if_a_managed_node_has_the_same_corosyn
     assert classify_existing_cluster(edited, "hacloud", {"a": edited, "b": edited}).action == "refuse"
 
 
-def test_node_that_fell_back_to_debians_corosync_conf_keeps_its_cib_unless_a_peer_runs_the_cluster():
+def test_node_reverted_to_debians_corosync_conf_keeps_its_cib_unless_another_node_runs_the_cluster():
     """Someone accepted the package's corosync.conf at dpkg's prompt, and Corosync started with it."""
     lost = build_peer(**DEBIAN_DEFAULT, **MANAGED_CIB, running_configuration=configuration("debian"))
     assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": build_peer()}).action == "remove"
     assert classify_existing_cluster(lost, "hacloud", {"a": lost, "b": lost, "c": None}).action == "stop"
 
 
-def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_managed_names():
+def test_error_for_a_hand_built_cluster_does_not_advise_deleting_resources_named_like_the_deploys_own():
     """A cluster that was built by hand from the how-to has the same resource names."""
     by_hand = build_peer(**DEBIAN_DEFAULT, running_configuration=None, has_cib=True, resources=("HA_VIP", "WebServer"))
     assert "remove that cluster first" in classify_existing_cluster(by_hand, "hacloud").reason
@@ -151,7 +151,9 @@ def test_refusal_of_a_hand_made_cluster_does_not_advise_deleting_resources_with_
         (build_peer(configuration=configuration("shop")), "'shop'"),
     ],
 )
-def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_unknown_one(state, expected_text):
+def test_deploy_stops_debians_default_cluster_but_refuses_to_stop_another_or_an_unreadable_cluster(
+    state, expected_text
+):
     assert (
         expected_text
         in execute_operation(
@@ -160,7 +162,7 @@ def test_default_cluster_removal_stops_debians_cluster_and_refuses_a_foreign_or_
     )
 
 
-def test_default_cluster_removal_deletes_a_managed_cib_only_if_a_peer_runs_the_real_cluster():
+def test_removing_debians_default_cluster_keeps_the_deployed_cib_unless_another_node_runs_the_cluster():
     lost = build_peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
     (text,) = execute_operation(
         cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, lost, lost)
@@ -176,7 +178,7 @@ def test_default_cluster_removal_deletes_a_managed_cib_only_if_a_peer_runs_the_r
 
 
 @pytest.mark.parametrize("state", [build_peer(), BARE])
-def test_default_cluster_removal_does_nothing_on_a_managed_or_bare_node(state):
+def test_removing_debians_default_cluster_does_nothing_on_an_already_deployed_or_empty_node(state):
     assert execute_operation(
         cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)
     ).idle

@@ -30,7 +30,7 @@ INITIAL_PROPERTIES = DesiredCib(first_properties={"stonith-enabled": "false", "n
         ("examples/whole-stack/deploy.py", {"Cluster: all nodes online"}),
     ],
 )
-def test_first_deploy_waits_for_pacemakers_election_in_the_vip_step_and_other_runs_in_the_cluster_step(file, waiting):
+def test_full_deploy_delays_the_wait_for_pacemaker_nodes_until_the_virtual_ip_step_and_others_do_not(file, waiting):
     plan = context.RunPlan()
     with (
         patch.object(operations, "wait_for_nodes_online") as online,
@@ -52,7 +52,7 @@ def test_first_deploy_waits_for_pacemakers_election_in_the_vip_step_and_other_ru
         (replace(DEBIAN_DEFAULT, agent=True), False),
     ],
 )
-def test_wait_for_pacemakers_election_is_postponed_only_if_no_node_can_be_serving_the_site(third, postponed):
+def test_deploy_delays_waiting_for_pacemakers_dc_election_only_if_no_node_can_be_serving_the_site(third, postponed):
     with patch.object(election, "is_wait_deferred", return_value=True):
         assert election.can_skip_election_wait([BARE, BARE, third]) is postponed
 

@@ -50,11 +50,13 @@ def read_cluster_fact(folder, cib):
         ("", ()),
     ],
 )
-def test_cluster_fact_finds_every_cib_resource_regardless_of_its_kind_or_xml_layout(tmp_path, resources, names):
+def test_reading_a_nodes_cib_file_finds_every_resource_regardless_of_its_type_or_xml_formatting(
+    tmp_path, resources, names
+):
     assert read_cluster_fact(tmp_path, CIB.format(resources)).resources == names
 
 
-def test_cluster_fact_detects_a_resource_that_uses_the_webha_resource_agent(tmp_path):
+def test_reading_a_nodes_cib_file_detects_a_resource_that_uses_this_projects_apache_resource_agent(tmp_path):
     assert not read_cluster_fact(tmp_path, CIB.format(MANAGED_VIP)).agent
     managed_clone = (
         '<clone id="WebServer-clone"><primitive type="apache" provider="webha" class="ocf" id="WebServer"/></clone>'
@@ -62,12 +64,12 @@ def test_cluster_fact_detects_a_resource_that_uses_the_webha_resource_agent(tmp_
     assert read_cluster_fact(tmp_path, CIB.format(managed_clone)).agent
 
 
-def test_cluster_fact_fails_on_a_truncated_cib_file(tmp_path):
+def test_reading_a_truncated_cib_file_raises_an_error(tmp_path):
     with pytest.raises(FactProcessError):
         read_cluster_fact(tmp_path, CIB[:30])
 
 
-def test_debians_default_cluster_is_refused_if_its_cib_file_has_a_foreign_resource(tmp_path):
+def test_deploy_refuses_to_remove_debians_default_cluster_if_its_cib_has_a_user_created_resource(tmp_path):
     state = read_cluster_fact(tmp_path, CIB.format('<primitive class="ocf" id="ClusterIP"/>'))
     used = build_peer(**SHIPPED, has_cib=True, resources=state.resources)
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
@@ -113,7 +115,7 @@ def test_cib_of_debians_default_cluster_is_backed_up_before_it_is_deleted(tmp_pa
     ],
     ids=["ours alone", "one of somebody's", "a bundle", "damaged", "none"],
 )
-def test_reset_backs_up_a_cib_that_is_damaged_or_has_foreign_resources(tmp_path, cib, kept):
+def test_cluster_reset_backs_up_a_cib_that_is_damaged_or_has_user_created_resources(tmp_path, cib, kept):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     if cib is not None:
         (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text(cib)

@@ -56,7 +56,7 @@ def test_corosync_nodelist_is_parsed_in_the_order_of_node_ids():
     assert parse_nodelist("nonsense") == ()
 
 
-def test_inventory_check_accepts_a_matching_cluster_bare_machines_and_stopped_nodes():
+def test_inventory_check_passes_for_a_matching_cluster_for_empty_machines_and_for_stopped_nodes():
     stopped = build_running_state(corosync="inactive", running_configuration=None)
     for peers in (
         ALL_RUNNING,
@@ -77,7 +77,7 @@ def test_inventory_check_accepts_a_matching_cluster_bare_machines_and_stopped_no
         (NODES[0], NODES[1], Node("web3", "10.0.0.135", "x")),
     ],
 )
-def test_deploy_refuses_added_removed_readdressed_or_renamed_nodes_and_points_to_the_nodes_task(nodes):
+def test_deploy_refuses_an_inventory_with_changed_nodes_and_suggests_the_task_for_node_changes(nodes):
     (message,) = find_inventory_mismatches(ALL_RUNNING, nodes)
     assert (
         "on nodoha, nodoha2, nodoha3 consists of nodoha (10.0.0.133), nodoha2 (10.0.0.134), nodoha3 (10.0.0.135)"
@@ -113,7 +113,7 @@ def test_nodes_keep_their_corosync_ids_and_no_id_is_reused_for_another_machine(n
     assert assign_node_ids(by_node_name(reloaded, BARE, reloaded), nodes) == found, "the next run"
 
 
-def test_run_interrupted_before_the_corosync_reload_assigns_the_same_node_ids_next_time():
+def test_corosync_node_ids_stay_the_same_when_an_interrupted_node_change_is_run_again():
     nodes = (NODES[0], NEW, NODES[2])
     text = configuration(assign_node_ids(ALL_RUNNING, nodes))
     new = ClusterNodeState(True, "inactive", "inactive", configuration=text)
@@ -147,7 +147,7 @@ def test_only_offline_nodes_that_left_the_corosync_nodelist_are_removed_from_pac
     )
 
 
-def test_inventory_check_reports_a_mismatch_on_a_single_node_and_a_node_that_cannot_be_read():
+def test_inventory_check_reports_an_unreadable_node_or_a_node_list_that_differs_on_just_one_node():
     assert len(find_inventory_mismatches(by_node_name(BARE, build_running_state(), BARE), NODES[:2])) == 1
     assert find_inventory_mismatches(by_node_name(build_running_state(), None, build_running_state()), NODES) == [
         "nodoha2: cannot tell whether a cluster runs there, and of which nodes: check systemctl status corosync"
@@ -165,7 +165,7 @@ def test_changing_the_corosync_port_on_a_running_cluster_is_refused_but_timeouts
     assert find_changes_needing_full_stop(by_node_name(BARE, BARE, BARE), configuration(port=5407)) == []
 
 
-def test_running_cluster_checks_cover_a_managed_cluster_with_an_edited_conf_but_not_debians_default():
+def test_node_and_port_changes_are_detected_despite_an_edited_conf_but_not_in_debians_default_cluster():
     lost = build_running_state(configuration="# edited\ntotem {\n}\n")
     assert len(find_inventory_mismatches(by_node_name(lost, lost, lost), NODES[:2])) == 1
     assert len(find_changes_needing_full_stop(by_node_name(lost, lost, lost), configuration(port=5407))) == 3

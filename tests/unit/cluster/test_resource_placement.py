@@ -59,11 +59,11 @@ HINT = "crm_mon -1rf"
         ((), [f"{resource_id} is configured nowhere: run tasks/vip.py" for resource_id in ("VIP", "Web")]),
     ],
 )
-def test_placement_check_reports_missing_stopped_duplicated_failed_and_blocked_resources(instances, problems):
+def test_pacemaker_resource_check_reports_missing_stopped_duplicated_failed_and_blocked_resources(instances, problems):
     assert find_placement_problems(build_status(*instances), "Web", "VIP", NAMES) == problems
 
 
-def test_placement_check_ignores_a_web_server_on_a_node_outside_the_inventory():
+def test_pacemaker_resource_check_ignores_apache_on_a_node_that_is_not_in_the_inventory():
     assert (
         find_placement_problems(
             build_status(*WEB_INSTANCES, build_instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES

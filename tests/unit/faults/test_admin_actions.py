@@ -35,13 +35,13 @@ def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
     assert actions["detach"]["failed"] == 0
 
 
-def test_admin_action_that_never_started_is_not_reported_as_a_success():
+def test_benchmark_summary_does_not_report_an_admin_action_that_never_started_as_a_success():
     assert (
         hands.summarize_actions([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"] == "not begun: x"
     )
 
 
-def test_admin_actions_and_injected_faults_have_distinct_names():
+def test_benchmark_scenarios_for_admin_actions_and_for_failures_never_share_a_name():
     assert not set(hands.ADMIN_ACTIONS) & set(FAULTS)
     assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(hands.ADMIN_ACTIONS)
 
@@ -68,14 +68,14 @@ def test_failed_admin_command_is_noted_without_aborting_the_benchmark(sent_comma
     assert sent_commands == [("nodoha2", "systemctl restart apache2")]
 
 
-def test_failed_prerequisite_command_aborts_the_admin_action(sent_commands):
+def test_benchmarked_admin_action_is_aborted_if_its_preparation_command_fails(sent_commands):
     hands.run_prerequisite("true")(Scene(*SCENE))
     with pytest.raises(NotDoneError, match="masked"):
         hands.run_prerequisite("apache2 -t")(Scene(*SCENE))
     assert len(sent_commands) == 2
 
 
-def test_detach_action_stops_pacemaker_on_all_nodes_before_restarting_it_in_maintenance_mode(sent_commands):
+def test_maintenance_benchmark_stops_pacemaker_on_all_nodes_before_starting_it_on_any(sent_commands):
     scene = Scene(*SCENE)
     hands.detach_cluster(scene)
     assert scene.notes == []
@@ -87,7 +87,7 @@ def test_detach_action_stops_pacemaker_on_all_nodes_before_restarting_it_in_main
     assert {name for name, _ in sent_commands[1:4]} == {"nodoha", "nodoha2", "nodoha3"}
 
 
-def test_detach_action_ends_maintenance_mode_even_if_a_node_stays_offline(sent_commands, monkeypatch):
+def test_maintenance_benchmark_ends_maintenance_mode_even_if_a_node_stays_offline(sent_commands, monkeypatch):
     def wait(*_):
         raise NotDoneError("after 120 s still not: all nodes online again")
 
@@ -113,7 +113,9 @@ def test_benchmark_summary_reports_the_highest_error_count_of_all_runs():
         ({"runs": [make_run()], "at_the_end": ["x"]}, False),
     ],
 )
-def test_fault_benchmark_passes_only_if_the_cluster_recovered_and_audits_found_nothing(result, is_expected_to_pass):
+def test_failure_benchmark_passes_only_if_the_cluster_recovered_and_later_checks_found_no_problem(
+    result, is_expected_to_pass
+):
     assert has_passed(result) is is_expected_to_pass
 
 
@@ -132,12 +134,12 @@ PASSING_RESULT = {"second_run_changes": 0, "healthy": True, "healthy_again": Tru
         {"lost_writes": 1},
     ],
 )
-def test_machine_variant_benchmark_passes_only_if_every_check_passed(change):
+def test_deploy_benchmark_on_customised_machines_passes_only_if_every_check_passed(change):
     assert variants.has_variant_passed(PASSING_RESULT)
     assert not variants.has_variant_passed(PASSING_RESULT | change)
 
 
-def test_machine_variant_benchmark_records_a_failed_deploy_with_its_partial_results(
+def test_deploy_benchmark_on_customised_machines_keeps_its_partial_results_if_the_deploy_fails(
     sent_commands, monkeypatch, tmp_path
 ):
     monkeypatch.setattr(variants, "run_command", lambda *_: "")
@@ -149,5 +151,5 @@ def test_machine_variant_benchmark_records_a_failed_deploy_with_its_partial_resu
     assert not variants.has_variant_passed(result)
 
 
-def test_variant_benchmark_defaults_to_the_hardened_spanish_and_used_machines():
+def test_deploy_benchmark_defaults_to_hardened_spanish_locale_and_previously_used_machines():
     assert [*variants._DEFAULT, PLAIN] == ["hardened", "spanish", "used", "plain"]

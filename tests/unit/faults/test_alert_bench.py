@@ -8,7 +8,7 @@ from tests.faults.told import ALL_OFF, LONGER_ALERT_TIMEOUTS, NEEDS_NOBODY, has_
 QUIET = {"outcome": "whole", "messages": [], "signs_of_life": 2, "no_sign_of_life_s": 60}
 
 
-def test_alert_benchmark_names_only_faults_from_the_fault_catalogue():
+def test_alert_benchmark_refers_only_to_failure_scenarios_that_exist():
     assert {*ALL_OFF, *NEEDS_NOBODY, *LONGER_ALERT_TIMEOUTS} <= set(FAULTS)
 
 
@@ -26,7 +26,7 @@ def test_alert_benchmark_names_only_faults_from_the_fault_catalogue():
         ("vip-claimed-by-stranger", [], 60, False),
     ],
 )
-def test_alert_benchmark_expects_one_alert_and_one_recovery_message_if_an_admin_is_needed(
+def test_alert_benchmark_expects_one_alert_and_one_recovery_message_for_a_failure_that_needs_an_admin(
     name, kinds, silence, expected
 ):
     result = QUIET | {"messages": [{"kind": kind} for kind in kinds], "no_sign_of_life_s": silence}
@@ -34,5 +34,5 @@ def test_alert_benchmark_expects_one_alert_and_one_recovery_message_if_an_admin_
 
 
 @pytest.mark.parametrize("overrides", [{"signs_of_life": 0}, {"outcome": "not begun: nodoha does not answer"}])
-def test_alert_benchmark_rejects_a_run_without_heartbeats_or_without_an_injected_fault(overrides):
+def test_alert_benchmark_fails_if_no_heartbeat_arrived_or_the_simulated_failure_never_started(overrides):
     assert not has_expected_alerts("reboot-active", QUIET | overrides)

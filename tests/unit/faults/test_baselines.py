@@ -49,7 +49,7 @@ def test_benchmark_rotates_which_candidate_runs_first_in_each_round():
     assert list(rotate_names(["a", "b", "c"], 3)) == ["a", "b", "c", "b", "c", "a", "c", "a", "b"]
 
 
-def test_benchmark_comparison_divides_the_median_times():
+def test_benchmark_comparison_reports_the_ratio_of_the_median_run_times():
     comparison = compare_medians({"ours": [30.0, 20.0, 90.0], "by hand": [10.0, 11.0, 10.0]}, "by hand")
     assert comparison["median"] == {"ours": 30.0, "by hand": 10.0}
     assert comparison["ratio"] == {"ours / by hand": 3.0}
@@ -62,7 +62,7 @@ def test_benchmark_refuses_a_baseline_folder_that_is_not_another_checkout(tmp_pa
         prepare_checkout(ROOT)
 
 
-def test_format_last_lines_keeps_and_indents_the_end_of_the_output():
+def test_output_excerpt_contains_only_the_last_lines_and_indents_them():
     assert format_last_lines("a\nb\nc\n", 2) == "    b\n    c"
 
 
@@ -88,7 +88,7 @@ def test_ssh_session_count_excludes_the_benchmarks_own_connection():
     assert count_sessions(SSHD, "50000") == 2
 
 
-def test_static_file_benchmark_applies_the_docroots_apache_rules_to_its_local_copy():
+def test_static_file_benchmark_uses_the_same_apache_rules_for_its_local_copy_as_for_the_docroot():
     vhost = (
         "<VirtualHost *:80>\nDocumentRoot /srv/www\n<Directory /srv/www>\nRewriteCond /srv/www/sites -l\n"
         "</Directory>\n</VirtualHost>"
@@ -99,5 +99,5 @@ def test_static_file_benchmark_applies_the_docroots_apache_rules_to_its_local_co
     assert "VirtualHost" not in text
 
 
-def test_baseline_ansible_playbook_has_28_tasks():
+def test_ansible_playbook_used_for_the_speed_comparison_has_28_tasks():
     assert PLAYBOOK.read_text().count("    - name: ") - 2 == 28  # two are handlers

@@ -63,7 +63,7 @@ def list_findings(numbers=(1001, 1003), cluster_overrides=None, **second_node_ov
     ).sentences
 
 
-def test_audit_of_a_healthy_cluster_has_no_findings():
+def test_post_failure_audit_finds_no_problem_in_a_healthy_cluster():
     assert list_findings() == []
 
 
@@ -80,38 +80,38 @@ def test_audit_of_a_healthy_cluster_has_no_findings():
         ({"disk": "95%\n41%"}, "disks are [95, 41] % full"),
     ],
 )
-def test_audit_reports_one_finding_for_each_kind_of_node_problem(overrides, message):
+def test_post_failure_audit_reports_each_kind_of_node_problem_exactly_once(overrides, message):
     findings = list_findings(**overrides)
     assert len(findings) == 1
     assert message in findings[0]
 
 
-def test_audit_reports_an_unreachable_node():
+def test_post_failure_audit_reports_an_unreachable_node():
     outputs = build_node_outputs() | {"nodoha3": {}}
     assert "nodoha3: does not answer" in evaluate_outputs(outputs, HEALTHY_CLUSTER, []).sentences
 
 
-def test_audit_reports_acknowledged_writes_that_are_missing_on_a_node():
+def test_post_failure_audit_reports_acknowledged_writes_that_are_missing_on_a_node():
     findings = evaluate_outputs(build_node_outputs(rows="1001"), HEALTHY_CLUSTER, [1001, 1003, 1005])
     assert findings.missing == {"nodoha": 1, "nodoha2": 2, "nodoha3": 1}
     assert "nodoha2 lacks 2 acknowledged writes, 2 of them as rows and 0 as files" in findings.sentences
 
 
-def test_audit_reports_duplicate_database_rows():
+def test_post_failure_audit_reports_duplicate_database_rows():
     outputs = {name: output | {"rows": "1001\n1001\n1003"} for name, output in build_node_outputs().items()}
     findings = evaluate_outputs(outputs, HEALTHY_CLUSTER, [1001])
     assert findings.duplicates == 1
     assert findings.sentences == ["1 numbers were written more than once"]
 
 
-def test_audit_reports_pending_heals_and_an_unknown_split_brain_state():
+def test_post_failure_audit_reports_pending_gluster_heals_and_an_unknown_split_brain_state():
     assert list_findings(cluster_overrides={"heal": "Number of entries: 3"}) == ["files wait for healing: 3"]
     assert list_findings(cluster_overrides={"split": ""}) == ["whether files are in split-brain was not told"]
     unconnected = {"split": "Number of entries in split-brain: -"}
     assert list_findings(cluster_overrides=unconnected) == ["a brick did not tell whether files are in split-brain: -"]
 
 
-def test_audit_output_is_split_into_named_sections():
+def test_post_failure_audit_splits_a_nodes_command_output_into_named_sections():
     assert split_sections("@@ vip\n1\n@@ rows\n@@ page\n200") == {"vip": "1", "rows": "", "page": "200"}
     assert split_sections("") == {}
 
@@ -144,7 +144,7 @@ class TestResources:
         assert find_resource_problem("crm_mon: Error: cluster is not available") == "crm_mon does not answer"
 
 
-def test_fault_benchmark_extracts_the_galera_bootstrap_command_from_the_status_output():
+def test_failure_benchmark_extracts_the_galera_bootstrap_command_from_the_status_output():
     states = {
         name: GaleraNodeState(True, "activating", grastate=Grastate("772159c2", seqno, False))
         for name, seqno in (("nodoha2", 411), ("nodoha3", 412))
@@ -157,7 +157,7 @@ def test_fault_benchmark_extracts_the_galera_bootstrap_command_from_the_status_o
     assert parse_bootstrap_advice("hosts  fine") is None
 
 
-def test_fault_benchmark_reports_a_status_that_misses_the_injected_fault():
+def test_failure_benchmark_complains_if_the_status_command_does_not_show_the_simulated_failure():
     assert check_status_reports_fault("galera", 1, "galera: nodoha3 is down") == []
     assert check_status_reports_fault("galera", 1, "hosts: down") == [
         "while the fault lasted the status did not say 'galera'"
@@ -165,7 +165,7 @@ def test_fault_benchmark_reports_a_status_that_misses_the_injected_fault():
     assert check_status_reports_fault("galera", 0, "galera ok") == ["while the fault lasted the status found all well"]
 
 
-def test_time_with_two_vip_owners_after_a_paused_node_resumes_is_measured_separately():
+def test_benchmark_measures_how_long_two_nodes_hold_the_vip_after_a_frozen_node_resumes():
     vip_spans = {"old": [(0.0, 2.0), (62.0, 62.5)], "new": [(1.5, 90.0)]}
     assert compute_overlap_after_resume(vip_spans, [62.0]) == 0.5
     assert compute_overlap_after_resume(vip_spans, []) == 0
@@ -177,7 +177,7 @@ def test_packet_loss_rule_is_rendered_in_nftables_syntax():
     assert partial.nft_rule == 'oifname "nodoha2" udp dport 5405 numgen random mod 100 < 5 drop comment "all nodoha2"'
 
 
-def test_packet_loss_rules_of_a_node_are_found_by_source_or_destination():
+def test_simulated_packet_loss_rules_are_found_whether_the_node_is_their_source_or_destination():
     rules = [
         {"rule": {"handle": 2, "comment": "nodoha all"}},
         {"rule": {"handle": 3, "comment": "nodoha3 nodoha"}},

@@ -22,7 +22,7 @@ def make_request(begin, end=None, kind="read", status=200, number=0):
 STEADY = [make_request(second / 10) for second in range(100)]
 
 
-def test_longest_outage_under_steady_responses_equals_the_request_interval():
+def test_measured_downtime_is_just_the_request_interval_if_every_request_succeeds():
     assert compute_longest_gap(STEADY, 0, 10) == pytest.approx(0.1)
 
 
@@ -39,7 +39,7 @@ def test_outage_without_recovery_lasts_until_the_end_of_the_measurement():
     assert compute_longest_gap(STEADY[:20], 0, 60) == pytest.approx(60 - 1.91)
 
 
-def test_responses_before_the_fault_do_not_shorten_the_measured_outage():
+def test_responses_before_the_simulated_failure_do_not_shorten_the_measured_outage():
     assert compute_longest_gap(STEADY[:20], 5, 9) == 4
 
 
@@ -61,12 +61,12 @@ def make_responses(*pairs):
     return [Request("read", 0, begin, begin + 0.01, 200, node) for begin, node in pairs]
 
 
-def test_time_in_which_several_nodes_own_the_vip_is_counted_once():
+def test_measured_time_with_several_vip_holders_is_not_counted_twice_if_three_nodes_overlap():
     assert compute_overlap({"a": [(0, 5)], "b": [(4, 9)], "c": [(8, 8.5)]}) == pytest.approx(1.5)
     assert compute_overlap({"a": [(0, 5)], "b": [(1, 2)], "c": [(1, 2)]}) == 1
 
 
-def test_consecutive_vip_owners_do_not_count_as_overlapping():
+def test_nodes_that_hold_the_vip_one_after_another_do_not_count_as_holding_it_at_once():
     assert compute_overlap({"a": [(0, 5), (6, 7)], "b": [(5, 6)]}) == 0
     assert compute_overlap({}) == 0
 
@@ -97,7 +97,7 @@ def test_slow_response_from_the_old_node_does_not_count_as_two_nodes_serving_at_
     assert compute_dual_serving_time(slow) == 0, "it was asked for before the other one answered"
 
 
-def test_traffic_chart_counts_successes_at_response_time_and_errors_at_request_time():
+def test_traffic_chart_plots_successes_when_answered_and_errors_when_the_request_was_sent():
     requests = [make_request(9.5), make_request(10.2, end=12.5), make_request(10.3, end=15.3, status=0)]
     assert count_per_second(requests, zero=10, start=9, stop=13) == {
         "from": -1,
@@ -106,7 +106,7 @@ def test_traffic_chart_counts_successes_at_response_time_and_errors_at_request_t
     }
 
 
-def test_failure_detection_time_is_the_first_corosync_log_entry_after_the_fault():
+def test_failure_detection_time_is_measured_up_to_corosyncs_first_log_entry_about_the_failure():
     notice = "nodoha corosync[812]:   [TOTEM ] A processor failed, forming new configuration: token timed out (1650ms)"
     journal = f"[   90.500000] {notice}\n[  101.700000] {notice}\n[  140.000000] {notice}\n"
     assert find_detection_time(journal, 100) == 1.7

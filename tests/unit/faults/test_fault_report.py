@@ -35,20 +35,20 @@ def list_fault_rows(text):
     return [line for line in text.splitlines() if line.startswith(("| [", "| **", "| power", "| x"))]
 
 
-def test_failure_report_shows_each_faults_worst_figures_in_one_row():
+def test_failure_report_shows_one_row_per_scenario_with_its_worst_measurements():
     text = render_report(*(make_run("power-cut-active", gap, return_error_percent=gap / 10) for gap in (3.0, 4.1, 5.5)))
     (line,) = list_fault_rows(text)
     assert "| 3 | 5.5 | 6.5 | 4.5 | 7 | 0.6% | 0 | 0.04 | 0.00 | 12.3 | - |" in line
     assert "(failures/power-cut-active.svg)" in line
 
 
-def test_failure_report_has_one_table_per_failover_profile_in_readme_order():
+def test_failure_report_has_one_table_for_each_value_of_the_failover_setting_in_a_fixed_order():
     text = render_report(make_run("reboot-active", failover="document"), make_run("reboot-active"))
     assert text.index("## failover = document") < text.index("## failover = fast")
     assert "(failures/reboot-active-document.svg)" in text
 
 
-def test_failure_report_rows_follow_the_order_of_the_fault_catalogue():
+def test_failure_report_lists_the_scenarios_in_the_order_they_are_defined_not_the_order_they_ran():
     names = [
         line.split("]")[0][3:]
         for line in list_fault_rows(render_report(make_run("reboot-active"), make_run("power-cut-active")))
@@ -56,7 +56,7 @@ def test_failure_report_rows_follow_the_order_of_the_fault_catalogue():
     assert names == ["power-cut-active", "reboot-active"]
 
 
-def test_failure_report_shows_the_manual_step_that_a_fault_needs():
+def test_failure_report_shows_the_manual_step_needed_to_recover_from_a_failure():
     assert "bootstrap Galera as the status says" in render_report(make_run("power-cut-all-one-stays-away"))
 
 
@@ -75,13 +75,13 @@ def test_failure_report_lists_unrecovered_runs_and_audit_findings():
     assert "After all faults: files differ" in render_report(make_run("reboot-active"), at_the_end=["files differ"])
 
 
-def test_failure_report_lists_the_faults_that_the_lab_cannot_simulate():
+def test_failure_report_lists_the_failures_that_the_test_cluster_cannot_simulate():
     assert all(
         f"**{fault}**: {reason}." in render_report(make_run("reboot-active")) for fault, reason in NOT_SHOWN.items()
     )
 
 
-def test_failure_report_is_written_with_the_worst_run_of_each_fault(tmp_path):
+def test_writing_the_failure_report_also_saves_the_data_of_each_scenarios_worst_run(tmp_path):
     vip_spans = {"nodoha": [[-5, 0.1]], "nodoha2": [[2.4, 30]]}
     runs = [make_run("reboot-active", 1.0), make_run("reboot-active", 3.0, held_s=vip_spans)]
     report.write_report([{"runs": runs}], tmp_path, tmp_path)
@@ -107,20 +107,20 @@ def test_outage_times_are_parsed_from_the_readme_table():
     assert len(report.parse_readme_gaps((report.DOCS.parent / "README.md").read_text())) >= 5
 
 
-def test_fault_catalogue_has_six_bounded_quick_faults_and_under_20_minutes_of_fault_time():
+def test_failure_scenarios_total_under_20_minutes_and_the_six_quick_ones_have_an_outage_limit():
     assert len(SHORT) == 6
     assert all(FAULTS[name].bound is not None for name in SHORT)
     assert all(fault.hands == "" or fault.mend for fault in FAULTS.values())
     assert sum(fault.lasting for fault in FAULTS.values()) < 20 * 60
 
 
-def test_random_fault_order_is_reproducible_from_its_seed():
+def test_random_order_of_failure_scenarios_is_reproducible_from_its_seed():
     assert plan_fault_order(list(FAULTS), 1, 30, 7) == plan_fault_order(list(FAULTS), 1, 30, 7)
     assert plan_fault_order(list(FAULTS), 1, 30, 7) != plan_fault_order(list(FAULTS), 1, 30, 8)
     assert plan_fault_order(["a", "b"], 2, 0, 0) == ["a", "a", "b", "b"]
 
 
-def test_benchmark_summary_counts_runs_whose_fault_never_started():
+def test_benchmark_summary_counts_a_run_that_never_started_but_leaves_it_out_of_the_outage_times():
     summary = summarize_runs([make_run("a", 1.0), make_run("a", 3.0), {"fault": "a", "outcome": "not begun: x"}])["a"]
     assert (summary["times"], summary["whole"], summary["gap_median_s"], summary["gap_worst_s"]) == (3, 2, 2.0, 3.0)
     assert summarize_runs([{"fault": "b", "outcome": "not begun: x"}])["b"]["gap_worst_s"] is None
@@ -133,7 +133,7 @@ def test_saving_a_benchmark_result_replaces_the_file_and_leaves_no_temporary_fil
     assert [path.name for path in tmp_path.iterdir()] == ["result.json"]
 
 
-def test_failure_report_lists_real_drupal_before_the_stand_in_site_in_separate_tables():
+def test_failure_report_shows_results_for_real_drupal_in_a_table_before_those_for_the_dummy_site():
     real = {"failover": "fast", "site": "Drupal 10.1.6", "runs": [make_run("reboot-active")]}
     text = report.render_page([{"failover": "fast", "runs": [make_run("reboot-active")]}, real], "2 cores")
     assert text.index("## failover = fast, Drupal 10.1.6") < text.index("## failover = fast, the tests' stand-in")
@@ -141,7 +141,7 @@ def test_failure_report_lists_real_drupal_before_the_stand_in_site_in_separate_t
     assert "(failures/reboot-active.svg)" in text
 
 
-def test_failure_report_states_the_duration_only_for_a_run_of_all_faults():
+def test_failure_report_states_the_benchmarks_duration_only_if_all_scenarios_were_run():
     full_run = {"failover": "fast", "minutes": 48.3, "runs": [make_run(name) for name in FAULTS]}
     partial_run = {"failover": "fast", "minutes": 3.2, "runs": [make_run("reboot-active")] * 40}
     text = report.render_page([full_run, partial_run], "2 cores")

@@ -52,7 +52,7 @@ def test_fence_password_script_prints_the_password_unchanged():
     assert output == SECRETS["WEBHA_FENCE_PASSWORD"] + "\n"
 
 
-def test_fence_device_setup_is_idempotent_and_removes_only_managed_devices():
+def test_fence_device_setup_is_idempotent_and_removes_only_devices_that_the_deploy_created():
     own = '<primitive id="my-fence" class="stonith" type="fence_apc"/>'
     before = Cib("0.1", EMPTY.configuration.replace("<resources/>", f"<resources>{own}</resources>"))
     devices = read_devices(IPMI, NAMES)

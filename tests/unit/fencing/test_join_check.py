@@ -30,7 +30,7 @@ def resolve(hostname: str) -> str:
         ([], POOL.format("Connected"), []),
     ],
 )
-def test_join_check_reports_a_broken_link_only_if_a_third_node_reaches_the_unreachable_node(
+def test_corosync_start_check_reports_a_broken_link_only_if_another_node_can_reach_the_missing_node(
     monkeypatch: pytest.MonkeyPatch, unreachable: list[str], pool: str | None, broken: list[str]
 ) -> None:
     monkeypatch.setattr(join_check, "find_unreachable_nodes", lambda _nodes: unreachable)

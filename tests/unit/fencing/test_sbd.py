@@ -70,12 +70,12 @@ def test_sbd_change_that_needs_restarts_is_refused_while_corosync_is_down_on_a_n
     assert find_sbd_problems(states | {"web1": WITH_SBD, "web2": WITH_SBD}, list(states), CONFIG) == []
 
 
-def test_sbd_fact_reports_no_configuration_on_a_machine_without_managed_sbd():
+def test_sbd_configuration_is_read_as_empty_on_a_machine_where_the_deploy_never_set_up_sbd():
     output = subprocess.run(["sh"], input=Sbd().command(), capture_output=True, text=True, check=True).stdout
     assert Sbd().process(output.splitlines()).configuration == ""
 
 
-def test_sbd_is_the_second_fencing_level_and_the_levels_are_removed_with_the_fence_device(tmp_path, monkeypatch):
+def test_sbd_is_the_fallback_for_a_fence_device_and_remains_when_the_device_is_removed(tmp_path, monkeypatch):
     monkeypatch.setattr(credentials, "SECRETS_DIR", tmp_path)
     first = NAMES[0]
     devices = read_devices({first: IPMI[first]}, NAMES, NAMES)
@@ -105,7 +105,7 @@ def test_sbd_starts_with_corosync_and_is_checked_before_fencing_is_enabled():
     assert [step for step in steps if step in expected] == expected
 
 
-def test_virtual_ip_gets_fencing_priority_when_only_sbd_is_configured():
+def test_virtual_ip_resource_gets_a_pacemaker_priority_if_sbd_is_the_only_fencing_method():
     assert build_vip_resource(Settings({"sbd_nodes": NAMES}), "10s").meta == {"priority": "1"}
     assert build_vip_resource(Settings({}), "10s").meta == {}
 

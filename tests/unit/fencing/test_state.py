@@ -32,7 +32,7 @@ def test_failed_fencing_attempt_is_reported_only_while_its_target_node_is_unclea
 
 
 @pytest.mark.parametrize(("now", "expected"), [(1199, ["b was fenced"]), (1201, [])])
-def test_fenced_node_is_reported_for_ten_minutes(now, expected):
+def test_status_mentions_a_fenced_node_for_ten_minutes_after_it_was_fenced(now, expected):
     assert [problem.text for problem in find_recent_fencing(parse_fencing_state(CRM_MON), now)] == expected
 
 

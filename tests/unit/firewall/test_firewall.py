@@ -42,7 +42,7 @@ def test_firewall_opens_galera_gluster_and_corosync_ports_only_to_cluster_nodes(
     assert not is_allowed(build_rules(), OUTSIDER, protocol, port, at=VIP)
 
 
-def test_firewall_opens_http_to_all_on_the_virtual_ip_but_only_to_nodes_and_web_sources_on_node_ips():
+def test_firewall_opens_http_to_all_on_the_vip_but_on_node_ips_only_to_nodes_and_allowed_sources():
     assert is_allowed(build_rules(), OUTSIDER, "tcp", 80, at=VIP)
     assert not is_allowed(build_rules(), OUTSIDER, "tcp", 80)
     assert is_allowed(build_rules(), MEMBER, "tcp", 80)
@@ -93,7 +93,7 @@ def test_firewall_opens_every_ssh_port_to_everyone_or_only_to_the_configured_sou
 @given(
     st.lists(st.ip_addresses(v=4).map(str) | st.sampled_from(["10.0.0.0/8", "10.1.0.0/16", "0.0.0.0/0"]), min_size=1)
 )
-def test_parsed_source_networks_do_not_overlap_and_cover_every_given_address(sources):
+def test_firewall_source_addresses_are_merged_into_non_overlapping_networks_that_cover_them_all(sources):
     networks = parse_networks(sources)
     assert not [
         (network, other) for network in networks for other in networks if network != other and network.overlaps(other)
@@ -179,7 +179,7 @@ def test_firewall_status_is_healthy_only_if_the_loaded_rules_match_the_firewall_
         ),  # a foreign service is reported, but its connections stay open
     ],
 )
-def test_only_inbound_connections_to_cluster_ports_that_new_firewall_rules_forbid_are_closed(connection, is_closed):
+def test_firewall_change_closes_only_inbound_connections_to_cluster_ports_that_it_now_forbids(connection, is_closed):
     listeners = tuple(Listener("tcp", port, "x") for port in (22, 3306, 9100, 24007, 51234))
     state = replace(CLOSED, listeners=listeners)
     rules = (*build_rules(), *firewall.build_ssh_rules([22], ["10.0.0.1"]))
@@ -191,7 +191,7 @@ def test_port_published_by_docker_is_not_reported_as_blocked_by_the_firewall():
     assert firewall.describe_blocked_listeners(state, build_rules()) == []
 
 
-def test_firewall_source_that_is_a_host_address_with_a_network_prefix_gets_a_warning():
+def test_firewall_source_with_both_host_bits_and_a_prefix_warns_that_it_allows_the_whole_network():
     sources = {"ssh_sources": ["203.0.113.7/24", "203.0.113.0/24", "203.0.113.7", "::/0"], "web_sources": None}
     (warning,) = find_ambiguous_networks(sources)
     assert warning.startswith("ssh_sources has 203.0.113.7/24, which means all 256 addresses of 203.0.113.0/24")

@@ -54,7 +54,7 @@ def render_rules(state=CLOSED):
 OPEN = replace(CLOSED, rules=None, loaded=False, in_force=None, unit="")
 
 
-def test_firewall_rollback_timer_starts_before_new_rules_load_and_they_are_saved_after_the_ssh_test():
+def test_new_firewall_rules_are_loaded_under_a_rollback_timer_and_saved_only_after_an_ssh_test():
     texts = list_command_texts(run_firewall_rules(OPEN)[0])
     assert texts[1] == "knock"
     trial = texts[0]
@@ -137,7 +137,7 @@ def test_virtual_ip_setup_is_refused_if_the_firewall_blocks_its_web_ports():
     )
 
 
-def test_foreign_firewall_rules_file_is_not_overwritten():
+def test_firewall_rules_file_not_written_by_the_deploy_is_not_overwritten():
     (refusal,), _ = run_firewall_rules(replace(CLOSED, rules="table inet theirs {}\n", in_force=False))
     assert "was not written by pyinfra-webha" in refusal.get_raw_value()
 
@@ -150,7 +150,7 @@ def test_rendered_firewall_rules_restrict_http_to_the_virtual_ip_and_gluster_to_
     assert "3306" not in rules
 
 
-def test_ssh_port_update_on_the_node_writes_the_same_firewall_rules_as_a_deploy():
+def test_node_that_adapts_its_firewall_to_a_new_ssh_port_writes_the_same_rules_as_a_deploy():
     """Otherwise the next deploy would report a change after sshd has moved to another port."""
     for sources in (ANY_SOURCE, ["10.0.0.1", "fe80::/10"]):
         rules_by_ports = {
@@ -163,7 +163,7 @@ def test_ssh_port_update_on_the_node_writes_the_same_firewall_rules_as_a_deploy(
             assert replace_ssh_rules(before, ()) == before
 
 
-def test_firewall_removal_deletes_the_managed_units_and_files_and_does_nothing_if_absent():
+def test_firewall_removal_deletes_its_units_and_files_and_does_nothing_if_they_are_absent():
     assert execute_operation(remove_firewall, facts={FirewallState: OPEN}).idle
     result = execute_operation(remove_firewall, facts={FirewallState: CLOSED})
     assert isinstance(result.commands[0], StringCommand)

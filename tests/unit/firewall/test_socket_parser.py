@@ -29,19 +29,19 @@ def read_listeners(*lines):
         "RTNETLINK answers: Invalid argument",
     ],
 )
-def test_firewall_fact_skips_lines_of_ss_output_that_no_rule_depends_on(line):
+def test_listening_port_scan_skips_lines_of_ss_output_that_are_irrelevant_to_the_firewall(line):
     assert read_listeners(line) == read_listeners()
 
 
-def test_firewall_fact_lists_a_raw_vrrp_socket_as_a_listener():
+def test_listening_port_scan_includes_the_raw_vrrp_socket_of_keepalived():
     line = 'raw UNCONN 0 0 0.0.0.0%ens3:112 0.0.0.0:* users:(("keepalived",pid=800,fd=13))'
     assert read_listeners(line) - read_listeners() == {Listener("vrrp", 0, "keepalived")}
 
 
-def test_firewall_fact_fails_on_an_unparsable_sshd_socket_and_quotes_the_query_and_the_line():
+def test_listening_port_scan_fails_on_an_unparsable_sshd_line_and_quotes_it_in_the_error():
     with pytest.raises(FactProcessError, match=r"'sockets'.*tcp LISTEN somewhere"):
         read_listeners('tcp LISTEN somewhere users:(("sshd",pid=600,fd=3))')
 
 
-def test_connections_fact_is_unknown_if_a_line_of_ss_output_cannot_be_parsed():
+def test_open_connections_count_as_unknown_if_a_line_of_ss_output_cannot_be_parsed():
     assert Connections().process(frame_answers({"connections": "0 0 somewhere"}).splitlines()) is None

@@ -116,7 +116,7 @@ def test_sparse_file_in_a_site_archive_is_unpacked_with_its_full_content(tmp_pat
     assert unpack_and_read(prepare_upload(tmp_path / "site.tgz"))["data"] == "\0" * (1 << 20) + "end"
 
 
-def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
+def test_file_that_appears_twice_in_a_tar_archive_is_unpacked_in_its_last_version(tmp_path):
     path = write_tar(tmp_path / "site.tar", prefix_names("mysite/", DRUPAL))
     (tmp_path / "mysite").mkdir()
     (tmp_path / "mysite" / "composer.json").write_text("newer")
@@ -124,7 +124,7 @@ def test_last_copy_of_a_file_wins_in_an_appended_tar_archive(tmp_path):
     assert unpack_and_read(prepare_upload(path)) == DRUPAL | {"composer.json": "newer"}
 
 
-def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outside_symlinks(tmp_path):
+def test_symlink_leading_out_of_a_site_archive_is_refused_but_a_symlinked_uploads_folder_is_skipped(tmp_path):
     files = prefix_names("mysite/", DRUPAL)
     path = write_tar(
         tmp_path / "site.gz", files, links={"mysite/web/sites/default/files": "/srv/files", "mysite/web/a": "index.php"}
@@ -135,7 +135,7 @@ def test_site_archive_drops_a_symlinked_uploads_directory_and_refuses_other_outs
         prepare_upload(path)
 
 
-def test_site_directory_drops_symlinked_upload_directories_and_refuses_other_outside_symlinks(tmp_path):
+def test_symlink_leading_out_of_a_site_directory_is_refused_but_symlinked_upload_folders_are_skipped(tmp_path):
     folder = tmp_path / "mine"
     for name, text in DRUPAL.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

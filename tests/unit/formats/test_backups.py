@@ -111,7 +111,7 @@ def test_database_dump_is_found_inside_a_hosting_backup(pack, tmp_path, names):
     assert len(list((tmp_path / "cache").iterdir())) == 1
 
 
-def test_hosting_backup_with_several_sites_upload_directories_or_dumps_is_refused_with_a_list(pack, tmp_path):
+def test_hosting_backup_with_more_than_one_site_uploads_folder_or_dump_is_refused_and_they_are_listed(pack, tmp_path):
     path = pack((*CPANEL, *nest("backup-1/homedir/public_html/other.test", WP), "backup-1/mysql/user_other.sql"))
     with pytest.raises(ReleaseError, match=r"2 sites \(WordPress in \S+public_html, WordPress in \S+other.test\)"):
         find_application_root(path, WORDPRESS)
@@ -130,7 +130,7 @@ def test_archive_without_a_complete_drupal_site_is_refused_with_a_hint_about_its
         find_application_root(pack(names), DRUPAL)
 
 
-def test_packing_an_unpacked_backup_keeps_theme_node_modules_but_drops_build_tools(tmp_path):
+def test_packing_a_site_keeps_the_node_modules_of_themes_but_omits_those_of_the_project_and_core(tmp_path):
     served, tools = "web/themes/a/node_modules/b.js", ("node_modules/c.js", "web/core/node_modules/d.js")
     for name in (*nest("home/site", (*PROJECT, served, *tools)), "home/mail/1"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -197,7 +197,7 @@ def test_warnings_from_mysqldump_php_or_ssh_are_removed_from_anywhere_in_a_dump(
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_database_dump_given_as_uploads_is_refused_with_the_right_option(tmp_path, encoding):
+def test_database_dump_passed_as_the_uploads_archive_is_refused_with_a_hint_at_the_database_option(tmp_path, encoding):
     (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
     with pytest.raises(ReleaseError, match="is a database dump: give it as --data database="):
         read_uploads_archive(tmp_path / "dump")
@@ -217,6 +217,6 @@ def test_backup_with_an_old_and_a_current_database_dump_is_refused_as_ambiguous(
 
 
 @pytest.mark.parametrize("text", ["Íñigo", "cafÃ© MÃ¼ller"])
-def test_dump_text_that_only_resembles_an_encoding_error_is_accepted(tmp_path, text):
+def test_database_dump_with_text_that_only_looks_wrongly_encoded_is_accepted_unchanged(tmp_path, text):
     (tmp_path / "dump").write_bytes(TABLE % text.encode())
     assert text.encode() in gzip.decompress(dumps.prepare_dump(tmp_path / "dump", tmp_path).path.read_bytes())

@@ -188,7 +188,7 @@ FOREIGN_KEY = b"ALTER TABLE `t`\nADD CONSTRAINT `k` FOREIGN KEY (`a`) REFERENCES
     ],
     ids=["Duplicator", "Duplicator Pro", "WP Migrate", "WP Migrate, translated, with many foreign keys"],
 )
-def test_dump_from_a_wordpress_migration_plugin_is_refused_if_its_end_marker_is_missing(
+def test_database_dump_from_a_wordpress_migration_plugin_is_refused_as_incomplete_without_its_footer(
     tmp_path_factory, header, footer
 ):
     assert DUMP in convert(tmp_path_factory.mktemp("whole"), header + DUMP + footer)

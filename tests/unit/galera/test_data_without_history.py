@@ -46,7 +46,7 @@ def test_galera_bootstrap_is_refused_if_several_nodes_have_site_data_but_no_clus
     assert "'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster', then run this again" in verdict.reason
 
 
-def test_galera_bootstrap_refusal_marks_the_node_with_an_interrupted_state_transfer():
+def test_error_refusing_a_galera_bootstrap_points_out_a_node_whose_state_transfer_was_interrupted():
     assert "b (drupal, a copy that was cut off)" in decide_bootstrap(by_node(MARKED, INTERRUPTED_COPY, BARE)).reason
 
 
@@ -84,7 +84,7 @@ def test_deploy_advises_listing_the_node_with_the_database_first_if_galera_is_no
     assert "Put b first in inventory.py, then run this again" in message
 
 
-def test_site_database_without_the_marker_comment_blocks_the_deploy_with_no_advice_to_drop_it():
+def test_site_database_not_labelled_as_created_by_the_deploy_blocks_it_without_advice_to_drop_it():
     (message,) = find_deploy_blockers(by_node(UNMARKED, UNMARKED, UNMARKED), "drupal")
     assert "a (drupal); b (drupal); c (drupal)" in message
     assert "drop" not in message
@@ -94,7 +94,7 @@ def test_site_database_without_the_marker_comment_blocks_the_deploy_with_no_advi
     )
 
 
-def test_starting_mariadb_without_cluster_history_passes_preflight_but_blocks_the_bootstrap():
+def test_mariadb_still_starting_with_data_of_unknown_age_passes_preflight_but_blocks_galera_bootstrap():
     members = by_node(replace(MARKED, unit="activating"), MARKED, MARKED)
     assert find_deploy_blockers(members) == []
     verdict = decide_bootstrap(members)
@@ -118,7 +118,7 @@ def test_galera_recovery_advice_asks_for_a_manual_comparison_if_a_node_lacks_gra
     assert "(on b 'rm -f /var/lib/mysql/grastate.dat; galera_new_cluster')" in advice
 
 
-def test_galera_join_reports_the_databases_that_the_full_copy_replaces():
+def test_galera_join_names_the_local_databases_that_the_state_transfer_will_overwrite():
     assert decide_join("c", by_node(synced(), synced(), MARKED)).reason == (
         "c can join a, b, with a full copy that replaces its own databases of unknown age (drupal)"
     )
@@ -154,7 +154,7 @@ MEMBERS = st.tuples(*[st.one_of(STOPPED, st.just(BARE), st.just(MARKED), st.none
 
 
 @given(MEMBERS)
-def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_databases(states):
+def test_galera_bootstrap_never_leads_to_overwriting_site_databases_on_another_node(states):
     """This holds for any data on the three nodes while none is primary."""
     members = by_node(*states)
     verdict = decide_bootstrap(members)
@@ -174,7 +174,7 @@ def test_galera_bootstrap_never_leads_to_overwriting_another_nodes_managed_datab
 
 
 @given(MEMBERS)
-def test_preflight_check_also_catches_every_bootstrap_refusal_for_databases_of_unknown_age(states):
+def test_preflight_check_reports_databases_of_unknown_age_whenever_they_would_block_galera_bootstrap(states):
     members = by_node(*states)
     verdict = decide_bootstrap(members)
     if "of unknown age" in verdict.reason and not any(state and state.unit == "activating" for state in states):

@@ -53,7 +53,7 @@ def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixe
     assert [fragment for fragment in fragments if fragment not in line] == []
 
 
-def test_unsafe_mariadb_setting_is_a_final_note_and_does_not_stop_the_deploy(monkeypatch):
+def test_unsafe_mariadb_setting_is_noted_in_the_final_summary_and_does_not_stop_the_deploy(monkeypatch):
     notes = []
     monkeypatch.setattr(summary, "add_final_note", notes.append)
     outcome = execute_operation(
@@ -63,7 +63,7 @@ def test_unsafe_mariadb_setting_is_a_final_note_and_does_not_stop_the_deploy(mon
     assert notes == find_durability_problems({"nodoha2": build_node_with(wsrep_on="OFF")})
 
 
-def test_galera_fact_queries_every_variable_that_the_durability_check_needs():
+def test_galera_status_query_includes_every_variable_needed_to_detect_settings_that_can_lose_writes():
     queried = {name.lower() for name in _QUERIED_VARIABLES.split()}
     needed = {"innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "wsrep_on", "wsrep_osu_method"}
     assert needed <= queried

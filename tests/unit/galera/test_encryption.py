@@ -60,7 +60,9 @@ def test_galera_tls_mode_is_read_from_the_provider_options(mode):
         (by_node("off", "off", "off"), False, "off"),
     ],
 )
-def test_next_galera_tls_mode_accepts_both_while_a_node_accepts_only_the_old_mode(members, encrypted, mode):
+def test_galera_tls_switch_allows_both_tls_and_plaintext_while_any_node_accepts_only_the_old_mode(
+    members, encrypted, mode
+):
     assert choose_next_tls_mode(members, encrypted=encrypted) == mode
 
 
@@ -122,7 +124,7 @@ def test_enabling_galera_tls_first_relaxes_timeouts_and_writes_the_transitional_
     assert "wsrep_provider" not in only, "this node's timeouts are already relaxed"
 
 
-def test_final_galera_configuration_is_written_at_once_if_no_node_is_plaintext_only():
+def test_galera_tls_is_enabled_without_a_transition_step_if_no_node_is_limited_to_plaintext():
     for modes in ((BARE, BARE, BARE), ("on", "on", "on"), ("either",) * 3):
         assert apply_configuration(*modes).stdin.strip() == "d2lzaGVk"  # wished
 

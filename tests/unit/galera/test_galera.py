@@ -156,7 +156,7 @@ def test_galera_bootstrap_is_refused_if_any_node_has_a_cluster_history(node_name
     assert "galera_recovery" in verdict.reason
 
 
-def test_galera_bootstrap_refusal_names_the_last_node_to_stop_after_a_clean_shutdown():
+def test_error_refusing_a_galera_bootstrap_after_a_clean_shutdown_names_the_last_node_to_stop():
     verdict = decide_bootstrap(by_node(WAS_MEMBER, stopped(Grastate(OURS, 14, True)), WAS_MEMBER))
     assert verdict.action == "refuse"
     assert "b was the last to stop: run 'galera_new_cluster' there" in verdict.reason

@@ -27,7 +27,7 @@ def test_bootstrap_operation_does_nothing_if_a_galera_primary_component_exists()
 @pytest.mark.parametrize(
     "members", [(None, BARE, BARE), (WAS_MEMBER, BARE, BARE), (synced(cluster="non-Primary"), BARE, BARE)]
 )
-def test_bootstrap_operation_refuses_if_a_galera_node_is_unknown_or_has_a_cluster_history(members):
+def test_galera_bootstrap_operation_refuses_if_a_nodes_state_is_unknown_or_it_was_in_a_cluster_before(members):
     outcome = execute_operation(galera.bootstrap_cluster, NAMES, peers=by_node(*members))
     assert outcome.refused
     assert not outcome.text.startswith("sh")
@@ -47,7 +47,7 @@ def test_galera_join_operation_does_nothing_on_a_synced_node():
 
 
 @pytest.mark.parametrize("member", [None, stopped(Grastate("0" * 8, 1, False)), stopped(databases=("own",))])
-def test_galera_join_operation_refuses_a_node_with_unknown_state_or_foreign_data(member):
+def test_galera_join_operation_refuses_a_node_with_unknown_state_or_data_from_outside_the_cluster(member):
     outcome = execute_operation(galera.join_cluster, "nodoha3", NAMES, peers=by_node(synced(), synced(), member))
     assert "nodoha3" in outcome.refused
 

@@ -36,14 +36,14 @@ def test_galera_bootstrap_is_refused_if_nodes_were_killed_during_a_schema_change
 @pytest.mark.parametrize(
     "member", [replace(KILLED, made=()), replace(KILLED, grastate=None), replace(KILLED, configured=None)]
 )
-def test_deploy_refusal_advises_moving_foreign_databases_and_never_dropping_them(member):
+def test_deploy_blocked_by_databases_it_did_not_create_advises_moving_them_and_never_dropping_them(member):
     (message,) = find_deploy_blockers(by_node(synced(), synced(), member), "drupal")
     assert f"c: has databases of its own ({'drupal, ' * (not member.made)}{OWN_DATABASE})" in message
     assert "drop" not in message
     assert "then stop MariaDB there and move them out of /var/lib/mysql" in message
 
 
-def test_join_refusal_for_data_of_another_galera_cluster_advises_cleaning_only_that_node():
+def test_galera_node_with_another_clusters_data_is_refused_with_advice_to_empty_only_its_datadir():
     message = decide_join("c", by_node(synced(), synced(), stopped(Grastate(OTHER, 5, False)))).reason
     assert f"({OTHER}, the others: {OURS})" in message
     assert "reset" not in message
@@ -64,7 +64,7 @@ def test_join_refusal_for_data_of_another_galera_cluster_advises_cleaning_only_t
         "f mysqld-relay-bin-shop.index",
     ],
 )
-def test_leftover_mariadb_and_galera_files_in_the_datadir_do_not_count_as_foreign(entry):
+def test_leftover_mariadb_and_galera_files_in_the_datadir_are_not_mistaken_for_user_data(entry):
     assert parse_datadir_listing(f"d .\nd mysql\nf grastate.dat\n{entry}").strangers == ()
 
 

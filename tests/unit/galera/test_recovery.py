@@ -35,7 +35,7 @@ def test_galera_recovery_advice_lists_each_nodes_uuid_seqno_and_unit_state():
     assert f"{C}: not reached." in advice
 
 
-def test_galera_recovery_advice_for_a_lost_node_names_the_most_advanced_survivor_and_commands():
+def test_galera_recovery_advice_after_losing_a_node_shows_how_to_bootstrap_the_most_advanced_survivor():
     advice = get_advice(stopped(411), stopped(unit="activating", recovered=(OURS, 412)), None)
     assert f"{C} may have newer transactions" in advice
     assert f"of the others {B} is the most advanced (seqno 412)" in advice
@@ -77,13 +77,13 @@ def test_galera_recovery_advice_asks_whose_data_to_keep_if_cluster_uuids_differ(
     assert "galera_new_cluster" not in advice
 
 
-def test_galera_recovery_advice_shows_missing_history_and_the_recovery_services_last_message():
+def test_galera_recovery_advice_shows_nodes_without_history_and_the_auto_recovery_services_last_message():
     advice = get_advice(stopped(7), stopped(uuid=NO_HISTORY_UUID), stopped(7, keeper="the nodes do not agree"))
     assert f"{B}: no cluster history, failed;" in advice
     assert "failed, webha-galera-keeper: the nodes do not agree" in advice
 
 
-def test_recovered_galera_seqno_counts_only_if_its_uuid_matches_and_grastate_has_none():
+def test_seqno_from_wsrep_recovery_is_used_only_if_its_uuid_matches_and_grastate_has_no_seqno():
     assert stopped(recovered=(OTHER, 9)).last_seqno is None
     assert stopped(recovered=(OURS, 9)).last_seqno == 9
     assert stopped(8, recovered=(OURS, 9)).last_seqno == 8
@@ -114,12 +114,12 @@ def parse_with_answer(query, output):
     )
 
 
-def test_galera_fact_reads_the_start_position_and_the_recovery_services_last_message():
+def test_galera_state_includes_the_wsrep_start_position_and_the_auto_recovery_services_last_message():
     assert parse_with_answer("position", f"--wsrep_start_position={OURS}:12").recovered == (OURS, 12)
     assert parse_with_answer("keeper", "all is well").keeper == "all is well"
 
 
-def test_galera_fact_tolerates_output_without_start_position_and_recovery_service_message():
+def test_galera_state_is_still_parsed_if_the_start_position_and_auto_recovery_message_are_missing():
     capture = read_capture(CONVERGED, "galera")
     for query in ("position", "keeper"):
         capture = re.sub(_FRAME.format(query), "", capture)

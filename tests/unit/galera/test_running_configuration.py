@@ -87,7 +87,7 @@ def test_status_reports_a_denied_mariadb_root_login_instead_of_a_lost_primary_co
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_galera_fact_parses_the_root_login_error_and_the_status_from_the_fallback_account(suite):
+def test_galera_state_holds_both_the_root_login_error_and_the_status_read_with_another_account(suite):
     begin = "@@webha-begin status\n"
     answer = read_capture(suite, "galera").replace(begin, f"{begin}{DENIED}\n")
     state = Galera().process(answer.splitlines())
@@ -193,7 +193,9 @@ def test_damaged_gvwstate_file_is_removed_before_mariadb_starts(tmp_path, conten
 @pytest.mark.parametrize(
     ("grastate", "is_kept"), [("safe_to_bootstrap: 1", True), ("safe_to_bootstrap: 0", False), (None, True)]
 )
-def test_recovered_mariadb_starts_alone_only_until_another_node_has_joined(tmp_path, grastate, is_kept):
+def test_standalone_start_override_of_a_recovered_mariadb_is_removed_once_another_node_has_joined(
+    tmp_path, grastate, is_kept
+):
     if grastate:
         (tmp_path / "grastate.dat").write_text(f"seqno:   -1\n{grastate}\n")
     override = tmp_path / "recovered.cnf"

@@ -49,7 +49,7 @@ def test_galera_split_brain_message_names_the_smaller_side_and_the_writes_it_los
     assert describe_split_brain(by_node(synced(size=2), synced(size=2), synced(size=1, uuid=OTHER))) == SPLIT_MESSAGE
 
 
-def test_galera_split_brain_is_reported_once_instead_of_each_nodes_cluster_size():
+def test_galera_split_brain_is_reported_as_one_problem_instead_of_a_wrong_cluster_size_per_node():
     assert find_cluster_problems(SPLIT_CLUSTER) == [SPLIT_MESSAGE]
     layer = _check_galera(
         {name: NodeStatus(galera=member) for name, member in SPLIT_CLUSTER.items()},
@@ -104,7 +104,7 @@ def test_galera_split_brain_blocks_deploy_join_and_restart():
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_galera_fact_reads_the_member_addresses_from_captured_output(suite):
+def test_galera_member_addresses_are_parsed_from_output_recorded_on_real_nodes(suite):
     assert parse_capture(suite, "galera").component_addresses == {
         "10.0.0.133:3306",
         "10.0.0.134:3306",

@@ -33,7 +33,7 @@ def by_node(*states):
     return dict(zip(NAMES, states, strict=True))
 
 
-def test_gluster_tls_options_encrypt_both_sides_and_allow_only_the_cluster_nodes():
+def test_gluster_tls_options_encrypt_client_and_server_and_allow_only_the_cluster_nodes():
     assert TLS_OPTIONS == {"client.ssl": "on", "server.ssl": "on", "auth.ssl-allow": "nodoha,nodoha2,nodoha3"}
     assert build_tls_options(NAMES, tls=False) == {}
     assert is_tls_enabled(make_volume(**TLS_OPTIONS))
@@ -53,7 +53,7 @@ def test_new_nodes_glusterd_uses_the_same_tls_mode_as_the_nodes_that_have_the_vo
     )
 
 
-def test_gluster_tls_mismatches_are_reported_and_unreachable_nodes_are_skipped():
+def test_gluster_tls_check_reports_nodes_that_differ_from_the_tls_setting_and_skips_unreachable_ones():
     assert describe_tls_mismatches(by_node(*[make_deployed_node(tls=True)] * 3), "fs_ha", tls=True) == []
     assert (
         describe_tls_mismatches(
@@ -87,7 +87,7 @@ def test_gluster_tls_switch_does_nothing_if_already_set_and_refuses_if_a_node_do
     )
 
 
-def test_gluster_key_activation_does_nothing_without_stale_tls_processes_and_refuses_unknown_nodes():
+def test_gluster_tls_key_reload_is_skipped_if_no_process_uses_old_keys_and_refused_if_a_node_is_unreadable():
     def run_key_activation(*states):
         return execute_operation(
             gluster.activate_tls_keys,
@@ -110,7 +110,7 @@ def run_management_tls(local_state, *others, tls=True):
     return execute_operation(gluster.management_tls, NAMES, tls=tls, peers=by_node(local_state, *others), **PATHS)
 
 
-def test_glusterd_tls_is_configured_per_node_only_before_the_node_has_a_volume():
+def test_glusterd_tls_is_enabled_on_a_single_node_only_while_no_gluster_volume_exists():
     new_node = make_node_state(brick="absent", glusterd="inactive")
     assert "secure-access" in run_management_tls(new_node, new_node, new_node).text
     assert "restart" not in run_management_tls(new_node, new_node, new_node).text

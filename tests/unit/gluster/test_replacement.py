@@ -42,7 +42,7 @@ def make_cluster_states(**changes):
     return {name: make_member_state(name) for name in NAMES} | changes
 
 
-def test_healthy_gluster_pool_reports_no_replacement_machine():
+def test_no_node_of_a_healthy_gluster_pool_is_mistaken_for_a_newly_replaced_machine():
     assert identity.describe_replacement_machines(make_cluster_states()) == []
 
 
@@ -88,13 +88,17 @@ def test_existing_gluster_peer_keeps_its_uuid():
         ({C: make_member_state(C, pool=(PoolMember((B,), True, "3", "eeee"),))}, "by different UUIDs"),
     ],
 )
-def test_gluster_uuid_adoption_is_refused_if_the_uuid_is_uncertain_or_the_node_has_another_pool(changes, message):
+def test_new_machine_does_not_take_over_a_gluster_uuid_if_it_is_uncertain_or_the_node_is_in_another_pool(
+    changes, message
+):
     verdict = identity.decide_uuid_adoption(B, make_cluster_states(nodoha2=NEW_MACHINE) | changes)
     assert verdict.action == "refuse"
     assert message in verdict.reason
 
 
-def test_gluster_uuid_adoption_writes_the_info_and_peer_files_in_glusterds_format(tmp_path, monkeypatch):
+def test_taking_over_a_replaced_nodes_gluster_uuid_writes_the_info_and_peer_files_in_glusterds_format(
+    tmp_path, monkeypatch
+):
     paths = {**PATHS, "brick": f"{tmp_path}/brick"}
     (command,) = execute_operation(
         replacement.adopt_peer_uuid, NAMES, on=B, peers=make_cluster_states(nodoha2=NEW_MACHINE), **paths
@@ -154,7 +158,7 @@ def test_brick_in_use_is_reset_only_if_its_replacement_was_interrupted():
 
 
 @pytest.mark.parametrize("new_state", [None, make_member_state(B, brick="foreign")])
-def test_brick_reset_is_refused_if_the_directory_has_foreign_files_or_cannot_be_read(new_state):
+def test_gluster_brick_reset_is_refused_if_the_directory_has_non_gluster_files_or_cannot_be_read(new_state):
     assert execute_operation(
         replacement.reset_empty_brick, "fs_ha", NAMES, on=B, peers=make_cluster_states(nodoha2=new_state), **PATHS
     ).refused
@@ -172,7 +176,7 @@ def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown()
     assert "all files to heal" in run_wait_for_heal(nodoha3=None).text
 
 
-def test_pending_gluster_heals_are_reported_except_those_for_the_lost_node():
+def test_pending_gluster_heals_are_reported_except_those_waiting_for_the_node_being_replaced():
     assert identity.describe_pending_heals({A: {B: 7}, C: {B: 7}}, (B,)) == []
     (message,) = identity.describe_pending_heals({A: {B: 7, C: 2}, C: {}}, (B,))
     assert message.startswith("nodoha3 lacks 2 files that nodoha has")
@@ -270,7 +274,7 @@ def run_peer_removal(monkeypatch, nodes, peers, output="committed"):
     return outcome, runner.commands
 
 
-def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_gluster_pool(monkeypatch):
+def test_removing_a_node_moves_its_brick_to_the_new_node_and_then_removes_it_from_the_gluster_pool(monkeypatch):
     encrypted = make_volume(bricks=BRICKS, **{"client.ssl": "on", "server.ssl": "on"})
     states = {
         A: make_member_state(A, volumes=(encrypted,)),
@@ -292,7 +296,7 @@ def test_removed_nodes_brick_is_replaced_and_the_node_is_detached_from_the_glust
     assert [name for name, _ in detach_commands][:2] == [A, C]
 
 
-def test_half_failed_replace_brick_keeps_the_replacement_marker_on_the_new_node(monkeypatch):
+def test_new_node_stays_flagged_as_an_unfinished_replacement_if_gluster_replace_brick_half_fails(monkeypatch):
     _, commands = run_peer_removal(
         monkeypatch, (A, "d", C), {A: make_member_state(A), C: make_member_state(C), "d": NEW_MACHINE}, output=""
     )
@@ -312,14 +316,14 @@ def test_gluster_server_quorum_is_suspended_while_a_lost_nodes_brick_is_replaced
     assert last[1].endswith("cluster.server-quorum-type server")
 
 
-def test_next_run_detaches_a_removed_gluster_peer_that_one_node_still_knows(monkeypatch):
+def test_removed_node_that_one_gluster_peer_still_lists_is_removed_from_the_pool_by_the_next_run(monkeypatch):
     moved = make_volume(bricks=(f"{A}:/gluster", f"{C}:/gluster"))
     states = {A: make_member_state(A, volumes=(moved,), pool=()), C: make_member_state(C, volumes=(moved,))}
     _, commands = run_peer_removal(monkeypatch, (A, C), states)
     assert [name for name, text in commands if text.endswith("webha nodoha2")] == [A, C]
 
 
-def test_gluster_pool_is_unchanged_if_no_node_was_removed(monkeypatch):
+def test_gluster_peer_removal_does_nothing_if_no_node_was_removed_from_the_inventory(monkeypatch):
     outcome, commands = run_peer_removal(monkeypatch, NAMES, make_cluster_states())
     assert outcome.idle
     assert commands == []
@@ -346,7 +350,7 @@ def test_replace_brick_is_skipped_only_if_volume_info_shows_that_the_old_brick_i
     )
 
 
-def test_gluster_uuid_adoption_ignores_other_new_machines():
+def test_replacement_machine_takes_over_the_old_gluster_uuid_even_while_other_new_machines_are_added():
     assert identity.decide_uuid_adoption("d", make_cluster_states(d=NEW_MACHINE, e=NEW_MACHINE)).action == "nothing"
     verdict = identity.decide_uuid_adoption(B, make_cluster_states(nodoha2=NEW_MACHINE, e=NEW_MACHINE))
     assert (verdict.uuid, [name for name, _ in verdict.peers]) == ("bbbb", [A, C])

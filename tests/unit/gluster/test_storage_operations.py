@@ -21,7 +21,7 @@ def run_peers(pool, on="nodoha"):
     return execute_operation(gluster.peers, NAMES, ALIASES, on=on, facts={PoolPeers: pool})
 
 
-def test_missing_gluster_peers_are_probed_by_name_and_awaited():
+def test_deploy_probes_missing_gluster_peers_by_name_and_waits_until_they_connect():
     first, second, wait = run_peers(()).texts
     assert first.endswith("webha nodoha2")
     assert second.endswith("webha nodoha3")
@@ -34,7 +34,7 @@ def test_second_node_probes_the_first_by_name_if_gluster_knows_only_its_address(
     assert probe.endswith("webha nodoha")
 
 
-def test_complete_gluster_pool_is_unchanged_and_a_disconnected_peer_is_awaited():
+def test_deploy_probes_no_known_gluster_peer_again_but_waits_for_a_disconnected_one():
     assert run_peers(FULL_POOL).idle
     (wait,) = run_peers((FULL_POOL[0], PoolMember(("nodoha3",), False, "3"))).texts
     assert "all peers to connect" in wait
@@ -42,7 +42,7 @@ def test_complete_gluster_pool_is_unchanged_and_a_disconnected_peer_is_awaited()
 
 
 @pytest.mark.parametrize("pool", [None, make_pool("stranger")])
-def test_gluster_peers_operation_refuses_an_unreadable_pool_or_a_foreign_peer(pool):
+def test_gluster_peer_setup_is_refused_if_the_pool_is_unreadable_or_has_a_peer_not_in_the_inventory(pool):
     assert run_peers(pool).refused
 
 
@@ -66,7 +66,7 @@ def test_only_gluster_volume_options_that_differ_are_set():
     assert run_volume(state, state, state, options={"a": "1", "b": "2"}).idle
 
 
-def test_stopped_gluster_volume_is_started_and_a_running_one_is_unchanged():
+def test_deploy_starts_a_stopped_gluster_volume_and_leaves_a_running_one_alone():
     stopped = make_node_state(volumes=(make_volume("Stopped", BRICKS),))
     (command,) = run_volume(stopped, stopped, stopped).texts
     assert "volume start" in command
@@ -83,7 +83,7 @@ def test_stopped_gluster_volume_is_started_and_a_running_one_is_unchanged():
         make_node_state(volumes=(make_volume(),)),
     ],
 )
-def test_gluster_volume_operation_refuses_unknown_nodes_and_foreign_data(state):
+def test_gluster_volume_setup_is_refused_if_a_node_is_unreadable_or_has_conflicting_bricks_or_data(state):
     assert run_volume(make_node_state(brick="empty"), make_node_state(brick="empty"), state).refused
 
 
@@ -109,7 +109,7 @@ def run_immutable_mountpoint(state, **paths):
     return execute_operation(gluster.immutable_mountpoint, facts={Gluster: state}, **PATHS | paths)
 
 
-def test_mount_point_that_is_already_immutable_is_unchanged():
+def test_deploy_leaves_a_gluster_mount_point_alone_if_it_is_already_immutable():
     assert run_immutable_mountpoint(make_node_state(sealed=True)).idle
     assert run_immutable_mountpoint(make_node_state(sealed=True, mounted="fuse.glusterfs")).idle
 
@@ -119,7 +119,7 @@ def test_mount_point_in_use_is_made_immutable_through_a_bind_mount():
     assert "mount --bind" not in run_immutable_mountpoint(make_node_state(sealed=None)).text
 
 
-def test_files_in_the_unmounted_docroot_cause_a_refusal_and_are_kept(tmp_path):
+def test_deploy_refuses_to_mount_gluster_over_local_files_in_the_docroot_and_keeps_them(tmp_path):
     (tmp_path / "precious").write_text("x")
     (command,) = run_immutable_mountpoint(make_node_state(sealed=False), root=str(tmp_path)).commands
     result = execute(command)
@@ -132,7 +132,7 @@ def run_mount_volume(state):
     return execute_operation(gluster.mount_volume, "srv-www.mount", facts={Gluster: state}, **PATHS)
 
 
-def test_working_gluster_mount_is_unchanged():
+def test_deploy_leaves_a_working_gluster_mount_alone():
     assert run_mount_volume(make_node_state(mounted="fuse.glusterfs", reachable=True)).idle
 
 
@@ -166,7 +166,7 @@ def test_gluster_operations_change_nothing_on_a_fully_deployed_node(suite):
     assert run_volume(state, state, state, options={"network.ping-timeout": "10"}).idle
 
 
-def test_gluster_change_command_is_retried_after_a_failure_and_reports_a_timeout(tmp_path):
+def test_gluster_config_command_is_retried_after_a_failure_but_stops_with_a_message_after_a_timeout(tmp_path):
     """On a slow machine `volume set` takes more than the 20 s that queries get, and timeout(1) itself prints
     nothing.
     """

@@ -55,7 +55,7 @@ def test_inventory_error_names_a_node_outside_the_first_nodes_subnet():
     assert problem.startswith("nodoha2: address 10.0.1.134 is outside 10.0.0.0/24")
 
 
-def test_inventory_accepts_a_node_in_another_24_subnet_if_the_netmask_is_16():
+def test_inventory_accepts_a_node_outside_the_first_nodes_slash_24_if_the_netmask_is_slash_16():
     assert find_inventory_problems(replace_address("10.0.1.134"), VIP, 16) == []
 
 

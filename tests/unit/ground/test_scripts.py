@@ -10,7 +10,7 @@ from webha.ground import scripts
 from ..stubs import ROOT
 
 
-def test_script_variable_reaches_the_shell_unchanged(tmp_path, monkeypatch):
+def test_variable_with_quotes_and_shell_syntax_reaches_a_shell_script_unchanged(tmp_path, monkeypatch):
     (tmp_path / "layer/scripts").mkdir(parents=True)
     (tmp_path / "layer/scripts/echo.sh").write_text('#!/bin/sh\n# Print.\n# $TEXT: the text\nprintf %s "$TEXT"\n')
     monkeypatch.setattr(scripts, "_PACKAGE_DIR", tmp_path)
@@ -21,7 +21,7 @@ def test_script_variable_reaches_the_shell_unchanged(tmp_path, monkeypatch):
         scripts.load_script("layer/echo", OTHER=text)
 
 
-def test_every_script_file_is_loaded_with_the_variables_that_it_declares():
+def test_every_shell_script_file_is_used_and_is_passed_the_variables_that_it_declares():
     """Some scripts are loaded only in rare operations, which no other unit test runs."""
     calls = [
         node

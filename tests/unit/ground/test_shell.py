@@ -67,7 +67,9 @@ def test_node_scripts_run_in_the_c_locale_even_if_the_login_is_spanish(command):
 
 
 @pytest.mark.parametrize(("overtime", "code"), [("touch {}", 0), ("true", 1), ("touch {}; false", 1)])
-def test_timed_out_wait_checks_its_condition_again_if_the_overtime_command_succeeds(tmp_path, overtime, code):
+def test_timed_out_wait_loop_checks_its_condition_once_more_if_its_last_resort_command_succeeds(
+    tmp_path, overtime, code
+):
     result = execute(
         shell.build_wait_command(f"[ -e {tmp_path}/done ]", 0, "the file", overtime=overtime.format(tmp_path / "done"))
     )
@@ -99,7 +101,7 @@ def test_uploaded_file_of_any_size_arrives_intact_with_mode_600(tmp_path, size):
     assert {path.name for path in tmp_path.iterdir()} == {"local", "remote.tar"}
 
 
-def test_upload_streams_the_local_file_in_chunks_at_send_time(tmp_path):
+def test_upload_reads_the_local_file_only_when_sending_it_and_in_chunks(tmp_path):
     """Uses pyinfra's own function for writing standard input."""
     local = tmp_path / "local"
     local.write_bytes(b"")

@@ -76,7 +76,7 @@ def list_foreign_lines(text):
 @given(TEXTS)
 @example("127.0.1.1 nodoha\x85\n")
 @example(f"{BEGIN_MARKER}\n10.9.9.9 printer\n")
-def test_editing_any_hosts_file_keeps_foreign_lines_and_adds_the_managed_block_once(text):
+def test_editing_any_hosts_file_keeps_existing_lines_and_adds_the_block_of_node_entries_once(text):
     for placeholders in ((), CLOUD_INIT_PLACEHOLDERS):
         edited = add_node_entries(text, NODES, placeholders)
         assert list_foreign_lines(edited) == list_foreign_lines(text)

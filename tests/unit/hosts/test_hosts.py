@@ -94,12 +94,12 @@ def test_adding_node_entries_leaves_the_other_lines_of_the_hosts_file_unchanged(
         "::1 nodoha",
     ],
 )
-def test_hosts_line_that_maps_no_node_to_a_loopback_alias_is_kept(line):
+def test_hosts_line_is_kept_unless_it_maps_a_node_name_to_an_extra_loopback_address(line):
     assert line in add_node_entries(line + "\n", NODES).splitlines()
 
 
 @pytest.mark.parametrize("name", ["nodoha", "nodoha3", "nodoha2.gonzalonazareno.com"])
-def test_hosts_line_that_maps_any_node_to_a_loopback_alias_is_commented_out(name):
+def test_hosts_line_that_maps_a_node_name_to_an_extra_loopback_address_is_commented_out(name):
     assert (
         add_node_entries(f"127.0.1.1 {name} other\n", NODES).splitlines()[0]
         == f"{DISABLED_LINE_PREFIX}127.0.1.1 {name} other"
@@ -151,18 +151,18 @@ def test_loopback_line_with_cloud_init_placeholders_is_commented_out_only_in_the
     assert line in add_node_entries(TEMPLATE, NODES).splitlines()
 
 
-def test_changed_node_address_replaces_the_managed_block_in_the_hosts_file():
+def test_changed_node_address_replaces_the_old_entry_in_the_hosts_file():
     old = add_node_entries(DEBIAN, (Node("nodoha", "10.0.0.9", "nodoha.gonzalonazareno.com"), *NODES[1:]))
     assert add_node_entries(old, NODES) == add_node_entries(DEBIAN, NODES)
 
 
-def test_hosts_lines_added_after_the_managed_block_are_kept():
+def test_hosts_file_lines_added_by_hand_after_the_node_entries_are_kept():
     text = add_node_entries(DEBIAN, NODES) + "10.9.9.9 printer\n"
     assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
     assert remove_node_entries(text) == DEBIAN + "10.9.9.9 printer\n"
 
 
-def test_hosts_lines_after_a_managed_block_without_its_end_marker_are_kept():
+def test_hosts_file_lines_after_the_node_entries_are_kept_even_if_the_blocks_end_comment_is_missing():
     text = add_node_entries(DEBIAN, NODES).replace(END_MARKER + "\n", "") + "10.9.9.9 printer\n"
     assert "10.9.9.9 printer" in add_node_entries(text, NODES).splitlines()
 
@@ -185,6 +185,6 @@ def test_hosts_file_maps_site_names_to_loopback_unless_another_line_already_list
         ({"resolve_site_locally": False}, []),
     ],
 )
-def test_site_names_that_must_reach_a_proxy_mail_relay_or_backup_host_are_not_resolved_locally(settings, names):
+def test_site_hostname_is_not_mapped_to_loopback_if_it_also_names_a_proxy_mail_relay_or_backup_host(settings, names):
     site = {"server_name": "WWW.example.org", "server_aliases": ["example.org"]}
     assert Settings(site | settings).local_site_names == names

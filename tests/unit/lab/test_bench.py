@@ -14,7 +14,7 @@ def logs(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
 
 
-def test_time_command_returns_the_duration_and_standard_output(tmp_path):
+def test_timing_a_benchmark_command_returns_its_duration_and_standard_output(tmp_path):
     seconds, output = time_command("it", ["sh", "-c", "echo page; echo progress >&2"], tmp_path, os.environ)
     assert (seconds < 60, output) == (True, "page\n")
 

@@ -18,7 +18,7 @@ def list_lab_imports(path):
     return {name.split(".")[1] for name in names if name.startswith("lab.")}
 
 
-def test_lab_modules_form_no_import_cycle():
+def test_python_modules_of_the_test_cluster_tooling_have_no_circular_imports():
     graph = {path.stem: list_lab_imports(path) for path in (ROOT / "lab").glob("*.py")}
     assert "tenant" in graph["cloud"]  # imported inside a function
     TopologicalSorter(graph).prepare()  # raises CycleError

@@ -14,7 +14,7 @@ FILES_WITHOUT_STATE = {
 }
 
 
-def test_every_lab_test_file_declares_the_cluster_state_it_needs():
+def test_every_integration_test_file_declares_the_cluster_state_it_needs():
     files = (ROOT / "tests/lab").glob("test_*.py")
     assert {
         path.name for path in files if not re.search(r"pytest\.mark\.needs\(", path.read_text())

@@ -18,7 +18,7 @@ def _without_this_machines_lab(tmp_path, monkeypatch):
     monkeypatch.setattr(layout, "RUN_DIR", tmp_path)
 
 
-def test_every_lab_image_script_belongs_to_a_machine_variant():
+def test_every_image_build_script_is_used_by_some_kind_of_test_machine():
     expected_names = {name for entry in VARIANTS.values() for name in (*entry.everywhere, *entry.first)}
     expected_names |= {"vm", *(f"vm-{kind}" for kind in vm.KINDS)}
     assert expected_names == {path.stem for path in SCRIPTS}
@@ -26,7 +26,7 @@ def test_every_lab_image_script_belongs_to_a_machine_variant():
 
 
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
-def test_lab_image_script_has_valid_shell_syntax(path):
+def test_build_scripts_for_test_machine_images_have_valid_shell_syntax(path):
     subprocess.run(["sh", "-n"], input=layers._SCRIPT_PRELUDE + path.read_text(), text=True, check=True)
 
 
@@ -49,7 +49,7 @@ def built_layers(tmp_path, monkeypatch):
     return names
 
 
-def test_lab_image_layers_are_stacked_on_the_base_image_and_built_once(built_layers):
+def test_customised_test_machine_images_are_stacked_on_the_base_image_and_built_only_once(built_layers):
     images = layers.ensure_node_images("trixie", VARIANTS["used"])
     assert built_layers == ["used", "used-first"]
     names = [[image.name.rsplit("-", 1)[0] for image in images[node]] for node in NODES]
@@ -59,7 +59,9 @@ def test_lab_image_layers_are_stacked_on_the_base_image_and_built_once(built_lay
     assert {len(stack) for stack in layers.ensure_node_images("trixie", VARIANTS[PLAIN]).values()} == {1}
 
 
-def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeouts(built_layers, monkeypatch):
+def test_cloud_vm_in_the_test_cluster_gets_its_own_image_the_debian_login_and_longer_timeouts(
+    built_layers, monkeypatch
+):
     monkeypatch.delenv("WEBHA_SSH_USER", raising=False)
     vm.set_kinds({NODES[1].name: "cloud"})
     images = layers.ensure_node_images("trixie", VARIANTS["packaged"])
@@ -71,7 +73,7 @@ def test_lab_cloud_vm_gets_an_extra_image_layer_the_debian_user_and_longer_timeo
     assert vm.get_kinds() == {}
 
 
-def test_lab_image_layer_is_rebuilt_for_a_different_base_image(built_layers, tmp_path, monkeypatch):
+def test_customised_test_machine_image_is_rebuilt_for_a_different_base_image(built_layers, tmp_path, monkeypatch):
     trixie_layer = layers.ensure_node_images("trixie", VARIANTS["hardened"])[NODES[0]][0]
     bookworm_image = tmp_path / "images/bookworm-4567"
     bookworm_image.mkdir()
@@ -84,7 +86,7 @@ def test_lab_image_layer_is_rebuilt_for_a_different_base_image(built_layers, tmp
     ("name", "configured_user", "user"),
     [(None, None, None), ("spanish", None, None), ("hardened", None, "debian"), ("hardened", "root", "root")],
 )
-def test_lab_ssh_user_defaults_to_the_machine_variants_user_unless_set_in_the_environment(
+def test_the_test_cluster_ssh_user_depends_on_the_machine_image_unless_set_in_the_environment(
     tmp_path, monkeypatch, name, configured_user, user
 ):
     monkeypatch.setattr(variant, "VARIANT_FILE", tmp_path / "variant")

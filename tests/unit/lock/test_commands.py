@@ -38,7 +38,7 @@ def node(tmp_path):
     return run_command
 
 
-def test_first_run_acquires_the_node_lock_and_the_second_is_shown_its_owner(node):
+def test_first_run_acquires_the_deploy_lock_on_a_node_and_a_second_run_is_told_who_holds_it(node):
     assert node.acquire(run(1)) == REPLY_ACQUIRED
     assert node.acquire(run(2)) == encoded(run(1).file_content)
     assert node.acquire(run(2), Lock("0" * 64, None)) == encoded(run(1).file_content)
@@ -47,7 +47,7 @@ def test_first_run_acquires_the_node_lock_and_the_second_is_shown_its_owner(node
     assert [path.name for path in node.folder.iterdir()] == ["lock"]
 
 
-def test_lock_takeover_replaces_only_the_exact_lock_that_was_seen(node):
+def test_forced_lock_takeover_fails_if_another_run_has_replaced_the_lock_in_the_meantime(node):
     node.acquire(run(1))
     assert node.acquire(run(2), lock(run(1))) == REPLY_ACQUIRED
     assert node.acquire(run(3), lock(run(1))) == encoded(run(2).file_content)
@@ -76,7 +76,7 @@ def test_exactly_one_of_many_simultaneous_runs_acquires_the_node_lock(node, old_
     assert answers[int(winner, 16) - 1] == REPLY_ACQUIRED
 
 
-def test_lock_of_a_node_program_is_held_only_while_its_process_lives(node):
+def test_deploy_lock_taken_by_a_service_on_a_node_is_held_only_while_that_process_lives(node):
     """A node program holds a flock on the file. A deploy's lock has none."""
     node.folder.mkdir()
     program = run(1, flock=True)
@@ -118,7 +118,7 @@ def test_releasing_the_lock_keeps_other_files_in_its_directory(node):
     assert [path.name for path in node.folder.iterdir()] == ["packages"]
 
 
-def test_lock_release_appends_to_the_run_journal_or_deletes_it_on_request(node):
+def test_releasing_the_deploy_lock_appends_to_the_deploy_history_or_deletes_the_history_on_request(node):
     node.acquire(run(1))
     node.release(run(1), entry(run(1), changed={"it's $(reboot) `x`": ("nodoha",)}))
     with node.journal.open("ab") as file:
@@ -132,7 +132,7 @@ def test_lock_release_appends_to_the_run_journal_or_deletes_it_on_request(node):
     assert not node.folder.exists()
 
 
-def test_run_journal_is_limited_to_a_maximum_number_of_lines(node):
+def test_deploy_history_file_is_limited_to_a_maximum_number_of_lines(node):
     node.folder.mkdir()
     node.journal.write_text("x\n" * MAX_JOURNAL_LINES)
     node.journal.chmod(0o640)
@@ -144,7 +144,7 @@ def test_run_journal_is_limited_to_a_maximum_number_of_lines(node):
     assert [path.name for path in node.folder.iterdir()] == ["journal"]
 
 
-def test_lock_commands_keep_run_details_off_the_command_line():
+def test_deploy_lock_commands_keep_the_lock_owners_details_off_the_shell_command_line():
     holder = run(folder="/srv/'; reboot; '")
     for command in (commands.build_acquire_command(holder), commands.build_release_command(holder, entry(holder))):
         assert "reboot" not in command.get_raw_value()

@@ -254,7 +254,7 @@ def test_killed_run_blocks_later_runs_only_if_it_had_locked_every_node(steps, sc
 
 @settings(deadline=None)
 @given(TWO_RUN_SCHEDULE)
-def test_only_one_of_two_runs_taking_over_the_same_dead_lock_works_at_a_time(schedule):
+def test_two_runs_that_take_over_the_same_stale_deploy_lock_never_work_at_the_same_time(schedule):
     """A run that checks later sees the other run's lock and takes that over, as the user has asked."""
     simulation = Simulation()
     with simulation.patched():

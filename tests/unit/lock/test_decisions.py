@@ -33,25 +33,25 @@ def test_held_cluster_lock_is_reported_with_user_folder_start_time_and_takeover_
 
 @pytest.mark.parametrize("locked_nodes", [(A,), (C,), (A, C)])
 @pytest.mark.parametrize("names", [(), NAMES], ids=["of version 0.2.0", "that says where it lies"])
-def test_cluster_lock_missing_on_one_of_its_nodes_does_not_block_a_new_run(locked_nodes, names):
+def test_deploy_lock_left_on_only_some_of_the_nodes_it_should_cover_does_not_block_a_new_run(locked_nodes, names):
     """The lock's run has ended, or is still acquiring the lock and has changed nothing."""
     assert (
         decisions.find_lock_conflicts(FREE | {name: held(run(nodes=names)) for name in locked_nodes}, False, NOW) == []
     )
 
 
-def test_cluster_lock_of_a_run_that_excluded_a_node_blocks_although_that_node_is_unlocked():
+def test_deploy_lock_of_a_run_limited_to_two_nodes_blocks_a_new_run_although_the_third_is_unlocked():
     nodes = {A: held(run(nodes=(A, B))), B: held(run(nodes=(A, B))), C: free()}
     assert decisions.find_lock_conflicts(nodes, False, NOW) == [f"{HOLDER_MESSAGE}{A}, {B}{ADVICE}"]
 
 
-def test_locks_of_several_runs_that_cover_all_nodes_require_a_takeover():
+def test_new_run_needs_a_forced_takeover_if_every_node_is_locked_even_by_different_runs():
     nodes = {A: held(run(1)), B: held(run(2)), C: held(run(1))}
     assert len(decisions.find_lock_conflicts(nodes, False, NOW)) == 2
     assert decisions.find_lock_conflicts(nodes, True, NOW) == []
 
 
-def test_lock_held_by_a_program_on_a_single_node_blocks_a_new_run():
+def test_deploy_lock_held_by_a_service_on_a_single_node_blocks_a_new_run():
     assert decisions.find_lock_conflicts(FREE | {B: held(run(nodes=(B,), flock=True))}, False, NOW) == [
         f"{HOLDER_MESSAGE.removeprefix('a run of ')}{B}{ADVICE}"
     ]
@@ -87,7 +87,7 @@ def test_run_stops_if_its_lock_was_replaced_removed_or_is_unreadable(lock_state,
     assert expected in decisions.describe_lost_lock(run(), A, lock_state, NOW)
 
 
-def test_run_journal_entry_is_formatted_with_result_operations_and_replaced_locks():
+def test_deploy_history_entry_shows_the_result_the_changed_operations_and_any_locks_taken_over():
     operations = {f"Operation {number}": (A, B) for number in range(5)}
     message = decisions.format_journal_entry(
         entry(run(), result="failed", changed=operations, unfinished={"Galera: packages": (C,)})

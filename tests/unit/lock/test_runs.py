@@ -38,7 +38,7 @@ def read_journal(control, name=FIRST):
     return [json.loads(line) for line in control.journal(name)]
 
 
-def test_finished_run_leaves_a_journal_entry_of_its_changes_on_every_node_and_no_lock(control):
+def test_finished_run_records_its_changes_in_the_deploy_history_on_every_node_and_leaves_no_lock(control):
     result = control.run()
     assert result.code == 0, result.err
     assert list_lock_files(control) == []
@@ -53,14 +53,16 @@ def test_finished_run_leaves_a_journal_entry_of_its_changes_on_every_node_and_no
     assert lock_queries == [2, 1, 1]
 
 
-def test_run_without_changes_counts_no_lock_operation_and_leaves_no_lock_directory(control):
+def test_run_without_changes_does_not_count_locking_as_a_change_and_leaves_no_lock_directory(control):
     totals = json.loads(control.run("", "--json").out)["results"]["totals"]
     assert (totals["success"], totals["error"], totals["no_change"]) == (0, 0, len(NAMES))
     assert list_nodes_with_lock_dir(control) == []
 
 
 @pytest.mark.parametrize(("arguments", "typed"), [(["--dry"], ""), ([], "no\n")])
-def test_dry_or_declined_run_checks_the_cluster_lock_but_does_not_acquire_it(control, arguments, typed):
+def test_dry_run_or_run_declined_at_the_prompt_checks_the_deploy_lock_but_does_not_acquire_it(
+    control, arguments, typed
+):
     assert control.run(CHANGE, *arguments, yes=False, typed=typed).code == 0
     commands = "".join((control.nodes / name / "commands").read_text() for name in NAMES)
     assert "base64 -w0" in commands, "the lock was read"
@@ -167,7 +169,7 @@ def test_run_interrupted_while_acquiring_the_lock_releases_the_nodes_already_loc
     assert list_lock_files(control) == []
 
 
-def test_failed_run_releases_the_lock_and_journals_its_changed_and_unfinished_operations(control):
+def test_failed_run_releases_the_lock_and_records_changed_and_unfinished_operations_in_the_history(control):
     failed = control.run(CHANGE + 'says(name="It fails", command="[ $(basename $PWD) != nodoha2 ]")\n')
     assert failed.code == 1
     assert list_lock_files(control) == []
@@ -177,7 +179,7 @@ def test_failed_run_releases_the_lock_and_journals_its_changed_and_unfinished_op
     assert entry["unfinished"] == {"It fails": [SECOND]}
 
 
-def test_refused_run_releases_the_lock_and_does_not_journal_the_refusal_as_a_change(control):
+def test_run_stopped_by_a_safety_check_releases_the_lock_and_does_not_record_that_check_as_a_change(control):
     assert control.run(CHANGE + 'refuses(name="It refuses")\n').code == 1
     (entry,) = read_journal(control)
     assert (entry["result"], list(entry["changed"]), entry["unfinished"]) == ("refused", ["A change"], {})
@@ -250,7 +252,7 @@ def test_run_without_root_takes_no_lock_and_is_refused_if_only_some_nodes_have_r
     assert list_nodes_with_lock_dir(control) == []
 
 
-def test_run_that_asks_to_remove_the_journal_removes_it_only_on_success(control):
+def test_run_that_asks_to_delete_the_deploy_history_deletes_it_only_if_the_run_succeeds(control):
     assert (
         control.run(f'{CHANGE}deploy_lock.remove_journal_on_success()\nsays(name="It fails", command="false")\n').code
         == 1

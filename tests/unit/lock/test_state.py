@@ -37,13 +37,13 @@ JSON = st.recursive(
 
 
 @given(st.fixed_dictionaries(TEXT_FIELDS), st.integers(0, 2**22), st.integers(0, 2**35))
-def test_lock_file_round_trips_with_any_user_folder_and_task_text(fields, pid, since):
+def test_lock_file_is_read_back_as_written_whatever_the_user_folder_and_task_names_contain(fields, pid, since):
     holder = run(7, **{key: sanitize_for_display(value) for key, value in fields.items()}, pid=pid, since=since)
     assert state.decode_lock(encoded(holder.file_content)).run == holder
     assert len(holder.file_content.splitlines()) == 1
 
 
-def test_run_journal_entry_round_trips_as_a_single_line():
+def test_deploy_history_entry_is_written_as_one_line_and_read_back_unchanged():
     assert state.decode_journal(encoded(FULL_ENTRY.raw)) == (FULL_ENTRY,)
     assert len(FULL_ENTRY.raw.splitlines()) == 1
 
@@ -56,7 +56,7 @@ def test_lock_file_with_random_bytes_is_parsed_as_a_lock_with_unknown_owner(raw)
 
 
 @given(st.sampled_from(sorted(asdict(run()))), JSON)
-def test_lock_file_with_an_arbitrary_field_value_never_prints_control_characters(key, value):
+def test_description_of_a_deploy_lock_has_no_control_characters_whatever_the_lock_file_contains(key, value):
     parsed = state.decode_lock(encoded(json.dumps(asdict(run()) | {key: value}).encode())).run
     assert parsed is None or parsed.describe_lock(NOW).isprintable()
 
@@ -70,7 +70,7 @@ def test_lock_file_with_extra_fields_from_a_newer_version_is_parsed():
     assert state.decode_lock(encoded(json.dumps(asdict(run()) | {"more": 1}).encode())).run == run()
 
 
-def test_lock_file_and_run_journal_keep_the_fields_that_version_0_2_0_needs():
+def test_lock_file_and_deploy_history_keep_the_fields_that_version_0_2_0_needs():
     """Version 0.2.0 reads these keys, and rejects text that is longer than 200 characters or has several lines."""
     parsed = json.loads(FULL_ENTRY.raw)
     assert {"run", "until", "result", "changed", "unfinished", "took", "left"} <= set(parsed)
@@ -79,13 +79,13 @@ def test_lock_file_and_run_journal_keep_the_fields_that_version_0_2_0_needs():
 
 
 @given(st.integers(0, len(FULL_ENTRY.raw)))
-def test_truncated_run_journal_line_does_not_affect_the_next_entry(end):
+def test_truncated_line_in_the_deploy_history_does_not_affect_the_next_entry(end):
     text = FULL_ENTRY.raw[:end] + b"\n" + entry(run(3)).raw
     assert state.decode_journal(encoded(text))[-1] == entry(run(3))
 
 
 @given(st.sampled_from(sorted(FULL_ENTRY.to_json())), JSON)
-def test_run_journal_entry_with_an_arbitrary_field_value_is_sanitised_or_skipped(key, value):
+def test_deploy_history_entry_with_an_invalid_field_value_is_sanitised_or_skipped(key, value):
     for journal_entry in state.decode_journal(encoded(json.dumps(json.loads(FULL_ENTRY.raw) | {key: value}).encode())):
         assert isinstance(journal_entry, JournalEntry)
         assert all(
@@ -96,11 +96,11 @@ def test_run_journal_entry_with_an_arbitrary_field_value_is_sanitised_or_skipped
 
 
 @given(st.binary(max_size=300))
-def test_run_journal_parser_skips_random_bytes(raw):
+def test_deploy_history_parser_skips_random_bytes(raw):
     assert state.decode_journal(encoded(raw)) == ()
 
 
-def test_run_journal_entry_limits_the_number_and_length_of_operation_names():
+def test_deploy_history_entry_limits_the_number_and_length_of_operation_names():
     operations = {f"Operation {number} {'x' * 300}": ("nodoha",) for number in range(100)}
     (read,) = state.decode_journal(encoded(entry(run(), changed=operations).raw))
     assert len(read.changed) == state.MAX_OPERATIONS_PER_ENTRY + 1
@@ -125,7 +125,7 @@ def test_node_without_a_lock_directory_counts_as_unlocked(tmp_path):
     assert read_lock_fact(tmp_path, last=3, ids=("0" * 32,)) == free()
 
 
-def test_lock_fact_reads_the_lock_and_the_requested_journal_entries(tmp_path):
+def test_reading_the_deploy_lock_also_returns_the_requested_deploy_history_entries(tmp_path):
     (tmp_path / "webha").mkdir()
     (tmp_path / "webha/lock").write_bytes(run(9).file_content)
     lines = [entry(run(number)) for number in range(8)]
@@ -136,7 +136,7 @@ def test_lock_fact_reads_the_lock_and_the_requested_journal_entries(tmp_path):
     assert read_lock_fact(tmp_path, last=1, ids=(run(7).id, run(2).id)) == held(run(9), lines[7], lines[7], lines[2])
 
 
-def test_lock_fact_fails_if_the_lock_is_a_directory_or_a_broken_symlink(tmp_path):
+def test_reading_the_deploy_lock_fails_if_it_is_a_directory_or_a_broken_symlink(tmp_path):
     (tmp_path / "webha/lock").mkdir(parents=True)
     with pytest.raises(FactProcessError):
         read_lock_fact(tmp_path)
@@ -155,12 +155,12 @@ def test_lock_fact_fails_if_the_lock_is_a_directory_or_a_broken_symlink(tmp_path
         [f"{probe.BEGIN_MARKER} lock"],
     ],
 )
-def test_lock_fact_fails_on_truncated_output(output):
+def test_reading_the_deploy_lock_fails_if_the_nodes_output_is_truncated(output):
     with pytest.raises(FactProcessError):
         LockAndJournal().process(output)
 
 
-def test_lock_fact_still_reports_the_lock_if_the_journal_is_unreadable():
+def test_deploy_lock_is_still_reported_if_the_deploy_history_is_unreadable():
     frames = (("lock", encoded(run().file_content), 0), ("journal", "Permission denied", 1))
     output = [
         line

@@ -39,7 +39,7 @@ def read_calls(root: Path, program: str) -> list[str]:
     return (root / program).read_text().splitlines() if (root / program).exists() else []
 
 
-def test_failed_package_installation_removes_the_policy_rc_d_start_block(tmp_path):
+def test_temporary_policy_rc_d_that_blocks_service_starts_is_removed_even_if_apt_fails(tmp_path):
     assert run_install(tmp_path, 'test -x "$TOP/policy-rc.d"; exit 100').returncode == 100
     assert not (tmp_path / "policy-rc.d").exists()
 
@@ -64,7 +64,7 @@ def test_apt_update_downloads_translations_only_if_the_machine_already_has_some(
     assert ("Acquire::Languages=none" not in update) == has_translations
 
 
-def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tmp_path):
+def test_uninstall_uses_the_apt_history_to_recognise_packages_that_the_deploy_installed(tmp_path):
     run_install(tmp_path)
     assert find_managed_packages(
         (), f"Commandline: apt-get {read_calls(tmp_path, 'apt')[-1]}\nInstall: x:amd64 (1)\n"
@@ -80,7 +80,7 @@ def test_reset_recognises_packages_installed_by_the_deploy_in_the_apt_history(tm
         ("php php-apcu", ["php php-apcu"]),
     ],
 )
-def test_php_extensions_are_installed_in_an_apt_run_before_php_itself(missing, transactions):
+def test_php_extensions_are_installed_in_a_separate_apt_run_before_php_itself(missing, transactions):
     outcome = execute_operation(
         operations.packages, missing.split(), facts={Packages: PackageState(frozenset(), False, False)}
     )

@@ -32,7 +32,7 @@ def build_state(**changes):
     )
 
 
-def test_webha_service_that_runs_the_current_program_is_not_restarted():
+def test_background_service_that_already_runs_the_installed_version_is_not_restarted():
     assert apply_daemon(RUNNING).idle
 
 
@@ -49,7 +49,7 @@ def test_webha_service_that_runs_the_current_program_is_not_restarted():
     ],
     ids=["changed", "started before it took notes", "stopped", "failed", "not up yet", "disabled", "new"],
 )
-def test_outdated_stopped_or_disabled_webha_service_is_enabled_and_restarted(state):
+def test_outdated_stopped_or_disabled_background_service_is_enabled_and_restarted(state):
     (command,) = apply_daemon(state).texts
     assert command.endswith(f" webha {UNIT}")
     assert ("-q enable" in command) == (state.enabled != "enabled")
@@ -58,7 +58,7 @@ def test_outdated_stopped_or_disabled_webha_service_is_enabled_and_restarted(sta
 
 
 @pytest.mark.parametrize("state", [None, build_state(configured=None)])
-def test_webha_service_is_not_started_if_its_state_or_files_are_unreadable(state):
+def test_background_service_is_not_started_if_its_state_or_files_are_unreadable(state):
     refused = apply_daemon(state).refused
     assert UNIT in refused
     assert PROGRAM in refused
@@ -84,7 +84,9 @@ def test_service_restart_goes_ahead_even_if_systemctl_reset_failed_fails(tmp_pat
 
 
 @pytest.mark.parametrize(("answer", "reloads"), [("echo no", False), ("echo yes", True), ("exit 1", True)])
-def test_restart_of_an_enabled_service_reloads_systemd_unless_no_reload_is_needed(tmp_path, answer, reloads):
+def test_systemd_daemon_reload_precedes_a_service_restart_unless_systemd_says_it_is_not_needed(
+    tmp_path, answer, reloads
+):
     process = run_restart(tmp_path, f'[ "$1" != show ] || {answer}', enabled="enabled")
     assert (process.returncode, process.stderr) == (0, "")
     assert (tmp_path / "done").read_text().splitlines()[1:] == [
@@ -95,7 +97,7 @@ def test_restart_of_an_enabled_service_reloads_systemd_unless_no_reload_is_neede
     ]
 
 
-def test_webha_service_that_fails_to_start_shows_its_last_journal_lines(tmp_path):
+def test_background_service_that_fails_to_start_shows_its_last_log_lines(tmp_path):
     process = run_restart(tmp_path, '[ "$1" != restart ] || exit 1')
     assert (process.returncode, process.stderr) == (1, "its last words\n")
 
@@ -118,7 +120,7 @@ def build_fact_output(
         (build_fact_output("UnitFileState=\nActiveState=inactive", "", ""), DaemonState("inactive", "", None, None)),
     ],
 )
-def test_daemon_fact_parses_the_unit_state_and_the_running_and_on_disk_digests(answers, state):
+def test_service_state_query_returns_the_unit_state_and_checksums_of_the_running_and_installed_code(answers, state):
     assert Daemon().process(answers) == state
 
 
@@ -130,7 +132,7 @@ def test_daemon_fact_parses_the_unit_state_and_the_running_and_on_disk_digests(a
         build_fact_output(unit="no systemd here"),
     ],
 )
-def test_daemon_fact_fails_if_systemctl_output_is_missing_or_incomplete(answers):
+def test_service_state_query_fails_if_systemctl_output_is_missing_or_incomplete(answers):
     with pytest.raises(FactProcessError):
         Daemon().process(answers)
 
@@ -186,7 +188,7 @@ def on_disk(tmp_path):
     return path, units / UNIT, values, read_fact, start_program
 
 
-def test_digest_recorded_at_service_start_matches_the_digest_of_its_files_on_disk(on_disk):
+def test_checksum_recorded_at_service_start_matches_the_checksum_of_its_installed_files(on_disk):
     *_, read_fact, start_program = on_disk
     assert read_fact().running is None
     start_program()
@@ -196,7 +198,7 @@ def test_digest_recorded_at_service_start_matches_the_digest_of_its_files_on_dis
 
 
 @pytest.mark.parametrize("file_index", [0, 1, 2], ids=["program", "unit", "values"])
-def test_daemon_fact_detects_a_program_unit_or_setting_changed_since_the_service_started(on_disk, file_index):
+def test_service_counts_as_outdated_if_its_program_unit_file_or_settings_changed_since_it_started(on_disk, file_index):
     *files, read_fact, start_program = on_disk
     start_program()
     if file_index == 0:
@@ -215,7 +217,7 @@ def test_daemon_fact_detects_a_program_unit_or_setting_changed_since_the_service
 
 
 @pytest.mark.parametrize("file_index", [0, 1, 2], ids=["program", "unit", "values"])
-def test_daemon_fact_has_no_on_disk_digest_if_the_program_unit_or_settings_file_is_missing(on_disk, file_index):
+def test_service_has_no_installed_checksum_if_its_program_unit_file_or_settings_file_is_missing(on_disk, file_index):
     *files, read_fact, start_program = on_disk
     start_program()
     files[file_index].unlink()

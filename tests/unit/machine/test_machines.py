@@ -135,7 +135,7 @@ def test_node_clocks_that_agree_with_each_other_may_differ_from_the_control_mach
     assert find_machine_problems(machines, ADDRESSES, *REQUIREMENTS) == []
 
 
-def test_virtual_ip_in_use_by_a_foreign_machine_is_reported_once():
+def test_preflight_check_reports_once_that_a_machine_outside_the_inventory_uses_the_virtual_ip():
     machines = {name: build_machine(i, vip_holder="52:54:00:00:00:99") for i, name in enumerate("abc", 1)}
     (sentence,) = find_machine_problems(machines, ADDRESSES, *REQUIREMENTS)
     assert sentence.startswith(
@@ -156,7 +156,7 @@ def test_preflight_check_lists_every_unmet_requirement_of_a_machine():
         (("now", "now", None), None),
     ],
 )
-def test_automatic_reboots_at_the_same_time_are_reported(times, colliding):
+def test_preflight_check_reports_nodes_that_unattended_upgrades_would_reboot_at_the_same_time(times, colliding):
     problems = find_reboot_collisions(
         {name: build_machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
     )

@@ -35,7 +35,7 @@ def build_file_facts(plain=None, secret=None):
     return {Files: {PLAIN.path: plain or build_file_state(PLAIN), SECRET.path: secret or build_file_state(SECRET)}}
 
 
-def test_managed_files_that_are_up_to_date_are_not_rewritten():
+def test_deploy_does_not_rewrite_files_that_are_up_to_date():
     assert execute_operation(node.managed_files, [PLAIN, SECRET], facts=build_file_facts()).idle
 
 
@@ -58,11 +58,11 @@ def test_only_the_outdated_file_is_written_and_its_content_is_not_on_the_command
     assert result.stdin == b64encode(b"s3cr3t").decode()
 
 
-def test_managed_file_is_not_written_if_its_current_state_is_unreadable():
+def test_deploy_refuses_to_write_a_file_whose_current_state_is_unreadable():
     assert PLAIN.path in execute_operation(node.managed_files, [PLAIN], facts={Files: None}).refused
 
 
-def test_foreign_file_at_a_managed_path_is_not_overwritten():
+def test_deploy_refuses_to_overwrite_a_file_that_it_did_not_create():
     foreign = build_file_state(SECRET, sha256="0" * 64, ours=False)
     result = execute_operation(node.managed_files, [PLAIN, SECRET], facts=build_file_facts(secret=foreign))
     assert result.refused.startswith("/etc/secret exists, but was not written by pyinfra-webha")
@@ -174,7 +174,9 @@ def test_systemd_unit_already_in_the_desired_state_is_not_changed(state, argumen
         (UnitState(True, "activating", "enabled", False), {}, ["systemctl start"]),
     ],
 )
-def test_systemd_unit_is_enabled_reloaded_started_or_stopped_in_order_but_never_restarted(state, arguments, fragments):
+def test_systemd_unit_is_enabled_or_disabled_before_it_is_started_or_stopped_and_is_never_restarted(
+    state, arguments, fragments
+):
     result = apply_unit(state, **arguments)
     assert len(result.texts) == len(fragments)
     assert all(fragment in text for fragment, text in zip(fragments, result.texts, strict=True))
@@ -197,7 +199,7 @@ def test_starting_a_masked_unit_is_refused_with_the_unmask_command(enabled, argu
     assert apply_unit(state, running=False, enabled=False).refused is None
 
 
-def test_systemd_unit_that_fails_to_start_shows_its_last_journal_lines(tmp_path):
+def test_systemd_unit_that_fails_to_start_shows_its_last_log_lines(tmp_path):
     fake_program(tmp_path, "systemctl", "exit 1")
     fake_program(tmp_path, "journalctl", "echo its last words")
     (command,) = apply_unit(UnitState(True, "failed", "enabled", False)).commands
@@ -205,7 +207,7 @@ def test_systemd_unit_that_fails_to_start_shows_its_last_journal_lines(tmp_path)
     assert (result.returncode, result.stderr) == (1, "its last words\n")
 
 
-def test_file_removal_deletes_managed_files_and_keeps_foreign_ones():
+def test_file_removal_deletes_only_files_that_the_deploy_created():
     managed, foreign = FileState("600", "root:root", "0"), FileState("600", "root:root", "0", ours=False)
     assert execute_operation(node.remove_managed_files, ("/a",), facts={Files: {"/a": ABSENT}}).idle
     assert execute_operation(node.remove_managed_files, ("/a",), facts={Files: {"/a": foreign}}).idle
@@ -266,7 +268,7 @@ def test_node_entries_are_removed_from_etc_hosts_along_with_the_cloud_init_file(
     assert "rm -f /etc/cloud/cloud.cfg.d/99-webha-hosts.cfg" in result.texts
 
 
-def test_reset_removes_a_component_only_if_leftovers_of_it_exist():
+def test_uninstall_removes_a_component_only_if_some_of_its_files_or_packages_remain():
     part = Component(
         "php",
         files=("/etc/php",),

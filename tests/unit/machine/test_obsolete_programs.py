@@ -42,7 +42,7 @@ def test_obsolete_program_is_kept_while_a_remaining_unit_still_runs_it():
     )
 
 
-def test_managed_programs_fact_lists_the_units_that_use_each_program(tmp_path):
+def test_list_of_installed_helper_programs_names_the_systemd_units_that_use_each_one(tmp_path):
     library, units, etc = (tmp_path / name for name in ("lib", "units", "etc"))
     for folder in (library, units, etc):
         folder.mkdir()

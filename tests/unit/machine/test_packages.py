@@ -63,7 +63,7 @@ def test_stunnel_is_installed_only_for_rsync_state_transfers_with_tls():
     assert "stunnel4" not in get_galera_packages()
 
 
-def test_package_list_used_by_reset_includes_layers_that_are_switched_off():
+def test_package_list_for_uninstalling_includes_the_packages_of_disabled_features():
     settings = Settings(DEFAULTS | {"firewall": False, "backup_target": None})
     assert get_packages_by_layer(settings)["firewall"] == ("nftables", "python3")
     assert get_packages_by_layer(settings)["backup"] == ("restic", "rsync")

@@ -28,11 +28,11 @@ EXISTING = Resources(32000, 16, "128M")
         ),
     ],
 )
-def test_database_and_php_sizes_follow_memory_and_cores_unless_configured(node, settings, sizes):
+def test_mariadb_and_php_limits_scale_with_memory_and_cores_unless_set_explicitly(node, settings, sizes):
     assert choose_sizes(node, Settings(settings)) == sizes
 
 
-def test_resources_fact_reads_memory_cores_and_the_existing_mariadb_sizes(tmp_path):
+def test_node_resource_query_reads_memory_cores_and_mariadbs_buffer_pool_size_and_max_connections(tmp_path):
     def read():
         command = NodeResources().command(str(tmp_path / "galera.cnf"))
         return NodeResources().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())

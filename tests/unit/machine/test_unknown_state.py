@@ -34,7 +34,9 @@ def replace_answer(suite, name, query, output, status):
     ("fact", "name", "query"),
     [(Gluster, "gluster", "glusterd"), (Galera, "galera", "unit"), (Cluster, "cluster", "units")],
 )
-def test_facts_fail_instead_of_guessing_if_systemctl_gives_no_unit_state(suite, fact, name, query, bad_answer):
+def test_reading_a_nodes_state_fails_instead_of_guessing_if_systemctl_gives_no_unit_state(
+    suite, fact, name, query, bad_answer
+):
     active = "\n".join(["active"] * (1 + (name == "cluster")))
     assert fact().process(replace_answer(suite, name, query, active, 0)) is not None
     with pytest.raises(
@@ -44,14 +46,14 @@ def test_facts_fail_instead_of_guessing_if_systemctl_gives_no_unit_state(suite, 
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_gluster_fact_fails_if_the_brick_directory_cannot_be_read(suite):
+def test_reading_the_gluster_state_fails_if_the_brick_directory_cannot_be_read(suite):
     with pytest.raises(FactProcessError, match="neither absent nor"):
         Gluster().process(replace_answer(suite, "gluster", "brick", "find: '/gluster': Input/output error", 0))
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 @pytest.mark.parametrize(("fact", "name"), [(Packages, "packages"), (LayerLeftovers, "remains")])
-def test_package_facts_fail_if_dpkg_query_is_missing_or_broken(suite, fact, name):
+def test_listing_installed_packages_fails_if_dpkg_query_is_missing_or_broken(suite, fact, name):
     assert (
         fact().process(replace_answer(suite, name, "packages", "dpkg-query: no packages found matching x", 1))
         is not None

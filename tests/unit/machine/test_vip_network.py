@@ -17,7 +17,7 @@ def check_network(network, data):
 
 
 @pytest.mark.skipif(not shutil.which("ip"), reason="needs iproute2")
-def test_virtual_ip_route_fact_reads_an_existing_interface_and_detects_a_missing_one():
+def test_virtual_ip_network_query_reads_an_existing_interface_and_detects_a_missing_one():
     def read(interface):
         output = subprocess.check_output(["sh", "-c", VipRoute().command("127.0.0.250", interface)], text=True)
         return VipRoute().process(output.splitlines())
@@ -48,7 +48,7 @@ def test_separate_virtual_ip_interface_is_accepted_with_a_gateway_or_its_own_add
     assert check_network(VipNetwork(None, ("UP",), ("192.0.2.11",)), PUBLIC) == ([], [])
 
 
-def test_routed_network_only_causes_a_warning_if_a_node_already_has_the_virtual_ip():
+def test_virtual_ip_behind_a_router_causes_a_warning_instead_of_an_error_if_a_node_already_holds_it():
     problems, (warning,) = check_network(VipNetwork(router="10.0.0.1", addresses=("10.0.0.133", "10.0.0.250")), {})
     assert (problems, "use a load balancer" in warning) == ([], True)
 

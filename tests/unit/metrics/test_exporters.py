@@ -98,12 +98,12 @@ def disable_exporters(state, account={"USAGE"}, synced=True):  # noqa: B006 (nev
     return execute_operation(operations.disable_exporters, facts=facts)
 
 
-def test_disabling_metrics_does_nothing_without_managed_exporter_drop_ins():
+def test_disabling_metrics_does_nothing_if_the_deploy_never_configured_the_exporters():
     assert disable_exporters(FileState(None, None, None)).idle
     assert disable_exporters(FileState("644", "root:root", "0", ours=False)).idle
 
 
-def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_managed_database_account():
+def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_database_account_the_deploy_created():
     managed = FileState("644", "root:root", "0", ours=True)
     text = disable_exporters(managed).text
     assert all(get_drop_in_path(unit) in text for unit in UNITS)

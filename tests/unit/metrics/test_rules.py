@@ -31,7 +31,9 @@ def test_promtool_accepts_the_example_prometheus_config_and_rules() -> None:
 
 
 @needs_promtool
-def test_each_prometheus_alert_fires_on_its_fault_and_none_on_a_healthy_cluster(tmp_path: Path) -> None:
+def test_each_prometheus_alert_fires_on_the_failure_it_watches_for_and_none_on_a_healthy_cluster(
+    tmp_path: Path,
+) -> None:
     for path in (MONITORING / "rules.yml", Path(__file__).with_name("alerts.yml")):
         shutil.copy(path, tmp_path)
     run_promtool("test", "rules", "alerts.yml", folder=tmp_path)

@@ -131,7 +131,7 @@ def find_changed_programs(node, baseline):
     return {name for name, digest in compute_digests(node).items() if digest != baseline[name]}
 
 
-def test_node_program_archive_is_reproducible_from_the_same_sources(tmp_path, monkeypatch):
+def test_python_zipapp_for_the_nodes_is_byte_identical_when_rebuilt_from_the_same_sources(tmp_path, monkeypatch):
     first = build_zipapp()
     for path in SOURCES.rglob("*.py"):
         copy = tmp_path / "webha_node" / path.relative_to(SOURCES)
@@ -146,18 +146,18 @@ def test_node_program_archive_is_reproducible_from_the_same_sources(tmp_path, mo
         build_zipapp.cache_clear()
 
 
-def test_node_program_archive_starts_with_a_shebang_and_the_managed_header():
+def test_python_zipapp_for_the_nodes_starts_with_a_shebang_and_a_written_by_pyinfra_webha_comment():
     first, second, *_ = build_zipapp().split(b"\n")
     assert first == b"#!/usr/bin/python3"
     assert MANAGED_HEADER.encode() in second
 
 
-def test_node_json_has_exactly_one_section_per_program(values):
+def test_node_config_file_has_exactly_one_section_per_helper_program(values):
     assert MANAGED_HEADER in values.pop("")
     assert set(values) == set(PROGRAMS)
 
 
-def test_node_json_differs_between_nodes_only_by_name_and_is_the_same_in_every_task(values_by_node):
+def test_node_config_file_differs_between_nodes_only_in_the_node_name_whichever_task_writes_it(values_by_node):
     for name, sections in values_by_node.items():
         assert [sections[program]["name"] for program in ("backup", "galera-keeper", "guard", "ready")] == [name] * 4
         assert json.dumps(sections).replace(f'"name": "{name}"', "") == json.dumps(values_by_node[NAMES[0]]).replace(
@@ -167,17 +167,17 @@ def test_node_json_differs_between_nodes_only_by_name_and_is_the_same_in_every_t
         assert prepare(f"tasks/{task}.py", **OPTIONAL_PROGRAMS).values == values_by_node
 
 
-def test_node_json_contains_no_secret(values):
+def test_node_config_file_contains_no_secret(values):
     assert "secret" not in json.dumps(values)
 
 
-def test_changing_one_programs_code_changes_only_that_programs_digest(node, baseline):
+def test_changing_one_helper_programs_code_changes_only_that_programs_checksum(node, baseline):
     assert compute_digests(node) == baseline
     node.changes["webha_node/failover/ready.py"] = "# more\n"
     assert find_changed_programs(node, baseline) == {"ready"}
 
 
-def test_changing_a_shared_module_changes_the_digest_of_every_program_that_uses_it(node, baseline):
+def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_that_imports_it(node, baseline):
     node.changes["webha_node/system/vip.py"] = "# more\n"
     assert find_changed_programs(node, baseline) == {
         "acme",
@@ -195,23 +195,23 @@ def test_changing_a_shared_module_changes_the_digest_of_every_program_that_uses_
     }
 
 
-def test_changing_a_module_that_one_program_imports_changes_only_its_digest(node, baseline):
+def test_changing_a_module_that_one_helper_program_imports_changes_only_that_programs_checksum(node, baseline):
     node.changes["webha_node/galera/machine.py"] = "# more\n"
     assert find_changed_programs(node, baseline) == {"galera-keeper"}
 
 
-def test_changing_one_programs_settings_changes_only_that_programs_digest(node, baseline):
+def test_changing_one_helper_programs_settings_changes_only_that_programs_checksum(node, baseline):
     node.values["guard"]["patience"] += 1
     (node.folder / "etc/node.json").write_text(json.dumps(node.values))
     assert find_changed_programs(node, baseline) == {"guard"}
 
 
-def test_changing_the_systemd_unit_changes_the_program_digest(node, baseline):
+def test_changing_a_helper_programs_systemd_unit_changes_the_programs_checksum(node, baseline):
     (node.folder / "units" / UNIT).write_text("[Unit]\n# more\n")
     assert find_changed_programs(node, baseline) == set(PROGRAMS)
 
 
-def test_node_program_records_its_digest_at_startup(node):
+def test_helper_program_on_a_node_writes_its_own_checksum_to_a_file_at_startup(node):
     node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
     result = node("handover", UNIT)
     assert (result.returncode, result.stdout, result.stderr) == (0, "10.0.0.250\n", "")
@@ -220,7 +220,7 @@ def test_node_program_records_its_digest_at_startup(node):
 
 
 @pytest.mark.parametrize("damage", ["", "{}", '{"handover": {"vip": 5}}'])
-def test_invalid_node_json_stops_a_program_with_a_message_instead_of_a_traceback(node, damage):
+def test_invalid_node_config_file_stops_a_helper_program_with_a_message_instead_of_a_traceback(node, damage):
     (node.folder / "etc/node.json").write_text(damage)
     result = node("handover")
     assert result.returncode == entry.EXIT_CONFIG_ERROR
@@ -229,19 +229,19 @@ def test_invalid_node_json_stops_a_program_with_a_message_instead_of_a_traceback
 
 
 @pytest.mark.parametrize("args", [(), ("nothing",), ("digest",), ("digest", "guard"), ("guard", "a", "b")])
-def test_node_program_archive_prints_usage_for_invalid_arguments(args, capsys):
+def test_python_zipapp_for_the_nodes_prints_usage_for_invalid_arguments(args, capsys):
     assert entry.main(args) == entry.EXIT_USAGE
     assert "galera-keeper" in capsys.readouterr().err
 
 
-def test_systemd_unit_command_runs_the_archive_with_the_program_and_unit_names():
+def test_systemd_unit_runs_the_python_zipapp_with_the_program_name_and_unit_name_as_arguments():
     assert build_program_command("guard", "webha-guard.service").split()[-3:] == [
         "/usr/local/lib/webha/node.pyz", "guard", "webha-guard.service",
     ]  # fmt: skip
 
 
 @pytest.mark.parametrize("path", sorted(SOURCES.rglob("*.py")), ids=lambda path: str(path.relative_to(SOURCES)))
-def test_node_programs_import_only_the_standard_library_and_only_at_module_level(path):
+def test_code_that_runs_on_the_nodes_imports_only_the_standard_library_and_only_at_module_level(path):
     """The archive may be replaced while a program runs, so a late import would read another version."""
     tree = ast.parse(path.read_text(), feature_version=(3, 11))
     imports = [statement for statement in ast.walk(tree) if isinstance(statement, (ast.Import, ast.ImportFrom))]
@@ -253,7 +253,7 @@ def test_node_programs_import_only_the_standard_library_and_only_at_module_level
         assert {name.split(".")[0] for name in names} <= {*sys.stdlib_module_names, "webha_node"}
 
 
-def test_node_program_runs_even_if_it_cannot_record_its_digest(node):
+def test_helper_program_on_a_node_runs_even_if_it_cannot_write_its_checksum_file(node):
     node.changes["webha_node/failover/handover.py"] = "\n\ndef main(values):\n    print(values.vip)\n"
     (node.folder / "run").write_text("not a folder")
     result = node("handover", UNIT)
@@ -261,7 +261,7 @@ def test_node_program_runs_even_if_it_cannot_record_its_digest(node):
     assert "no note of what this was started with" in result.stderr
 
 
-def test_invalid_node_json_values_are_refused_before_anything_is_deployed():
+def test_invalid_values_for_the_node_config_file_are_refused_before_anything_is_deployed():
     with (
         pytest.raises(PyinfraError, match=r"the nodes' values: docroot-keeper\.root is '', expected a text"),
         patch.object(context, "validate_settings"),

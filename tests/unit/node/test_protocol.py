@@ -23,7 +23,7 @@ RELEASED_VERBS = {
 
 
 @pytest.mark.parametrize("group", HANDLERS)
-def test_every_request_has_a_handler_that_takes_its_fields(group):
+def test_every_request_type_sent_to_a_node_has_a_handler_that_accepts_its_fields(group):
     assert group.program in PROGRAMS
     assert set(HANDLERS[group]) == set(group.__subclasses__())
     for kind, handler in HANDLERS[group].items():
@@ -31,23 +31,23 @@ def test_every_request_has_a_handler_that_takes_its_fields(group):
 
 
 @pytest.mark.parametrize("group", HANDLERS)
-def test_verbs_are_unique_and_include_the_released_ones(group):
+def test_names_of_requests_sent_to_nodes_are_unique_and_include_those_of_earlier_versions(group):
     verbs = [kind.verb for kind in group.__subclasses__()]
     assert len(verbs) == len(set(verbs))
     assert set(RELEASED_VERBS[group].split()) <= set(verbs)
 
 
-def test_a_request_is_encoded_without_its_defaults_and_decoded_with_them():
+def test_request_to_a_node_omits_default_values_in_json_and_gets_them_back_when_decoded():
     request = protocol.Restore(table="users")
     assert json.loads(request.encode()) == {"do": "restore", "table": "users"}
     assert protocol.decode_request(request.encode(), backup.ACTIONS) == request
 
 
 @pytest.mark.parametrize("text", ['{"do": "later"}', '{"do": "make"}', '{"do": "look", "extra": 1}', "{}"])
-def test_an_unknown_or_incomplete_request_is_rejected_with_a_next_step(text):
+def test_node_rejects_an_unknown_or_incomplete_request_and_tells_the_user_to_deploy_again(text):
     with pytest.raises(ValueError, match=r"do not understand the request .*: run deploy\.py"):
         protocol.decode_request(text, backup.ACTIONS)
 
 
-def test_the_second_backup_password_is_not_in_the_requests_repr():
+def test_second_backup_password_is_hidden_in_the_repr_of_a_request_to_create_the_repository():
     assert "secret" not in repr(protocol.InitializeRepository(second="secret"))

@@ -23,7 +23,7 @@ class SampleValues:
 VALID = {"name": "nodoha", "port": 80, "seconds": 1.5, "nodes": ADDRESSES}
 
 
-def test_node_json_section_is_loaded_into_its_dataclass(tmp_path):
+def test_section_of_the_node_config_file_is_loaded_into_its_dataclass(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"": "a note", "some": VALID, "other": {}}))
     assert load_values(SampleValues, "some", path) == SampleValues(**VALID)
@@ -31,27 +31,27 @@ def test_node_json_section_is_loaded_into_its_dataclass(tmp_path):
     assert read_section("other", path) == {}
 
 
-def test_unknown_key_from_a_newer_release_is_ignored_in_node_json(tmp_path):
+def test_unknown_key_from_a_newer_version_is_ignored_in_the_node_config_file(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"some": VALID | {"newer": 1}}))
     assert load_values(SampleValues, "some", path) == SampleValues(**VALID)
 
 
-def test_node_json_is_read_as_utf8_in_any_locale(tmp_path, monkeypatch):
+def test_node_config_file_is_read_as_utf8_in_any_locale(tmp_path, monkeypatch):
     monkeypatch.setenv("LC_ALL", "es_ES.ISO-8859-1")
     path = tmp_path / "node.json"
     path.write_bytes(json.dumps({"some": VALID | {"name": "año"}}, ensure_ascii=False).encode())
     assert load_values(SampleValues, "some", path).name == "año"
 
 
-def test_node_json_with_missing_keys_tells_the_user_to_deploy_again(tmp_path):
+def test_error_for_missing_keys_in_the_node_config_file_tells_the_user_to_deploy_again(tmp_path):
     path = tmp_path / "node.json"
     path.write_text(json.dumps({"some": {}}))
     with pytest.raises(ValuesError, match=r"lacks name, port, seconds, nodes; deploy again$"):
         load_values(SampleValues, "some", path)
 
 
-def test_integer_is_accepted_for_a_float_field_in_node_json():
+def test_integer_is_accepted_for_a_float_field_in_the_node_config_file():
     assert validate_values(SampleValues, VALID | {"seconds": 2}).seconds == 2
 
 
@@ -71,26 +71,26 @@ def test_integer_is_accepted_for_a_float_field_in_node_json():
         ({"more": 1}, "values does not know more"),
     ],
 )
-def test_invalid_node_json_value_is_named_in_the_error(changes, message):
+def test_error_for_an_invalid_value_in_the_node_config_file_names_the_key_or_expected_type(changes, message):
     with pytest.raises(ValuesError) as refused:
         validate_values(SampleValues, VALID | changes)
     assert message in str(refused.value)
 
 
-def test_missing_and_unknown_node_json_keys_are_named_in_the_error():
+def test_error_names_the_missing_and_unknown_keys_of_the_node_config_file():
     with pytest.raises(ValuesError, match="lacks port, nodes and does not know x"):
         validate_values(SampleValues, {"name": "a", "seconds": 1, "x": 2})
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", '{"other": {}}', '{"some": []}', "\x00"])
-def test_corrupt_node_json_is_refused_with_its_file_name(tmp_path, text):
+def test_corrupt_node_config_file_raises_an_error_that_names_the_file(tmp_path, text):
     path = tmp_path / "node.json"
     path.write_text(text)
     with pytest.raises(ValuesError, match=r"node\.json"):
         load_values(SampleValues, "some", path)
 
 
-def test_missing_node_json_is_refused(tmp_path):
+def test_missing_node_config_file_raises_a_cannot_be_read_error(tmp_path):
     with pytest.raises(ValuesError, match="cannot be read"):
         load_values(SampleValues, "some", tmp_path / "gone")
 
@@ -100,7 +100,7 @@ ANYTHING = st.none() | st.booleans() | st.integers() | st.floats() | st.text(max
 
 @settings(suppress_health_check=[HealthCheck.too_slow])
 @given(st.dictionaries(st.sampled_from([*VALID, "x", ""]), ANYTHING | st.lists(ANYTHING, max_size=2)))
-def test_arbitrary_node_json_section_is_accepted_unchanged_or_refused_with_a_message(section):
+def test_validating_random_node_config_data_returns_it_unchanged_or_raises_a_clear_error(section):
     try:
         accepted = vars(validate_values(SampleValues, section))
         message = ""

@@ -26,7 +26,7 @@ def build_survivor(galera: GaleraNodeState = DATABASE, gluster: GlusterNodeState
     return SurvivorState(Membership(galera=galera, gluster=gluster))
 
 
-def test_last_node_may_recover_alone_if_it_has_database_and_files_and_reaches_no_peer() -> None:
+def test_sole_surviving_node_may_be_recovered_alone_if_it_has_the_database_and_files_and_reaches_no_peer() -> None:
     assert find_recovery_problems({"web3": SURVIVOR}, LOST) == []
 
 
@@ -69,7 +69,7 @@ def test_interrupted_single_node_recovery_may_resume_without_the_grastate_file()
         ({"confirm": "hacloud", "fencing": {"web1": FENCING["web1"]}, "off": "web2"}, True),
     ],
 )
-def test_single_node_recovery_needs_the_cluster_name_and_every_lost_node_off_or_fenceable(
+def test_single_node_recovery_requires_confirming_the_cluster_name_and_that_lost_nodes_are_off_or_fenceable(
     data: dict[str, object], is_confirmed: bool
 ) -> None:
     assert (find_missing_confirmation(LOST, Settings(data)) == "") is is_confirmed
@@ -84,13 +84,13 @@ def test_single_node_recovery_report_shows_the_age_of_the_data_and_the_risks() -
     assert "new keys cannot lock them out" in report
 
 
-def test_one_node_of_three_may_not_back_up_or_roll_back_before_it_is_recovered() -> None:
+def test_backup_and_rollback_are_refused_if_only_one_of_three_nodes_answers() -> None:
     assert find_absence_problems(LOST, {"web3": SURVIVOR.membership}) == [
         "only web3 answered, which is not a majority: see docs/recovery.md"
     ]
 
 
-def test_two_nodes_need_quorum_in_every_layer_to_act_without_the_third() -> None:
+def test_running_a_task_without_one_node_requires_corosync_galera_and_gluster_quorum_on_the_other_two() -> None:
     problems = find_absence_problems({"web1": LOST["web1"]}, {"web2": SURVIVOR.membership, "web3": None})
     assert {tuple(problem.split()[:2]) for problem in problems} == {
         (f"{node}:", layer) for node in ("web2", "web3") for layer in ("Corosync", "Galera", "Gluster")
@@ -116,7 +116,7 @@ def build_report(lacking: int) -> tuple[Heartbeat, ...]:
         ),
     ],
 )
-def test_single_node_recovery_report_says_whether_the_copy_of_the_files_is_verified(
+def test_single_node_recovery_report_says_whether_the_survivors_gluster_files_are_known_to_be_complete(
     survivor: SurvivorState, line: str
 ) -> None:
     assert line in "\n".join(describe_recovery("web3", survivor, LOST, Settings({})))
@@ -141,7 +141,7 @@ def test_recovery_from_an_unverified_copy_of_the_files_needs_a_second_confirmati
         (BRICK, True, []),
     ],
 )
-def test_only_filled_gluster_brick_is_identified_when_empty_bricks_would_form_a_quorum(
+def test_brick_with_the_only_copy_of_the_files_is_detected_when_two_empty_bricks_could_outvote_it(
     new: GlusterNodeState, is_changing_nodes: bool, only_copies: list[str]
 ) -> None:
     volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
@@ -150,7 +150,7 @@ def test_only_filled_gluster_brick_is_identified_when_empty_bricks_would_form_a_
     assert find_only_copies("fs_ha", states | {"web2": BRICK}, is_changing_nodes=is_changing_nodes) == []
 
 
-def test_node_with_the_only_filled_gluster_brick_cannot_be_replaced() -> None:
+def test_replacing_the_node_that_had_the_only_complete_copy_of_the_gluster_files_is_refused() -> None:
     volume = Volume("fs_ha", "Started", 3, ("web1:/gluster", "web2:/gluster", "web3:/gluster"))
     unfilled = Membership(DATABASE, PEER, replace(BRICK, volumes=(volume,), unfilled=True))
     memberships = {"web1": unfilled, "web2": unfilled, "web3": replace(unfilled, gluster=GlusterNodeState(False, ""))}

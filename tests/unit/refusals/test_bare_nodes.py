@@ -48,7 +48,7 @@ def test_deploy_reports_low_memory_low_disk_space_and_an_occupied_port_in_one_re
     assert "nodoha2: port 4567 (Galera) is in use by python3" in output
 
 
-def test_reset_is_refused_without_the_cluster_name_as_confirmation_or_with_an_unknown_layer():
+def test_reset_is_refused_without_the_cluster_name_as_confirmation_or_for_an_unknown_component():
     assert "--data confirm=hacloud" in refused("tasks/reset.py")
     assert "no layer nonsense" in refused("tasks/reset.py", **CONFIRMATION, layer="nonsense")
 

@@ -28,7 +28,7 @@ def test_changing_the_corosync_port_of_a_running_cluster_is_refused(task):
 
 
 @pytest.mark.parametrize("task", ["tasks/galera.py", "tasks/cluster.py"])
-def test_changing_a_nodes_address_in_a_running_cluster_is_refused_with_a_hint_to_the_nodes_task(task, tmp_path):
+def test_changing_a_nodes_address_in_a_running_cluster_is_refused_and_the_error_names_the_task_to_use(task, tmp_path):
     for name in ("tasks", "group_data", "templates"):
         (tmp_path / name).symlink_to(ROOT / name)
     text = (ROOT / "inventory.py").read_text()
@@ -59,7 +59,7 @@ def test_virtual_ip_step_is_refused_if_the_firewall_does_not_allow_port_443():
     assert "port 443: run tasks/firewall.py with the same settings first" in output
 
 
-def test_secret_rotation_is_refused_without_the_part_to_rotate():
+def test_secret_rotation_is_refused_unless_the_user_says_which_secret_to_rotate():
     assert "say what to rotate with --data part=" in get_refusal("tasks/rotate.py")
 
 
@@ -81,7 +81,7 @@ def build_reset_answers(drupal, gluster):
 
 
 @pytest.mark.parametrize("layer", ["drupal", "gluster"])
-def test_reset_is_refused_if_the_site_has_an_unmanaged_settings_php(layer):
+def test_reset_is_refused_if_the_site_has_a_settings_php_that_the_deploy_did_not_create(layer):
     foreign_settings = build_reset_answers({"settings": "foreign\napp drupal"}, {"brick_site": "release\nown-settings"})
     assert "settings.php" in get_refusal("tasks/reset.py", foreign_settings, **CONFIRMATION, layer=layer)
 

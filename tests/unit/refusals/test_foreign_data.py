@@ -43,7 +43,7 @@ def test_galera_step_refuses_a_node_with_a_nonstandard_mariadb_data_directory():
     assert "nodoha2: mariadbd keeps its data in /srv/db" in output
 
 
-def test_galera_step_refuses_a_node_with_a_foreign_file_in_the_mariadb_data_directory():
+def test_galera_setup_refuses_a_node_with_a_non_mariadb_file_in_the_mariadb_data_directory():
     output = refused("tasks/galera.py", galera_on_nodoha2(databases=f"{DEFAULT_DATADIR}f shop.sql"))
     assert "that are not MariaDB's (shop.sql)" in output
 

@@ -30,13 +30,13 @@ def test_cluster_gluster_and_vip_steps_refuse_nodes_with_different_debian_releas
     assert MISMATCH_MESSAGE in refused(f"tasks/{step}.py", build_answers())
 
 
-def test_different_debian_releases_are_tolerated_while_an_upgrade_is_in_progress():
+def test_deploy_accepts_nodes_with_different_debian_releases_while_a_debian_upgrade_is_in_progress():
     output = refused("tasks/guards.py", build_answers("under way"), minimum_ram_mb=999999999)
     assert "of memory" in output
     assert "Debian" not in output
 
 
-def test_different_debian_releases_are_tolerated_during_a_restore(monkeypatch):
+def test_restore_accepts_nodes_with_different_debian_releases(monkeypatch):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "inventory.py", "tasks/restore.py"])
     assert "Debian" not in refused("tasks/guards.py", build_answers(), minimum_ram_mb=999999999)
 

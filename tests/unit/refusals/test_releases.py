@@ -58,7 +58,7 @@ def test_missing_site_archive_and_archive_url_without_a_checksum_are_refused(tmp
     assert "set drupal_checksum" in get_refusal("https://example.org/drupal.tar.gz")
 
 
-def test_site_release_is_refused_if_a_node_has_no_free_disk_space(release, tmp_path):
+def test_deploying_a_site_release_is_refused_if_a_node_has_no_free_disk_space(release, tmp_path):
     """The error comes from the real check, run with a ``df`` that reports a full disk."""
     fake_program(tmp_path / "bin", "df", "echo; echo tmpfs 1500 1400 100 94% /")
     path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"

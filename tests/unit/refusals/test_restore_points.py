@@ -53,7 +53,7 @@ def test_restoring_a_table_over_a_live_site_requires_confirmation():
         ("backup", "Backup: repository exists", "begin"),
     ],
 )
-def test_backup_restore_and_drill_show_the_nodes_error_about_a_damaged_repository(task, at, verb):
+def test_backup_restore_and_trial_restore_tasks_all_report_a_damaged_backup_repository(task, at, verb):
     """The same applies to a wrong password, or to a time before the oldest restore point."""
     answers = {name: [answer("releases", CONVERGED, holds=("", 0 if name == "nodoha" else 1))] for name in NAMES}
     if task == "backup":

@@ -34,7 +34,7 @@ def build_updated_site(active_node="nodoha"):
 
 
 @pytest.mark.parametrize("options", [{}, {"release": OLD}])
-def test_rollback_of_a_release_that_changed_the_database_schema_requires_confirmation(options):
+def test_rollback_of_a_site_release_that_changed_the_database_schema_requires_confirmation(options):
     output = refused("tasks/rollback.py", build_updated_site(), suite=CONVERGED, at="Site: previous release", **options)
     assert "discards what was written since" in output
     assert "repeat with --data confirm=" in output
@@ -48,7 +48,7 @@ def test_deploying_drupal_over_an_existing_wordpress_site_is_refused(step):
     assert "the volume has a WordPress site, but the setting app is 'drupal'" in output
 
 
-def test_update_of_a_plain_php_site_is_refused_without_site_source():
+def test_update_of_a_plain_php_site_is_refused_if_the_site_source_setting_is_missing():
     output = refused(
         "tasks/site.py", on_all_nodes(build_site_answer(settings="ours\napp php")), suite=CONVERGED, app="php"
     )

@@ -17,7 +17,7 @@ def status_on_nodoha2(within="", **changed):
     return {"nodoha2": [answer("status", CONVERGED, within=within, **changed)]}
 
 
-def test_status_reports_no_firewall_page_or_certificate_problem_for_unmodified_nodes():
+def test_status_reports_no_problem_with_the_firewall_front_page_or_certificate_on_unmodified_nodes():
     """The status still fails, because all nodes replay the answers of one node."""
     output = run_status()
     for phrase in (

@@ -79,7 +79,7 @@ def test_node_replacement_is_allowed_while_another_node_is_a_state_transfer_dono
     assert describe_problems(nodoha3=build_healthy_view(C, galera=donor)) == ""
 
 
-def test_replacement_plan_copies_nothing_to_a_node_with_a_synced_database_and_filled_brick():
+def test_node_replacement_plan_copies_no_data_to_a_node_whose_database_and_gluster_brick_are_in_sync():
     _, database, files, _ = describe_plan(nodoha2=build_healthy_view(B))
     assert "it is a member" in database
     assert "its brick belongs to the volume" in files

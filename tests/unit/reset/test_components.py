@@ -63,7 +63,7 @@ def test_every_run_webha_path_in_the_source_is_listed_for_removal_by_reset():
 
 
 @pytest.mark.parametrize("path", ["/run/webha/stepped-aside", "/run/webha/detached", "/run/webha-install.lock"])
-def test_reset_treats_run_webha_files_as_managed_but_not_similarly_named_paths(path):
+def test_reset_recognises_run_webha_files_as_created_by_the_deploy_but_not_similarly_named_paths(path):
     patterns = re.search(r"case \$1 in (\S+)\)", IS_MANAGED_PATH_SCRIPT)[1].split("|")
     assert any(fnmatch(path, pattern) for pattern in patterns)
     assert not any(fnmatch("/run/webhard", pattern) for pattern in patterns)
@@ -74,7 +74,7 @@ def list_reset_operations(*names):
     return plan.operations
 
 
-def test_galera_recovery_service_is_removed_by_a_reset_of_the_cluster_layer_before_mariadb():
+def test_galera_recovery_service_is_removed_by_the_pacemaker_reset_step_before_mariadb_is_removed():
     assert "Reset cluster: Galera recovery service" in list_reset_operations("cluster")
     assert not [operation for operation in list_reset_operations("galera") if "recovery service" in operation]
     full_reset = list_reset_operations()
@@ -119,7 +119,7 @@ def test_reset_keeps_an_automatically_installed_package_that_another_package_nee
     assert list_packages_to_purge(["curl"], ["curl"], manual=["htop"], superfluous=["curl"]) == ("curl",)
 
 
-def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_order():
+def test_partial_reset_keeps_packages_that_a_remaining_component_still_needs():
     """The position of a package in its layer's list does not affect whether it is removed."""
     lists = {"cluster": ["python3", "crmsh", "corosync"], "apache": ["curl", "apache2", "python3"]}
     assert find_removable_packages(lists, "cluster", ("cluster",)) == ("crmsh", "corosync")
@@ -127,7 +127,7 @@ def test_reset_keeps_packages_shared_with_a_remaining_layer_regardless_of_list_o
 
 
 @pytest.mark.parametrize("leftover", [".webha-ready.nodoha2", ".webha-new", "lost+found"])
-def test_leftover_health_check_files_and_lost_and_found_are_not_taken_for_an_unmanaged_site(tmp_path, leftover):
+def test_leftover_health_check_files_and_lost_and_found_are_not_mistaken_for_a_users_own_site(tmp_path, leftover):
     (tmp_path / leftover).write_text("1795600000\n")
     command = SiteInstallation().command(str(tmp_path), "drupal", "drupal")
     script = probe.find_command(command, "code")

@@ -57,7 +57,7 @@ BARE_NODE = NodeLayers(
 "database without marker, unmounted"
 )],
 )  # fmt: skip
-def test_reset_is_allowed_on_nodes_that_have_only_managed_data(node):
+def test_reset_is_allowed_on_nodes_that_have_only_data_created_by_the_deploy(node):
     assert find_reset_problems(node) == []
 
 
@@ -102,7 +102,7 @@ def test_reset_is_allowed_on_nodes_that_have_only_managed_data(node):
         (build_layers(cluster=None), "cluster", "cannot read"),
     ],
 )  # fmt: skip
-def test_reset_is_refused_if_a_node_has_unmanaged_data_or_cannot_be_read(node, layer, message):
+def test_reset_is_refused_if_a_node_has_data_not_created_by_the_deploy_or_its_state_is_unreadable(node, layer, message):
     (problem,) = find_reset_problems(node, (layer,))
     assert problem.startswith("nodoha: ")
     assert message in problem
@@ -140,7 +140,9 @@ def test_packages_installed_by_the_deploy_are_identified_from_apts_history():
         ),
     ],
 )
-def test_package_later_removed_or_reinstalled_by_an_administrator_is_no_longer_managed(later_history):
+def test_package_that_an_administrator_removed_or_reinstalled_no_longer_counts_as_installed_by_the_deploy(
+    later_history,
+):
     assert reset.find_managed_packages(("apache2",), HISTORY + later_history) == {"mariadb-server", "php"}
 
 
@@ -150,7 +152,7 @@ def test_apt_history_entry_without_a_command_line_is_not_attributed_to_the_deplo
     ) == reset.find_managed_packages((), HISTORY)
 
 
-def test_reset_does_not_purge_a_package_that_a_remaining_layer_needs():
+def test_reset_of_galera_alone_does_not_purge_a_package_that_corosync_still_needs():
     lists = {"galera": ["mariadb-server", "socat"], "cluster": ["corosync", "socat"]}
     assert reset.find_removable_packages(lists, "galera", ("galera",)) == ("mariadb-server",)
     assert reset.find_removable_packages(lists, "galera", reset.LAYERS) == ("mariadb-server", "socat")
@@ -172,12 +174,12 @@ UNINSTALLED = replace(BARE, installed=False)
         (replace(UNINSTALLED, purged=True), "note"),
     ],
 )
-def test_reset_erases_only_the_managed_parts_of_mariadbs_data_directory(member, erased):
+def test_reset_erases_only_the_mariadb_data_that_the_deploy_created(member, erased):
     outcome = execute_operation(operations.erase_databases, "drupal", facts={Galera: member})
     assert outcome.idle if erased is None else outcome.text.endswith(f"webha {erased}")
 
 
-def test_reset_refuses_to_erase_a_data_directory_with_an_unmanaged_database():
+def test_reset_refuses_to_erase_mariadb_data_that_includes_a_database_not_created_by_the_deploy():
     unmanaged = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
     assert "(shop)" in execute_operation(operations.erase_databases, "drupal", facts={Galera: unmanaged}).refused
     assert execute_operation(operations.erase_databases, "drupal", facts={Galera: None}).refused

@@ -29,18 +29,18 @@ def use_inventory(monkeypatch):
 @pytest.mark.parametrize(
     ("groups", "data"), [({"nodes": NAMES}, {}), ({"web": NAMES, "nodes": ["other"]}, {"nodes_group": "web"})]
 )
-def test_cluster_nodes_come_from_the_inventory_group_named_by_nodes_group(use_inventory, groups, data):
+def test_nodes_group_setting_selects_which_inventory_group_holds_the_cluster_nodes(use_inventory, groups, data):
     assert [node.name for node in use_inventory(groups, **data).get_cluster_hosts()] == list(NAMES)
     assert (context.is_first_node(), context.is_second_node()) == (False, True)
 
 
 @pytest.mark.parametrize("data", [{}, {"nodes_group": "web"}])
-def test_inventory_without_the_nodes_group_is_refused_with_the_groups_name(use_inventory, data):
+def test_inventory_without_the_group_of_cluster_nodes_is_refused_and_the_error_names_the_group(use_inventory, data):
     with pytest.raises(PyinfraError, match=f"no group '{data.get('nodes_group', 'nodes')}'"):
         use_inventory({"others": NAMES}, **data).get_cluster_hosts()
 
 
-def test_control_machine_comes_from_the_inventory_group_named_by_control_group(use_inventory):
+def test_control_group_setting_selects_which_inventory_group_holds_the_control_machine(use_inventory):
     assert use_inventory({"control": ["@local"]}).get_control_hosts() == [HOSTS["@local"]]
     assert use_inventory({"me": ["@local"]}, control_group="me").get_control_hosts() == [HOSTS["@local"]]
     assert use_inventory({}).get_control_hosts() == []

@@ -26,17 +26,17 @@ def frame_answer(question, lines, status=0):
         ("alpine - ", OsRelease("alpine", None, "")),
     ],
 )
-def test_distribution_fact_parses_the_os_release_despite_a_login_banner(output, system):
+def test_os_detection_reads_name_version_and_codename_despite_a_login_banner(output, system):
     assert Distribution().process([*BANNER, *frame_answer("distribution", [output])]) == system
 
 
 @pytest.mark.parametrize("lines", [BANNER, frame_answer("distribution", ["cannot open /etc/os-release"], 2)])
-def test_distribution_fact_fails_if_os_release_is_missing_from_the_output(lines):
+def test_os_detection_fails_if_the_node_does_not_return_its_os_release_file(lines):
     with pytest.raises(FactProcessError):
         Distribution().process(lines)
 
 
-def test_distribution_fact_command_reports_a_distribution_name_on_the_local_machine():
+def test_os_detection_command_returns_a_distribution_name_when_run_on_the_local_machine():
     result = subprocess.run(["sh", "-c", Distribution().command()], capture_output=True, text=True, check=True)
     assert Distribution().process(result.stdout.splitlines()).name
 

@@ -50,7 +50,7 @@ def test_deploy_without_changes_sends_at_most_12_commands_to_each_node(converged
     assert max(commands_by_node.values()) <= 12, commands_by_node
 
 
-def test_deploy_without_yes_gets_through_change_detection_on_machines_without_packages(converged):
+def test_deploy_without_the_yes_flag_passes_pyinfras_change_preview_on_nodes_with_no_packages_yet(converged):
     """An operation counts as a change if its fact needs a program that the run has yet to install."""
     converged.bare, started = True, []
 
@@ -79,7 +79,7 @@ DEFECTS = [
 
 
 @pytest.mark.parametrize(("kind", "item"), DEFECTS)
-def test_deploy_changes_nothing_if_a_defect_is_repaired_by_hand_just_before_its_operation(converged, kind, item):
+def test_deploy_skips_a_repair_that_an_admin_made_by_hand_a_moment_earlier(converged, kind, item):
     """The repair happens at the last moment: just as the operation that would make it starts."""
     defect = {(NAMES[1], item)}
     setattr(converged, kind, defect)
@@ -110,7 +110,7 @@ def test_deploy_does_not_install_a_package_that_was_installed_by_hand_during_the
     assert converged.changes() == []
 
 
-def test_deploy_discards_cached_facts_of_all_nodes_after_a_change_on_one_node(converged):
+def test_deploy_reads_the_state_of_all_nodes_again_after_it_changes_one_node(converged):
     """Writing one file also removes another on a different node. A later step of the same run must notice."""
     first, second = "/etc/apache2/webha-site.pem", GLUSTERD_DROP_IN
     converged.absent = {(NAMES[0], first)}
@@ -123,7 +123,7 @@ def test_deploy_discards_cached_facts_of_all_nodes_after_a_change_on_one_node(co
     assert ("Gluster: systemd drop-in for glusterd", NAMES[2]) in list_changes(run(converged))
 
 
-def test_batched_fact_queries_return_separate_results_even_if_one_query_hangs():
+def test_queries_sent_to_a_node_in_one_batch_return_their_results_even_if_one_of_them_hangs():
     scripts = [
         probe.build_script({"word": "echo it\\'s; echo; printf '%s\\n' \"$((1 + 1))\""}),
         "sleep 9",
@@ -137,7 +137,7 @@ def test_batched_fact_queries_return_separate_results_even_if_one_query_hangs():
     assert probe.parse_answers(outputs[0])["word"].text == "it's\n\n2"
 
 
-def test_fast_stack_inspection_gives_pyinfra_the_same_operation_order_as_the_standard_library(monkeypatch):
+def test_speed_patch_for_pyinfras_call_stack_lookup_does_not_change_the_order_of_operations(monkeypatch):
     def get_call_order():
         class State:
             current_deploy_filename = __file__

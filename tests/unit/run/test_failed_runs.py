@@ -72,7 +72,9 @@ def test_failed_run_prints_its_error_last_and_no_summary(control):
     ("command", "detail"),
     [("echo many", "unexpected output 'many'"), ("echo no such table >&2; exit 2", "exit status 2: no such table")],
 )
-def test_unreadable_fact_is_reported_with_node_command_and_cause_and_no_traceback(control, command, detail, lasting):
+def test_failed_query_of_a_node_is_reported_with_node_command_and_cause_and_no_traceback(
+    control, command, detail, lasting
+):
     run = control.run(FACT.format(command=command, lasting=lasting))
     assert run.code == 1
     assert f"cannot read `{command}` on nodoha2: {detail}" in run.err.rpartition("--> Failed in Counting:")[2]

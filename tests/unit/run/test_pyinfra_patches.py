@@ -88,7 +88,7 @@ def test_pyinfra_function_with_another_signature_is_reported_and_not_patched(mon
     assert pyinfra_cli.cli.disconnect_all is function
 
 
-def test_patching_pyinfra_twice_with_the_same_wrapper_calls_it_once(monkeypatch):
+def test_patch_applied_twice_to_a_pyinfra_function_runs_only_once_per_call(monkeypatch):
     monkeypatch.setattr(pyinfra_cli.cli, "disconnect_all", lambda state: [state])
     for _ in range(2):
         pyinfra_patches.DISCONNECT.wrap(lambda disconnect, state: ["wrapper", *disconnect(state)])
@@ -103,7 +103,7 @@ def test_patching_pyinfra_twice_with_the_same_wrapper_calls_it_once(monkeypatch)
         "pyinfra.api.host.Host.run_shell_command",
     ],
 )
-def test_deploy_stops_before_any_change_if_a_required_pyinfra_patch_does_not_fit(control, function):
+def test_deploy_stops_before_any_change_if_a_pyinfra_function_it_must_patch_has_a_new_signature(control, function):
     with (control.place / "config.py").open("a") as file:
         file.write(CHANGE_SIGNATURE.format(function=function))
     run = control.run(CHANGE)
@@ -113,14 +113,14 @@ def test_deploy_stops_before_any_change_if_a_required_pyinfra_patch_does_not_fit
     assert list_changed_nodes(control) == control.locks() == []
 
 
-def test_webha_refuses_without_a_traceback_if_a_required_pyinfra_patch_does_not_fit(control):
+def test_webha_command_exits_with_a_one_line_error_if_pyinfra_is_incompatible_with_a_required_patch(control):
     run = run_webha_with_changed_signature(control, "pyinfra_cli.cli.connect_all")
     assert run.returncode == 3
     assert re.fullmatch(r"Refused: nothing was changed .* expects connect_all\(state\).*\n", run.stderr)
     assert list_changed_nodes(control) == []
 
 
-def test_webha_deploys_with_pyinfras_own_output_if_an_output_patch_does_not_fit(control):
+def test_webha_command_falls_back_to_plain_pyinfra_output_if_it_cannot_patch_pyinfras_printing(control):
     run = run_webha_with_changed_signature(control, "pyinfra_cli.cli.print_results")
     assert run.returncode == 0
     assert "Starting operation: A change" in run.stderr
@@ -128,7 +128,7 @@ def test_webha_deploys_with_pyinfras_own_output_if_an_output_patch_does_not_fit(
     assert list_changed_nodes(control) == list(NAMES)
 
 
-def test_pyinfras_error_display_is_left_unpatched_only_where_its_signature_has_changed(monkeypatch):
+def test_pyinfra_error_printer_with_a_changed_signature_is_skipped_and_the_others_are_still_patched(monkeypatch):
     def show(self, file=None):
         return "pyinfra's"
 
@@ -140,7 +140,7 @@ def test_pyinfras_error_display_is_left_unpatched_only_where_its_signature_has_c
     assert exceptions.UnexpectedExternalError.show(None) == "patched"
 
 
-def test_speed_patches_replace_only_the_standard_librarys_functions_in_pyinfra(monkeypatch):
+def test_pyinfra_speed_patches_leave_a_function_alone_if_other_code_has_already_replaced_it(monkeypatch):
     monkeypatch.setattr(util, "stack", list)
     monkeypatch.setattr(util, "getframeinfo", inspect.getframeinfo)
     monkeypatch.setattr(arguments, "get_type_hints", typing.get_type_hints)

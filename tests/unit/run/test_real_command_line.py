@@ -52,7 +52,7 @@ print_report_and_exit(Report(layers={}), None)
 
 
 @pytest.mark.parametrize("files", [("deploy.py", "status.py"), ("status.py", "deploy.py"), ("status.py",)])
-def test_status_task_runs_alone_but_is_refused_together_with_a_deploy_file(tmp_path, files):
+def test_running_the_status_task_and_a_deploy_in_one_pyinfra_command_fails_and_changes_nothing(tmp_path, files):
     (tmp_path / "inventory.py").write_text("nodes = [('@fake/one', {})]")
     (tmp_path / "deploy.py").write_text(CHANGES)
     (tmp_path / "status.py").write_text(HEALTHY)
@@ -110,6 +110,8 @@ def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their
         (["inventory.py", "deploy.py", "tasks/status.py"], False),
     ],
 )
-def test_run_counts_as_a_status_run_only_if_status_py_is_its_sole_deploy_file(monkeypatch, arguments, is_status_run):
+def test_command_line_is_recognised_as_a_status_check_only_if_status_py_is_the_only_file_to_run(
+    monkeypatch, arguments, is_status_run
+):
     monkeypatch.setattr(sys, "argv", ["pyinfra", *arguments])
     assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == is_status_run

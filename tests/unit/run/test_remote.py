@@ -42,7 +42,7 @@ def query_arguments(monkeypatch):
     return run
 
 
-def test_sudo_options_of_an_operation_apply_to_its_fact_queries_on_all_nodes(query_arguments):
+def test_sudo_options_of_an_operation_also_apply_when_it_queries_other_nodes(query_arguments):
     assert query_arguments({"_sudo": True, "name": "x"}, {"_sudo": False}) == {"_sudo": True, "brick": "/gluster"}
     assert query_arguments({"_sudo": True, "_sudo_user": "root"}, {}) == {
         "_sudo": True,
@@ -51,27 +51,27 @@ def test_sudo_options_of_an_operation_apply_to_its_fact_queries_on_all_nodes(que
     }
 
 
-def test_sudo_option_of_the_enclosing_deploy_applies_to_fact_queries_on_all_nodes(query_arguments):
+def test_sudo_option_of_a_whole_deploy_also_applies_when_it_queries_other_nodes(query_arguments):
     assert query_arguments(None, {}, {"_sudo": True}) == {"_sudo": True, "brick": "/gluster"}
 
 
-def test_timeout_stdin_and_env_of_an_operation_are_not_passed_to_fact_queries_on_other_nodes(query_arguments):
+def test_timeout_stdin_and_env_of_an_operation_do_not_apply_when_it_queries_other_nodes(query_arguments):
     assert query_arguments({"_timeout": 5, "_stdin": "secret", "_env": {"A": "1"}, "_sudo": False}, {}) == {
         "brick": "/gluster"
     }
 
 
 @pytest.mark.parametrize("host_sudo", [True, False])
-def test_sudo_setting_of_one_host_is_not_passed_to_fact_queries_on_other_nodes(query_arguments, host_sudo):
+def test_sudo_setting_of_one_node_is_not_used_for_queries_of_other_nodes(query_arguments, host_sudo):
     """One node may need sudo while another is reached as root."""
     assert query_arguments({"_sudo": host_sudo}, {"_sudo": host_sudo}) == {"brick": "/gluster"}
 
 
-def test_fact_queries_outside_an_operation_do_not_override_each_hosts_sudo_setting(query_arguments):
+def test_node_queries_made_outside_a_pyinfra_operation_keep_each_nodes_own_sudo_setting(query_arguments):
     assert query_arguments(None, {"_sudo": True}) == {"brick": "/gluster"}
 
 
-def test_node_program_started_in_the_background_outlives_its_command_and_gets_its_request(tmp_path, monkeypatch):
+def test_background_job_on_a_node_receives_its_input_and_keeps_running_after_its_launcher_exits(tmp_path, monkeypatch):
     """The program blocks on a pipe that is read only after the command has ended."""
     os.mkfifo(pipe := tmp_path / "pipe")
     (tmp_path / "node.py").write_text(f"import sys\nopen({str(pipe)!r}, 'w').write(sys.stdin.read())\n")

@@ -40,14 +40,14 @@ def test_run_summary_lists_the_virtual_ip_first_and_prints_a_repeated_note_once(
     )
 
 
-def test_run_summary_omits_the_site_address_if_the_page_was_only_checked_before_the_changes(monkeypatch):
+def test_run_summary_omits_the_site_url_if_the_site_was_tested_only_before_the_changes(monkeypatch):
     monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Prepare))
     summary.set_summary_rows(page="http://10.0.0.250/")
     summary.report_page_served("10.0.0.250", "nodoha2")
     assert summary.list_summary_lines() == [""]
 
 
-def test_run_summary_shows_only_risks_if_the_run_did_not_check_the_page():
+def test_run_summary_shows_warnings_but_no_site_url_or_login_if_the_run_did_not_test_the_site():
     summary.set_summary_rows(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
     assert summary.list_summary_lines() == ["", "at risk     two owners"]
 

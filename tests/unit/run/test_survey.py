@@ -81,7 +81,7 @@ def raise_on_call(error):
     return behaviour
 
 
-def test_query_of_all_nodes_returns_the_answers_only_to_the_last_host_that_finishes(prepare_query):
+def test_parallel_query_of_all_nodes_yields_the_combined_answers_once_when_the_last_host_finishes(prepare_query):
     from_host = prepare_query({})
     assert [from_host(name) for name in (NAMES[0], CONTROL, NAMES[2])] == [None] * 3
     assert from_host(NAMES[1]) == dict.fromkeys(NAMES, "hello")
@@ -94,7 +94,7 @@ def test_query_of_all_nodes_waits_for_the_control_machine_but_runs_no_command_on
     assert [name for name, _, _ in prepare_query.commands] == list(NAMES)
 
 
-def test_query_of_all_nodes_uses_the_facts_arguments_and_each_hosts_sudo_setting(prepare_query):
+def test_query_of_all_nodes_runs_the_requested_command_with_each_nodes_own_sudo_setting(prepare_query):
     prepare_query({})(NAMES[0])
     ((_, command, arguments),) = prepare_query.commands
     assert command == "echo @@webha-output; echo it"
@@ -121,7 +121,7 @@ def test_query_of_all_nodes_reports_a_hanging_node_as_unknown_after_the_timeout(
 
 
 @pytest.mark.parametrize(("session_timeout", "answer"), [(30, "hello"), (0.01, None)])
-def test_query_of_all_nodes_waits_for_a_slow_ssh_login_session_up_to_the_session_timeout(
+def test_query_of_all_nodes_gives_a_slow_ssh_login_extra_time_before_reporting_the_node_as_unknown(
     prepare_query, monkeypatch, session_timeout, answer
 ):
     def answer_late(*_, **__):

@@ -124,7 +124,7 @@ CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----" + CA.split("-----BEGIN CERTIFICAT
         ("", "", "www.example.org", NOW_SECONDS, "no readable PEM certificate"),
     ],
 )
-def test_user_certificate_is_checked_for_name_validity_period_key_and_chain_order(
+def test_supplied_certificate_is_checked_for_host_name_expiry_matching_key_and_chain_order(
     chain: str, key: str, name: str, now: float, message: str | None
 ) -> None:
     problems = "; ".join(find_certificate_problems(chain, key, name, now))

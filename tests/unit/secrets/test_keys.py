@@ -68,7 +68,7 @@ def test_corrupt_or_empty_pem_file_in_secrets_raises_an_error_that_names_the_fil
         build_self_signed_pem()
 
 
-def test_exported_ca_certificate_has_no_private_key_whatever_the_order_in_ca_pem(folder: Path) -> None:
+def test_exported_ca_certificate_omits_the_private_key_even_if_the_key_comes_last_in_ca_pem(folder: Path) -> None:
     build_self_signed_pem()
     key, begin, certificate = (folder / "secrets/ca.pem").read_text().partition("-----BEGIN CERTIFICATE-----")
     (folder / "secrets/ca.pem").write_text(begin + certificate + key)
@@ -77,7 +77,7 @@ def test_exported_ca_certificate_has_no_private_key_whatever_the_order_in_ca_pem
     assert (folder / "secrets/ca.crt").read_text() == begin + certificate
 
 
-def test_site_pem_signed_by_a_foreign_ca_is_not_overwritten(folder: Path) -> None:
+def test_site_certificate_signed_by_another_ca_causes_an_error_and_is_not_overwritten(folder: Path) -> None:
     build_self_signed_pem()
     foreign_pair = certificates.issue_certificate(
         certificates.generate_ca("theirs", datetime.now(UTC)), NAMES, datetime.now(UTC)

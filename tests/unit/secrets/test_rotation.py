@@ -50,7 +50,7 @@ def check_node_certificates(folder: Path) -> list[bool]:
     return [reason == "" for reason in reasons]
 
 
-def test_ca_rotation_trusts_the_new_ca_before_it_signs_and_drops_the_old_ca_last(folder: Path) -> None:
+def test_ca_rotation_first_trusts_the_new_ca_then_reissues_certificates_then_drops_the_old_ca(folder: Path) -> None:
     old_ca = certificates.extract_ca_certificate((folder / "ca.pem").read_text())
     first_stage, second_stage, third_stage = (stage.folder for stage in rotation.prepare_stages("ca", NODES, SETTINGS))
     new_ca = certificates.extract_ca_certificate((first_stage / "ca-next.pem").read_text())
@@ -77,7 +77,7 @@ def test_ca_rotation_trusts_the_new_ca_before_it_signs_and_drops_the_old_ca_last
     assert {path.stat().st_mode & 0o777 for path in first_stage.iterdir()} == {0o600}
 
 
-def test_each_committed_ca_rotation_stage_replaces_the_secrets_and_leaves_no_extra_files(folder: Path) -> None:
+def test_each_finished_ca_rotation_stage_updates_the_secrets_folder_and_leaves_no_extra_files(folder: Path) -> None:
     stages = rotation.prepare_stages("ca", NODES, SETTINGS)
     last = {path.name: path.read_text() for path in stages[-1].folder.iterdir()}
     for stage in stages:
@@ -89,7 +89,7 @@ def test_each_committed_ca_rotation_stage_replaces_the_secrets_and_leaves_no_ext
 
 
 @pytest.mark.parametrize("committed", [1, 2])
-def test_interrupted_ca_rotation_is_resumed(folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int) -> None:
+def test_interrupted_ca_rotation_resumes_with_a_ca_that_the_nodes_already_trust(folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int) -> None:
     stages = rotation.prepare_stages("ca", NODES, SETTINGS)
     for stage in stages[:committed]:
         rotation.move_stage_files(stage.folder, folder)
@@ -129,19 +129,19 @@ def test_database_password_rotation_changes_no_other_secret(folder: Path) -> Non
     assert credentials.get_or_create_secret("drupal_db_password") == (folder / "drupal_db_password").read_text().strip()
 
 
-def test_all_nodes_of_a_run_get_the_same_secret_rotation_stages(folder: Path) -> None:
+def test_new_certificates_for_a_rotation_are_generated_once_per_run_and_not_once_per_node(folder: Path) -> None:
     first = rotation.prepare_stages("certificates", NODES, SETTINGS)
     assert rotation.prepare_stages("certificates", NODES, SETTINGS) is first
     assert folder.exists()
 
 
 @pytest.mark.parametrize("part", [None, "", "all"])
-def test_secret_rotation_requires_a_valid_part_option(part: str | None) -> None:
+def test_secret_rotation_is_refused_unless_told_which_kind_of_secret_to_rotate(part: str | None) -> None:
     with pytest.raises(ValueError, match="certificates, ca, corosync, database"):
         rotation.validate_rotation_part(part)
 
 
-def test_rotation_is_refused_for_a_password_from_the_environment_or_unused_certificates(
+def test_secret_rotation_is_refused_if_the_password_is_an_env_variable_or_no_certificate_is_in_use(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("WEBHA_DRUPAL_DB_PASSWORD", "theirs")
@@ -152,7 +152,7 @@ def test_rotation_is_refused_for_a_password_from_the_environment_or_unused_certi
         rotation.prepare_stages("certificates", NODES, without_tls)
 
 
-def test_nodes_that_trust_a_different_ca_than_the_local_secrets_are_reported(folder: Path) -> None:
+def test_node_that_trusts_a_different_ca_than_the_one_in_the_secrets_folder_is_reported(folder: Path) -> None:
     foreign_cas = certificates.parse_pem_certificates(
         certificates.extract_ca_certificate(certificates.generate_ca("hacloud", datetime.now(UTC)))
     )
@@ -165,5 +165,5 @@ def test_nodes_that_trust_a_different_ca_than_the_local_secrets_are_reported(fol
 
 
 @pytest.mark.parametrize("part", rotation.ROTATABLE_PARTS)
-def test_every_rotatable_secret_is_accepted_as_the_part_option(part):
+def test_option_that_selects_the_secret_to_rotate_accepts_every_rotatable_secret(part):
     assert find_invalid_value_problems({"part": part}) == []

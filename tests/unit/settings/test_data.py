@@ -113,7 +113,7 @@ def test_setting_in_a_common_alternative_format_is_normalized(key, value, normal
     assert getattr(Settings({key: value}), key) == normalized
 
 
-def test_php_settings_are_merged_with_the_defaults_but_backup_keep_replaces_them():
+def test_custom_php_settings_extend_the_defaults_but_custom_backup_retention_replaces_them():
     overrides = {
         "php_settings": {"memory_limit": "1G", "upload_max_filesize": None, "x": True},
         "backup_keep": {"daily": 1},
@@ -229,7 +229,7 @@ def test_setting_at_the_maximum_size_is_accepted():
     )
 
 
-def test_size_limits_do_not_apply_to_drush_commands_or_custom_data():
+def test_size_limit_for_settings_does_not_apply_to_drush_commands_or_custom_inventory_data():
     assert find_invalid_value_problems({"run": "php:eval " + "x" * 5000, "files": ["/srv/a"] * 2000}) == []
 
 
@@ -237,7 +237,7 @@ PROFILE = DEFAULTS["failovers"]["fast"]
 
 
 @given(st.sampled_from(sorted(PROFILE)), ANYTHING)
-def test_every_accepted_failover_profile_gives_a_positive_detection_time(key, value):
+def test_every_valid_custom_failover_profile_gives_a_failure_detection_time_above_zero(key, value):
     table = {"mine": PROFILE | {key: value}}
     if find_invalid_value_problems({"failovers": table}) == []:
         timers = failover.adjust_timers_to_token(failover.resolve_profile("mine", table, {}, {}), 3)
@@ -278,7 +278,7 @@ def test_status_checks_the_cluster_even_if_a_setting_is_invalid():
         prepare("tasks/status.py", php_settings="nonsense")
 
 
-def test_pyinfra_ssh_options_are_accepted_but_misspelled_ssh_keys_are_rejected():
+def test_pyinfras_ssh_settings_are_accepted_but_misspelled_ssh_setting_names_are_rejected():
     assert find_unknown_key_problems(["ssh_port", "ssh_connect_retries", "_sudo"]) == []
     assert find_unknown_key_problems(["ssh_source"]) == ["ssh_source: no such setting, did you mean ssh_sources?"]
     assert find_unknown_key_problems(["ssh_prot"]) == ["ssh_prot: no such setting; docs/data.md names them all"]

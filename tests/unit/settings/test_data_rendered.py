@@ -120,7 +120,7 @@ def has_default_structure(template, text, default_text, variables):
 
 @settings(limited_examples, max_examples=25)  # each example draws all settings
 @given(valid_settings())
-def test_accepted_setting_values_never_change_the_structure_of_a_rendered_file(default_variables, data):
+def test_valid_setting_values_never_change_the_syntax_structure_of_a_generated_config_file(default_variables, data):
     assert find_invalid_value_problems(data) == []
     shared = derive_variables(data)
     for template, defaults in default_variables.items():

@@ -34,7 +34,7 @@ def test_explicit_timer_setting_overrides_the_failover_profile(value):
     assert resolve_profile("slow", SAMPLE_PROFILES, {"token": value, "coefficient": None}, {})["token"] == value
 
 
-def test_timer_set_to_none_keeps_the_failover_profiles_value():
+def test_failover_timer_set_to_none_falls_back_to_the_value_of_the_selected_profile():
     assert resolve_profile("slow", SAMPLE_PROFILES, {"token": None}, {})["token"] == 9
 
 
@@ -46,7 +46,7 @@ def test_custom_options_are_merged_key_by_key_over_the_failover_profile():
     }
 
 
-def test_overriding_a_timer_does_not_modify_the_failover_profile_table():
+def test_overriding_a_failover_timer_leaves_the_profiles_own_definition_unchanged():
     resolve_profile("slow", SAMPLE_PROFILES, {"token": 7}, {"options": {"b": "3"}})
     assert SAMPLE_PROFILES["slow"] == {"token": 9, "coefficient": None, "options": {"a": "1", "b": "2"}}
 
@@ -83,7 +83,7 @@ def test_default_profile_detects_a_dead_node_in_8_seconds_and_the_fast_profile_i
     )
 
 
-def test_default_failover_profile_has_the_timers_of_the_original_how_to():
+def test_default_failover_profile_has_a_3_second_corosync_token_and_a_20_second_vip_monitor():
     assert DATA["failover"] == "document"
     assert tuple(PROFILES) == PROFILE_NAMES
     assert PROFILES["document"]["corosync_token"] == 3000
@@ -114,7 +114,7 @@ def test_isolated_node_releases_the_vip_before_the_others_detect_its_loss(name):
 
 
 @in_each_profile
-def test_readiness_timeout_outlasts_failure_detection_and_the_gluster_ping_timeout(name):
+def test_node_health_check_timeout_is_longer_than_failure_detection_and_the_gluster_ping_timeout(name):
     """After a node is lost, the volume blocks for its ping timeout, and writes block for Galera's timeout."""
     profile = PROFILES[name]
     assert profile["ready_patience"] > get_detection_seconds(name)
@@ -123,7 +123,7 @@ def test_readiness_timeout_outlasts_failure_detection_and_the_gluster_ping_timeo
 
 
 @in_each_profile
-def test_gluster_timeouts_are_shorter_than_the_readiness_timeout(name):
+def test_gluster_network_timeouts_are_shorter_than_the_node_health_check_timeout(name):
     options = PROFILES[name][GLUSTER]
     assert set(options) == {"network.ping-timeout", "client.tcp-user-timeout", "server.tcp-user-timeout"}
     assert all(0 < int(value) < PROFILES[name]["ready_patience"] for value in options.values())
@@ -194,7 +194,7 @@ def test_corosync_token_setting_overrides_the_failover_profile_in_corosync_conf(
 
 
 @in_each_profile
-def test_vip_guard_and_readiness_daemons_get_the_failover_profiles_timeouts(name):
+def test_vip_release_and_health_check_daemons_get_their_timeouts_from_the_failover_profile(name):
     profile = PROFILES[name]
     values = prepare("tasks/vip.py", failover=name).values
     assert len(values) == 3
@@ -212,7 +212,7 @@ def test_tasks_refuse_an_unknown_failover_profile(task):
 
 
 @in_each_profile
-def test_built_in_failover_profiles_need_no_timer_adjustment_for_their_own_corosync_token(name):
+def test_timers_of_built_in_failover_profiles_stay_as_defined_unless_the_corosync_token_is_changed(name):
     assert adjust_timers_to_token(PROFILES[name], 3) == {
         "ready_hang_timeout": PROFILES[name]["ready_patience"],
         **PROFILES[name],
@@ -220,7 +220,7 @@ def test_built_in_failover_profiles_need_no_timer_adjustment_for_their_own_coros
     }
 
 
-def test_vip_guard_and_readiness_timeouts_adapt_to_a_custom_corosync_token():
+def test_vip_release_and_health_check_timeouts_are_adjusted_to_a_custom_corosync_token_timeout():
     short = adjust_timers_to_token(resolve_profile("document", PROFILES, {"corosync_token": 1000}, {}), 3)
     assert short["guard_patience"] == pytest.approx(0.75 * 3.63, abs=0.01)
     assert short["ready_patience"] == 20
@@ -240,7 +240,7 @@ def test_custom_failover_profiles_work_alongside_the_built_in_ones(name, token):
 @pytest.mark.parametrize(
     ("name", "token", "seconds"), [("document", 3000, 20), ("balanced", 2300, 6), ("balanced", 5000, 12.65)]
 )
-def test_readiness_hang_timeout_outlasts_a_pause_that_corosync_tolerates(name, token, seconds):
+def test_timeout_for_a_hanging_health_check_is_longer_than_a_node_pause_that_corosync_allows(name, token, seconds):
     assert adjust_timers_to_token(PROFILES[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
 
 

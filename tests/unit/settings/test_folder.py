@@ -43,7 +43,7 @@ def test_webha_init_writes_a_short_wrapper_for_every_task(project):
 
 
 @pytest.mark.parametrize("file", ["deploy.py", "tasks/galera.py", "tasks/vip.py"])
-def test_project_folder_plans_the_same_operations_and_files_as_the_repository(project, file):
+def test_deploy_from_a_webha_init_folder_plans_the_same_operations_and_files_as_from_a_git_checkout(project, file):
     repository_plan, project_plan = get_cached_plan(file, **PLACEHOLDERS), prepare(file, root=project)
     assert repository_plan.operations
     assert (project_plan.operations, project_plan.hosts) == (repository_plan.operations, repository_plan.hosts)

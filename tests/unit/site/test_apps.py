@@ -30,7 +30,7 @@ from .test_drupal import build_site_state
 
 
 @pytest.mark.parametrize("app", APPS.values(), ids=list(APPS))
-def test_site_fact_detects_the_application_and_installer_lockout_from_the_settings_file(app, tmp_path):
+def test_site_settings_file_reveals_which_application_it_is_for_and_whether_it_is_being_installed(app, tmp_path):
     """The fact's real script runs on rendered settings, both closed for the installation and open."""
     values = {
         "database": "d",
@@ -96,7 +96,7 @@ def test_wordpress_is_installed_from_debians_package_if_no_archive_is_configured
     assert choose_release(replace(RELEASE_SETTINGS, archive=str(path)), 13, None, False, None).package_version is None
 
 
-def test_plain_php_site_without_a_source_starts_with_a_placeholder_release(tmp_path, monkeypatch):
+def test_plain_php_site_without_configured_code_is_deployed_with_placeholder_code(tmp_path, monkeypatch):
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
     release = choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False)
     verify_archive(Path(release.archive), None, PHP)
@@ -139,7 +139,7 @@ def test_deploy_refuses_an_app_setting_that_differs_from_the_installed_applicati
 
 
 @pytest.mark.parametrize("app", ["wordpress", "php"])
-def test_deploy_refuses_manually_unpacked_code_or_replaced_settings_of_a_non_drupal_site(app):
+def test_deploy_refuses_a_wordpress_or_php_site_whose_code_or_settings_were_put_there_by_hand(app):
     (problem,) = find_data_conflicts(
         {"a": build_site_state(tables=0, release=None, settings="absent", made=False)}, "/srv/www", None, app
     )
@@ -157,7 +157,7 @@ def test_deploy_refuses_manually_unpacked_code_or_replaced_settings_of_a_non_dru
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_release_marker_without_an_app_name_is_treated_as_drupal(suite):
+def test_installed_site_is_assumed_to_be_drupal_if_its_version_file_names_no_application(suite):
     output = read_capture(suite, "drupal").replace("app drupal\n", "")
     assert SiteInstallation().process(output.splitlines()).app == "drupal"
     wordpress_output = output.replace('"checksum"', '"app": "wordpress", "checksum"', 1)

@@ -93,7 +93,7 @@ def test_bedrock_update_replaces_the_code_and_keeps_the_env_file_and_uploads(roo
     assert not (root / ".env").exists()
 
 
-def test_bedrock_export_includes_the_owners_env_file_but_not_the_clusters_settings(root, pack, tmp_path):
+def test_bedrock_site_export_includes_its_env_file_but_not_the_generated_wp_config(root, pack, tmp_path):
     first_release.activate_first_release(root, add_release(root, pack(PROJECT, BEDROCK), "first").name)
     (root / BEDROCK.settings).write_text("password")
     exporter._pack_code(root, tmp_path / "code.tar.gz")
@@ -114,7 +114,7 @@ def test_unbuilt_bedrock_checkout_is_refused_with_a_hint_to_run_composer_install
         find_application_root(pack(dict.fromkeys(CHECKOUT, ""), BEDROCK), BEDROCK)
 
 
-def test_bedrock_project_deployed_as_plain_php_is_treated_as_plain_php(root, pack):
+def test_bedrock_project_deployed_as_plain_php_keeps_its_own_wp_config(root, pack):
     release_dir = add_release(root, pack(PROJECT, PHP), "first", PHP)
     assert layout.detect_app(release_dir) is PHP
     assert not (release_dir / "web/wp-config.php").is_symlink()

@@ -54,11 +54,11 @@ def build_site_state(**changes):
         (build_site_state(code="none", release=None, primary=False, tables=None), "unpack"),
     ],
 )
-def test_first_release_is_unpacked_only_onto_a_mounted_volume_without_other_code(state, action):
+def test_initial_site_code_is_unpacked_only_onto_a_mounted_volume_without_other_code(state, action):
     assert decide_unpack(state, "sha256:1").action == action
 
 
-def test_mismatch_of_installed_and_configured_release_is_reported_with_both_checksums():
+def test_installed_site_code_that_differs_from_the_configured_archive_is_reported_with_both_checksums():
     reason = decide_unpack(build_site_state(release="sha256:2"), "sha256:1").reason
     assert "sha256:2" in reason
     assert "sha256:1" in reason
@@ -74,7 +74,7 @@ def test_mismatch_of_installed_and_configured_release_is_reported_with_both_chec
         ("11.4.4", "sha256:1", None, "nothing"),
     ],
 )
-def test_installed_drupal_that_differs_from_drupal_version_is_detected_if_its_version_is_known(
+def test_deploy_notices_that_the_installed_drupal_version_differs_from_the_configured_one(
     installed, checksum, version, action
 ):
     verdict = decide_unpack(build_site_state(version=installed), checksum, version)

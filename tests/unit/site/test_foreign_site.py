@@ -21,7 +21,7 @@ def final_notes(monkeypatch):
 
 @pytest.mark.parametrize("install", [True, False])
 @pytest.mark.parametrize("tables", [0, 70])
-def test_unmanaged_settings_php_is_kept_and_cluster_settings_go_into_a_separate_file(final_notes, install, tables):
+def test_users_own_settings_php_is_kept_and_cluster_settings_go_into_a_separate_file(final_notes, install, tables):
     outcome = install_site(build_site_state(settings="foreign", tables=tables, made=False), ABSENT, install)
     assert len(outcome.commands) == 1, "neither installed nor replaced"
     assert VALUES.path in outcome.text
@@ -34,12 +34,12 @@ def test_unmanaged_settings_php_is_kept_and_cluster_settings_go_into_a_separate_
     ).idle
 
 
-def test_no_include_hint_is_shown_if_settings_php_already_includes_the_cluster_settings(final_notes):
+def test_user_is_not_told_to_include_the_cluster_settings_if_settings_php_already_does(final_notes):
     install_site(build_site_state(settings="foreign", included=True, tables=70))
     assert final_notes == []
 
 
-def test_deploy_refuses_to_change_the_password_of_an_unmanaged_database_account():
+def test_deploy_refuses_to_change_the_password_of_a_database_account_that_it_did_not_create():
     unmanaged = replace(WITH_ACCOUNT, made=False, settings="absent", release=None, password_hash="*00")
     assert "account drupal@localhost has another password" in ensure_database(unmanaged).refused
     unmarked = replace(unmanaged, settings="ours", release="sha256:1")

@@ -37,7 +37,7 @@ def ensure_database(site_state, **kwargs):
     )
 
 
-def test_existing_site_database_and_account_are_left_unchanged():
+def test_deploy_leaves_an_existing_site_database_and_its_account_unchanged():
     assert ensure_database(WITH_ACCOUNT).idle
 
 
@@ -56,7 +56,7 @@ def test_existing_site_database_and_account_are_left_unchanged():
         ({"privileges": False}, "GRANT ALL PRIVILEGES ON `drupal`.* TO 'drupal'@localhost"),
     ],
 )
-def test_database_setup_sends_only_the_missing_statement_and_no_secret_on_the_command_line(changes, statement):
+def test_database_setup_runs_only_the_sql_still_needed_and_keeps_passwords_off_the_command_line(changes, statement):
     outcome = ensure_database(replace(WITH_ACCOUNT, **changes))
     assert outcome.stdin.startswith(statement)
     assert outcome.stdin.count(";") == 1
@@ -82,7 +82,7 @@ def local_release(tmp_path):
     return Release(str(write_release(tmp_path / "drupal.tar.gz")), None)
 
 
-def test_release_is_downloaded_once_and_cached_only_if_its_checksum_matches(local_release, tmp_path, monkeypatch):
+def test_site_archive_is_downloaded_once_and_cached_only_if_its_checksum_matches(local_release, tmp_path, monkeypatch):
     content = Path(local_release.archive).read_bytes()
     fetches = []
 
@@ -162,7 +162,7 @@ def install_site_with_placeholder(site_state, state, file):
     )
 
 
-def test_placeholder_sites_php_is_created_only_if_missing_and_the_settings_are_managed():
+def test_deploy_creates_a_missing_sites_php_only_if_it_also_wrote_the_sites_settings_php():
     file = File("/srv/www/sites/sites.php", "<?php")
     assert [
         file.path in text for text in install_site_with_placeholder(build_site_state(tables=70), ABSENT, file).texts
@@ -174,7 +174,7 @@ def test_placeholder_sites_php_is_created_only_if_missing_and_the_settings_are_m
     )
 
 
-def test_placeholder_settings_file_does_not_replace_a_dangling_symlink(tmp_path):
+def test_creating_an_empty_settings_local_php_does_not_overwrite_a_dangling_symlink(tmp_path):
     file = File(str(tmp_path / "settings.local.php"), "<?php", owner=f"{os.getuid()}:{os.getgid()}")
     [command] = install_site_with_placeholder(build_site_state(tables=70), ABSENT, file).commands
     Path(file.path).symlink_to("/etc/on-another-node.php")
@@ -204,13 +204,13 @@ def test_site_installation_is_refused_if_the_database_code_or_settings_state_is_
     assert install_site(site_state, file).refused
 
 
-def test_installer_refuses_a_site_that_lost_its_database_until_the_operator_confirms():
+def test_site_that_lost_its_database_is_not_reinstalled_until_the_operator_confirms():
     assert "--data confirm=hacloud" in install_site(build_site_state(), IN_PLACE, confirm="hacloud").refused
     assert install_site(build_site_state(), IN_PLACE, install=False, confirm="hacloud").idle
     assert len(install_site(build_site_state(), IN_PLACE).commands) == 3
 
 
-def test_site_installer_drops_nothing_if_the_database_has_unmanaged_tables(tmp_path):
+def test_site_installer_drops_nothing_if_the_database_has_tables_that_it_did_not_create(tmp_path):
     fake_program(
         tmp_path, "mariadb", 'echo "$*" >> "$0.log"; case "$*" in *table_name*) echo 0;; *COUNT*) echo 70;; esac'
     )
@@ -257,7 +257,7 @@ def test_template_cache_directory_is_created_only_if_missing():
         (build_site_state(code="none"), synced(), 1),
     ],
 )
-def test_reset_erases_only_the_parts_of_the_site_that_exist(site_state, member, count):
+def test_reset_erases_the_sites_files_and_its_database_each_only_if_present(site_state, member, count):
     assert len(erase_site(site_state, member).commands) == count
 
 
@@ -268,7 +268,7 @@ def erase_site(site_state, member, *others):
     )
 
 
-def test_reset_erases_the_site_database_if_another_node_confirms_that_it_is_managed():
+def test_reset_with_the_volume_unmounted_drops_the_database_only_if_a_peer_shows_the_deploy_made_it():
     unmounted = build_site_state(
         mounted=False, tables=70, made=False, settings="absent", release=None, password_hash=HASH
     )

@@ -86,13 +86,13 @@ def write_old_file(path, age=86400):
     os.utime(path, (time.time() - age,) * 2)
 
 
-def test_file_copied_into_a_release_is_detected_despite_its_old_mtime(site, release):
+def test_file_copied_by_hand_into_the_deployed_site_code_is_detected_despite_its_old_mtime(site, release):
     assert site() == ()
     write_old_file(release / "patch.php")
     assert [(local_path.kind, local_path.leads) for local_path in site()] == [("code", str(release / "patch.php"))]
 
 
-def test_release_on_a_cloned_disk_is_not_reported_as_modified_until_it_is_edited(site, release):
+def test_site_code_on_a_cloned_disk_is_not_reported_as_modified_until_it_is_edited(site, release):
     write_old_file(site.disk / "1.0-local.json", age=3600)
     time.sleep(0.02)
     write_old_file(release / "index.php")

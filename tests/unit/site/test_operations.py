@@ -32,7 +32,7 @@ def unpack_release(volume, release: RequestedRelease):
     )
 
 
-def test_release_archive_is_uploaded_and_unpacked_only_once(tmp_path: Path):
+def test_site_archive_is_not_uploaded_or_unpacked_again_if_it_is_already_unpacked(tmp_path: Path):
     path = write_release(tmp_path / "drupal-11.2.10.tar.gz")
     release = resolve_release(Release(str(path), None), local=False)
     assert release.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}"
@@ -48,7 +48,7 @@ def test_release_archive_is_uploaded_and_unpacked_only_once(tmp_path: Path):
     assert unpack_release(None, release).refused
 
 
-def test_release_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_path: Path):
+def test_site_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_path: Path):
     path = write_release(tmp_path / "d.tar.gz")
     outcome = unpack_release(FLAT, RequestedRelease(Release(str(path), "sha256:" + "0" * 64), NEW, None))
     assert "has the checksum" in outcome.texts[-1]
@@ -62,7 +62,7 @@ def test_release_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_p
         ("https://d.org/project.tar.gz", "sha256:89abcdef01", "site-89abcdef"),
     ],
 )
-def test_release_name_is_derived_from_the_url_and_checksum_without_a_download(url, checksum, name):
+def test_site_release_is_named_from_its_url_and_checksum_without_downloading_it(url, checksum, name):
     assert resolve_release(Release(url, checksum), local=False).name == name
     assert resolve_release(Release(url, checksum), local=True).name == f"{name}-local"
 
@@ -106,7 +106,7 @@ def run_operation(operation, volumes, *arguments, **kwargs):
     return outcome
 
 
-def test_site_update_runs_on_the_active_node_and_then_all_nodes_switch_release(monkeypatch: pytest.MonkeyPatch):
+def test_site_update_runs_on_the_active_node_and_then_all_nodes_switch_to_the_new_code(monkeypatch: pytest.MonkeyPatch):
     cluster = FakeCluster(monkeypatch, {"running": NEW, "before": OLD, "why": ""})
     (command,) = run_operation(site.activate_release, build_node_states(FLAT), REQUESTED, NAMES, LOCATION)
     assert hasattr(command, "function")
@@ -114,14 +114,16 @@ def test_site_update_runs_on_the_active_node_and_then_all_nodes_switch_release(m
     assert sorted(cluster.requests[1:]) == [(name, {"do": "follow"}) for name in NAMES]
 
 
-def test_rolled_back_site_update_fails_the_run_after_all_nodes_are_synced(monkeypatch: pytest.MonkeyPatch):
+def test_failed_site_update_puts_all_nodes_on_the_old_code_and_then_fails_the_run(monkeypatch: pytest.MonkeyPatch):
     cluster = FakeCluster(monkeypatch, {"running": OLD, "before": NEW, "why": "update 3 failed"})
     _, refusal = run_operation(site.activate_release, build_node_states(FLAT), REQUESTED, NAMES, LOCATION)
     assert f"the site is unchanged and runs the release {OLD}: update 3 failed" in refusal.get_raw_value()
     assert len(cluster.requests) == 1 + len(NAMES)
 
 
-def test_nodes_are_resynced_to_the_active_release_only_if_one_serves_another_release(monkeypatch: pytest.MonkeyPatch):
+def test_nodes_are_told_to_switch_to_the_current_site_release_only_if_one_serves_another(
+    monkeypatch: pytest.MonkeyPatch,
+):
     cluster = FakeCluster(monkeypatch, {})
     run_operation(site.activate_release, build_node_states(ACTIVE, told=OLD), REQUESTED, NAMES, LOCATION)
     assert sorted(cluster.requests) == [(name, {"do": "follow"}) for name in NAMES]
@@ -138,13 +140,13 @@ def test_nodes_are_resynced_to_the_active_release_only_if_one_serves_another_rel
         (replace(ACTIVE, unfinished=True), False, {"do": "return"}),
     ],
 )
-def test_site_rollback_is_sent_to_the_active_node(monkeypatch: pytest.MonkeyPatch, volume, confirmed, expected):
+def test_site_rollback_runs_on_the_active_node(monkeypatch: pytest.MonkeyPatch, volume, confirmed, expected):
     cluster = FakeCluster(monkeypatch, {"running": OLD, "before": NEW, "why": ""})
     run_operation(site.rollback, build_node_states(volume), None, NAMES, LOCATION, confirmed=confirmed)
     assert cluster.requests[0] == ("nodoha", expected)
 
 
-def test_releases_beyond_the_retention_count_are_pruned(monkeypatch: pytest.MonkeyPatch):
+def test_old_site_releases_beyond_the_number_to_keep_are_deleted(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(remote, "get_operation_privileges", dict)
     volume = replace(ACTIVE, placed=(NEW, OLD, "a", "b"))
     peers = dict.fromkeys(NAMES, volume)
@@ -154,7 +156,7 @@ def test_releases_beyond_the_retention_count_are_pruned(monkeypatch: pytest.Monk
     assert execute_operation(site.prune_releases, 2, NAMES, LOCATION, peers=peers | {NAMES[0]: None}).idle
 
 
-def test_pruning_a_local_release_removes_it_on_every_node(monkeypatch: pytest.MonkeyPatch):
+def test_old_site_release_stored_on_local_disks_is_deleted_on_every_node(monkeypatch: pytest.MonkeyPatch):
     cluster = FakeCluster(monkeypatch, {})
     volume = replace(ACTIVE, placed=(NEW, OLD, "a", "b-local"), here=("b-local",))
     commands = run_operation(site.prune_releases, build_node_states(volume), 2, NAMES, LOCATION)
@@ -162,7 +164,9 @@ def test_pruning_a_local_release_removes_it_on_every_node(monkeypatch: pytest.Mo
     assert cluster.requests == [(name, {"do": "remove", "releases": ["b-local"]}) for name in NAMES[1:]]
 
 
-def test_local_release_is_unpacked_on_all_nodes_before_the_site_update_starts(monkeypatch: pytest.MonkeyPatch):
+def test_site_release_for_local_disks_is_unpacked_on_all_nodes_before_the_update_starts(
+    monkeypatch: pytest.MonkeyPatch,
+):
     cluster = FakeCluster(monkeypatch, {"running": f"{NEW}-local", "before": OLD, "why": ""})
     local = RequestedRelease(REQUESTED.release, f"{NEW}-local", None)
     run_operation(site.activate_release, build_node_states(ACTIVE), local, NAMES, LOCATION)
@@ -170,7 +174,9 @@ def test_local_release_is_unpacked_on_all_nodes_before_the_site_update_starts(mo
     assert cluster.requests[3][1]["do"] == "update"
 
 
-def test_first_local_release_is_unpacked_on_all_nodes_before_it_is_activated(monkeypatch: pytest.MonkeyPatch):
+def test_first_site_release_for_local_disks_is_unpacked_on_all_nodes_before_it_goes_live(
+    monkeypatch: pytest.MonkeyPatch,
+):
     cluster = FakeCluster(monkeypatch, {})
     local = RequestedRelease(REQUESTED.release, f"{NEW}-local", None)
     monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
@@ -184,7 +190,7 @@ def test_first_local_release_is_unpacked_on_all_nodes_before_it_is_activated(mon
 
 
 @pytest.mark.parametrize("release", [NEW, f"{NEW}-local"])
-def test_first_release_activated_without_waiting_is_synced_to_all_nodes_in_a_later_step(
+def test_first_site_release_can_go_live_on_one_node_and_the_others_switch_to_it_in_a_later_step(
     monkeypatch: pytest.MonkeyPatch, release
 ):
     cluster = FakeCluster(monkeypatch, {})
@@ -212,7 +218,7 @@ def activate_first_release(state, requested=REQUESTED, **kwargs):
     )
 
 
-def test_deleted_release_marker_file_is_recreated_only_for_a_managed_site(tmp_path: Path):
+def test_deleted_site_version_file_is_recreated_only_if_the_deploy_installed_the_site(tmp_path: Path):
     lost = drupal(release=None, unmarked=True, settings="ours", made=True)
     assert decide_unpack(lost, "sha256:1").action == "mark"
     for state in (replace(lost, made=False), replace(lost, settings="foreign"), replace(lost, unmarked=False)):
@@ -224,7 +230,7 @@ def test_deleted_release_marker_file_is_recreated_only_for_a_managed_site(tmp_pa
     assert '"checksum": "unknown"' in (tmp_path / ".webha-release").read_text()
 
 
-def test_deploy_does_not_switch_to_a_different_release_but_suggests_the_update_task(monkeypatch: pytest.MonkeyPatch):
+def test_deploy_does_not_replace_installed_site_code_but_suggests_the_update_task(monkeypatch: pytest.MonkeyPatch):
     notes: list[str] = []
     monkeypatch.setattr(site, "add_final_note", notes.append)
     assert activate_first_release(drupal(release="sha256:old"), None, named=Release("/srv/new.tar", "sha256:new")).idle
@@ -237,7 +243,7 @@ def test_site_code_that_disappears_during_a_deploy_gives_an_error_that_asks_for_
     assert "run this again" in activate_first_release(drupal(code="none"), None).refused
 
 
-def test_deprecated_drupal_release_operation_still_installs_the_first_release(
+def test_deprecated_drupal_release_operation_still_installs_the_initial_site_code(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ):
     with pytest.warns(DeprecationWarning, match="webha.drupal"):

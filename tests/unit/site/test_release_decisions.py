@@ -36,7 +36,7 @@ def build_node_states(state: ReleaseState, **first):
     ("version", "checksum", "name"),
     [("11.2.10", "sha256:bbbbbbbb12", NEW), (None, "md5:0123456789", "site-01234567")],
 )
-def test_release_name_consists_of_version_checksum_prefix_and_optional_local_suffix(version, checksum, name):
+def test_site_release_is_named_by_version_and_checksum_plus_a_suffix_if_stored_on_local_disks(version, checksum, name):
     assert build_release_name(version, checksum) == name
     assert build_release_name(version, checksum, local=True) == f"{name}-local"
 
@@ -52,7 +52,7 @@ def test_release_name_consists_of_version_checksum_prefix_and_optional_local_suf
         (FLAT, None, "refuse"),
     ],
 )
-def test_first_release_is_unpacked_only_if_the_volume_has_no_complete_or_unmanaged_code(volume, site, action):
+def test_initial_site_code_is_unpacked_only_if_the_volume_has_no_code_or_a_half_unpacked_copy(volume, site, action):
     assert decide_unpack_first_release(volume, site, "another").action == action
 
 
@@ -74,11 +74,13 @@ def test_first_release_is_unpacked_only_if_the_volume_has_no_complete_or_unmanag
         (FLAT, replace(SITE, settings="foreign", included=True), "place"),
     ],
 )
-def test_update_is_unpacked_only_for_a_fully_installed_managed_site(volume: ReleaseState, site: SiteState, action: str):
+def test_site_update_is_unpacked_only_if_the_deploy_has_fully_installed_the_site(
+    volume: ReleaseState, site: SiteState, action: str
+):
     assert decide_unpack_update(volume, site, NEW, "sha256:bbbbbbbb").action == action
 
 
-def test_update_to_the_release_already_installed_directly_in_the_docroot_does_nothing():
+def test_site_update_does_nothing_if_the_same_code_is_already_installed_directly_in_the_docroot():
     assert decide_unpack_update(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
     assert decide_activation(build_node_states(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
 
@@ -106,7 +108,9 @@ def test_update_to_the_release_already_installed_directly_in_the_docroot_does_no
         ),
     ],
 )
-def test_release_activation_updates_resyncs_or_refuses_depending_on_the_nodes_state(volumes, action, message):
+def test_switching_to_a_site_release_is_done_skipped_or_refused_based_on_what_each_node_serves(
+    volumes, action, message
+):
     local = any(state is not None and state.running == ACTIVE_LOCAL.running for state in volumes.values())
     verdict = decide_activation(volumes, SITE, ACTIVE_LOCAL.running if local else NEW, "sha256:bbbbbbbb")
     assert verdict.action == action
@@ -142,7 +146,7 @@ def test_site_rollback_needs_a_previous_release_and_confirmation_to_restore_the_
     ("keep", "before", "pruned"),
     [(2, "d", ("c",)), (1, "d", ("b", "c")), (0, "d", ("a", "b", "c")), (0, None, ("a", "b", "c", "d")), (9, None, ())],
 )
-def test_pruning_keeps_the_newest_releases_and_the_previously_active_one(keep, before, pruned):
+def test_cleanup_of_old_site_releases_keeps_the_newest_ones_and_the_previously_active_one(keep, before, pruned):
     volume = replace(ACTIVE, placed=(NEW, "a", "b", "c", "d"), before=before)
     assert select_releases_to_prune(volume, keep) == pruned
     assert select_releases_to_prune(replace(volume, unfinished=True), keep) == ()
@@ -162,12 +166,12 @@ def test_pruning_keeps_the_newest_releases_and_the_previously_active_one(keep, b
         (build_node_states(FLAT) | {"nodoha2": None}, ["nodoha2: unknown, which release"]),
     ],
 )
-def test_status_reports_a_missing_or_outdated_release_on_a_node_and_an_interrupted_update(volumes, prefixes):
+def test_status_reports_missing_or_outdated_site_code_on_a_node_and_an_interrupted_site_update(volumes, prefixes):
     problems = find_release_problems(volumes)
     assert len(problems) == len(prefixes)
     assert all(problem.startswith(prefix) for problem, prefix in zip(problems, prefixes, strict=True)), problems
 
 
-def test_status_shows_the_name_of_the_active_release():
+def test_status_shows_the_name_of_the_active_site_release():
     assert format_active_releases(build_node_states(ACTIVE).values()) == NEW
     assert format_active_releases([FLAT, None]) == ""

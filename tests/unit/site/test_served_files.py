@@ -37,25 +37,25 @@ def files(tmp_path, monkeypatch):
     return run_probe(SiteFiles(), root="/volume", brick=str(tmp_path / "brick"), folders=folders, seconds=60)
 
 
-def test_htaccess_files_are_listed_under_their_url_paths(files):
+def test_scan_of_the_site_lists_each_htaccess_file_under_the_url_path_of_its_folder(files):
     assert set(files.code) == {".", "wp-content/plugins/a"}
     assert set(files.writable) == {"wp-content/uploads", "wp-content/uploads/for members?", "wp-content/cache/a"}
     assert files.is_complete
 
 
-def test_stray_php_script_user_ini_and_ignored_htaccess_directives_are_reported(files):
+def test_site_scan_warns_about_stray_php_scripts_a_user_ini_file_and_ignored_htaccess_directives(files):
     scripts, user_ini, ignored = describe_code_files(files, WORDPRESS)
     assert "can run adminer.php at the top" in scripts
     assert "ignores .user.ini" in user_ini
     assert "in .htaccess (Options +Indexes, php_value):" in ignored
 
 
-def test_plain_php_site_is_warned_only_about_known_admin_scripts_like_adminer():
+def test_scan_of_a_plain_php_site_warns_about_admin_scripts_like_adminer_but_not_other_php_files():
     (note,) = describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
     assert "can run adminer-5.php at" in note
 
 
-def test_upgrade_warns_about_lost_page_caching_and_folders_that_htaccess_now_blocks(files):
+def test_webha_upgrade_warns_that_page_caching_stops_and_that_htaccess_files_now_block_folders(files):
     caching, closed, restricted = describe_upgrade(Settings(SETTINGS), WebTier("fpm", 5), files)
     assert "set page_cache_public = True" in caching
     assert "applied here: wp-content/uploads/for members? (" in closed
@@ -75,6 +75,6 @@ def test_upgrade_warns_if_not_all_htaccess_files_could_be_read():
     assert "Not all .htaccess files could be read" in note
 
 
-def test_plugins_htaccess_access_rule_that_has_no_effect_is_reported():
+def test_deny_rule_in_a_plugins_htaccess_is_reported_if_apache_ignores_it():
     files = {"wp-content/plugins/a/data": b"RewriteRule . - [F]", "wp-content/plugins/b": b"deny from all"}
     assert describe_open_guards(files, WORDPRESS).endswith('"all" and deploy: wp-content/plugins/a/data')

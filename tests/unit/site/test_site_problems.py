@@ -36,7 +36,7 @@ HEALTHY = build_site_state(tables=70)
         ({"code": "partial"}, "the code on the volume is partial: run tasks/drupal.py"),
     ],
 )
-def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, message):
+def test_each_problem_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, message):
     (problem,) = find_site_problems(replace(HEALTHY, **changes), ROOT)
     assert message in problem
 
@@ -51,7 +51,7 @@ def test_each_fault_in_the_sites_code_settings_or_database_gives_exactly_one_sta
     ],
     ids=["healthy", "unmanaged code", "unmanaged site with writable code", "not mounted (reported under gluster)"],
 )
-def test_no_site_problem_is_reported_for_a_healthy_unmanaged_or_unmounted_site(state):
+def test_no_site_problem_is_reported_if_the_site_is_healthy_installed_by_hand_or_not_mounted(state):
     assert find_site_problems(state, ROOT) == []
 
 
@@ -71,7 +71,7 @@ def probe_settings(root):
     return probe.parse_answers(result.stdout.splitlines())["settings"].lines
 
 
-def test_site_fact_reports_a_missing_release_marker_and_world_writable_code(tmp_path):
+def test_site_check_reports_a_deleted_version_file_and_world_writable_code(tmp_path):
     for folder in ("sites/default", "core"):
         (tmp_path / folder).mkdir(parents=True)
     for name in ("index.php", "sites/default/settings.php", ".webha-release", ".webha-ready.nodoha"):
@@ -89,7 +89,7 @@ def test_site_fact_reports_a_missing_release_marker_and_world_writable_code(tmp_
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="gives a folder away")
-def test_site_fact_reports_code_owned_by_www_data_as_writable(tmp_path):
+def test_site_check_reports_code_owned_by_www_data_as_writable_by_the_web_server(tmp_path):
     (tmp_path / "core").mkdir(mode=0o755)
     shutil.chown(tmp_path / "core", "www-data")
     assert "writable core" in probe_settings(tmp_path)

@@ -42,7 +42,7 @@ def test_table_with_missing_or_changed_rows_on_one_node_is_reported(server, copi
     assert f"the table it's a `ñ has different rows on the nodes ({counts})" in problem
 
 
-def test_nodes_at_different_galera_positions_compare_only_tables_without_recent_writes(server, copies):
+def test_table_comparison_skips_recently_written_tables_if_nodes_are_at_different_galera_positions(server, copies):
     later = replace(read_copies(server, "DO 0"), position="8")
     assert describe_differing_tables({"a": copies, "b": later}, "drupal") == []
     quiet = {name: replace(node, recently_changed=frozenset()) for name, node in {"a": copies, "b": later}.items()}

@@ -36,7 +36,7 @@ def find_table_problems(server):
 
 
 @PRESENT
-def test_galera_table_check_accepts_keyed_tables_views_sequences_and_memory_tables(server):
+def test_tables_with_primary_keys_views_sequences_and_memory_tables_pass_the_galera_suitability_check(server):
     server.run_query(SUITABLE_TABLES)
     assert find_table_problems(server) == ()
 

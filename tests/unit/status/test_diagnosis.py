@@ -66,7 +66,7 @@ def test_status_names_a_powered_off_node_once_with_the_command_to_replace_it():
     assert len(screen) < SCREEN_LINES
 
 
-def test_status_json_lists_a_lost_node_under_every_layer():
+def test_status_json_lists_an_unreachable_node_as_a_problem_of_every_component():
     report = build_report(build_view(C), EXPECTED).to_json()
     assert all(layer["problems"][0].startswith(C) for layer in report["layers"].values())
     assert report["diagnosis"]["absent"] == [C]
@@ -111,7 +111,7 @@ def test_status_reports_an_unfinished_rejoin_of_nodes_after_a_recovery():
 
 
 @pytest.mark.parametrize(("new", "step"), [((C,), "run tasks/nodes.py"), ((B, C), "run tasks/recover.py")])
-def test_status_suggests_adding_one_blank_node_but_recovery_if_two_are_blank(new, step):
+def test_status_suggests_the_add_nodes_task_for_one_reinstalled_node_but_recovery_for_two(new, step):
     nodes = build_view(*new, quorate=len(new) == 1)
     pool = tuple(replace(member, hostnames=(name,)) for member, name in zip(GLUSTER.pool, (B, C), strict=True))
     nodes[A] = replace_fields(nodes[A], gluster=replace(GLUSTER, pool=pool))
@@ -167,7 +167,7 @@ def test_status_shows_a_single_cause_if_no_node_answers():
     ("record", "cause", "task"), [("slow_node", "is so slow", "evict"), ("evicted_node", "is evicted", "back")]
 )
 @pytest.mark.parametrize("has_answered", [True, False])
-def test_status_names_a_slow_or_evicted_node_with_its_command_and_does_not_suggest_replacing_it(
+def test_status_suggests_evicting_a_slow_node_and_readmitting_an_evicted_one_but_never_replacing_it(
     record, cause, task, has_answered
 ):
     nodes = build_healthy_nodes() | ({} if has_answered else {C: None})

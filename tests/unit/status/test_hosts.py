@@ -16,7 +16,7 @@ def test_status_reports_a_second_machine_that_answers_for_a_nodes_ip_address():
     )
 
 
-def test_status_fact_separates_mac_addresses_of_the_virtual_ip_from_those_of_the_next_node():
+def test_status_keeps_arp_replies_for_the_virtual_ip_apart_from_those_for_a_neighbour_nodes_ip():
     output = "02:00:0A:00:00:85\nnext 02:00:0A:00:00:86\nnext 52:54:00:00:00:01"
     status = Status().process(build_status_output(CONVERGED[0], claimants=(output, 0)))
     assert status.vip.claimants == ("02:00:0a:00:00:85",)

@@ -37,7 +37,7 @@ def test_status_finds_no_problems_in_a_healthy_cluster():
     assert find_problems_by_layer(build_healthy_nodes()) == {}
 
 
-def test_status_of_a_healthy_cluster_summarises_each_layer():
+def test_status_of_a_healthy_cluster_gives_a_short_summary_of_each_component():
     states = {name: layer.state for name, layer in build_report(build_healthy_nodes(), EXPECTED).layers.items()}
     assert states.pop("backup").startswith("last point 0a1b2c3d, ")
     assert states == {
@@ -58,7 +58,7 @@ def test_status_shows_backups_as_off_and_healthy_without_a_backup_target():
 
 
 @pytest.mark.parametrize("size", ["2", "3"])
-def test_status_shows_an_unreachable_node_as_unknown_in_every_layer_and_no_other_problem(size):
+def test_status_shows_an_unreachable_node_as_unknown_for_every_component_and_blames_no_other_node(size):
     nodes = build_nodes_with(galera=build_galera_member(cluster_size=size)) | {C: None}
     problems = find_problems_by_layer(nodes)
     assert problems["hosts"].pop() == f"if the machine of {C} is dead, replace it: tasks/replace.py --data node={C}"
@@ -71,7 +71,7 @@ def test_status_treats_a_node_missing_from_the_results_as_unreachable():
     assert build_report(nodes, EXPECTED) == build_report(nodes | {C: None}, EXPECTED)
 
 
-def test_status_shows_every_layer_as_unknown_if_no_node_is_reachable():
+def test_status_shows_every_component_as_unknown_if_no_node_is_reachable():
     problems = find_problems_by_layer(dict.fromkeys(NAMES))
     assert list(problems) == list(LAYERS)
     assert all(lines[:3] == [f"{name}: {NOT_REACHED}" for name in NAMES] for lines in problems.values())
@@ -88,7 +88,7 @@ def test_status_shows_every_layer_as_unknown_if_no_node_is_reachable():
         for name in LAYERS
     ],
 )
-def test_status_shows_no_layer_as_healthy_if_reachable_nodes_return_no_data(layer):
+def test_status_shows_no_component_as_healthy_if_reachable_nodes_return_no_data(layer):
     assert layer in find_problems_by_layer(dict.fromkeys(NAMES, NodeStatus()))
 
 
@@ -113,7 +113,7 @@ def test_status_shows_no_layer_as_healthy_if_reachable_nodes_return_no_data(laye
         ),
     ],
 )
-def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part, layer):
+def test_status_check_without_an_answer_marks_only_the_component_it_checks_as_unknown(part, layer):
     problems = find_problems_by_layer(build_nodes_with(B, **{part: None}))
     assert list(problems) == [layer]
     (line,) = problems[layer]
@@ -128,7 +128,7 @@ def test_status_shows_one_unanswered_check_as_unknown_only_in_its_own_layer(part
         ("heal", "the volume's state is unknown, no node reported in time whether files need healing"),
     ],
 )
-def test_status_needs_only_one_node_to_report_gluster_bricks_and_pending_heals(part, message):
+def test_status_knows_gluster_bricks_and_pending_heals_as_long_as_one_node_reports_them(part, message):
     assert find_problems_by_layer(build_nodes_with(A, B, **{part: None})) == {}
     assert find_problems_by_layer(build_nodes_with(**{part: None})) == {"gluster": [message]}
 

@@ -156,7 +156,7 @@ def test_output_of_a_status_check_is_returned_verbatim(command, expected, tmp_pa
     assert answers == {"it": probe.Answer(expected, 0), "after": probe.Answer("yes", 0)}
 
 
-def test_output_of_nested_status_checks_is_returned_intact(tmp_path):
+def test_status_check_that_runs_several_subcommands_returns_each_ones_output_and_exit_code(tmp_path):
     checks = {"one": 'echo 1; echo; echo "it\'s"', "two words": "exit 7", "none": "true"}
     answers, _ = run_checks({"inner": probe.build_script(checks), "one": "echo outer"}, 5, tmp_path)
     assert probe.parse_answers(answers["inner"].text.splitlines()) == {
@@ -173,7 +173,7 @@ def test_status_command_is_valid_shell_even_with_quotes_and_spaces_in_paths(chan
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
-def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite, monkeypatch):
+def test_status_parses_every_section_of_output_recorded_on_a_real_node(suite, monkeypatch):
     monkeypatch.setattr("time.time", lambda: 0.0)
     status = Status().process(["Welcome to Debian", *build_status_output(suite)])
     assert status == replace_fields(
@@ -202,7 +202,7 @@ def test_status_fact_parses_every_section_of_a_real_nodes_captured_output(suite,
     )
 
 
-def test_captured_node_output_passes_through_the_parallel_status_script_unchanged(tmp_path):
+def test_script_that_runs_status_checks_in_parallel_does_not_alter_their_output(tmp_path):
     files = {name: CAPTURED / CONVERGED[0] / f"{name}.txt" for name in PROBES}
     answers, _ = run_checks({name: f"cat {quote(str(path))}" for name, path in files.items()}, 5, tmp_path)
     for name, path in files.items():

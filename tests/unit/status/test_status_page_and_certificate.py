@@ -39,7 +39,7 @@ OLD = tuple(parse_pem_certificates(issue_certificate(CA, ["www.example.org"], NO
         ("sh: 1: curl: not found", None),
     ],
 )
-def test_status_fact_parses_the_http_code_and_site_name_from_curls_output(output, page):
+def test_status_parses_the_http_code_and_site_name_from_curls_output(output, page):
     assert Status().process(build_status_output(CONVERGED[0], page=(output, 0))).vip.page == page
 
 

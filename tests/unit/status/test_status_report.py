@@ -17,7 +17,7 @@ def build_unhealthy_nodes():
     ) | {C: None}
 
 
-def test_status_json_has_the_expected_keys_and_lists_the_layers_in_order():
+def test_status_json_has_the_expected_keys_and_lists_the_cluster_components_in_order():
     report = build_report(build_unhealthy_nodes(), EXPECTED)
     document = json.loads(json.dumps(report.to_json()))
     assert document == report.to_json()
@@ -33,14 +33,14 @@ def test_status_json_has_the_expected_keys_and_lists_the_layers_in_order():
     assert all(set(layer) == {"healthy", "problems", "notes", "state"} for layer in document["layers"].values())
 
 
-def test_status_json_of_a_healthy_cluster_marks_every_layer_healthy():
+def test_status_json_of_a_healthy_cluster_marks_every_component_healthy():
     document = build_report(build_healthy_nodes(), EXPECTED).to_json()
     assert [document["healthy"], *(layer["healthy"] for layer in document["layers"].values())] == [True] * (
         1 + len(LAYERS)
     )
 
 
-def test_status_text_has_one_line_for_each_healthy_layer():
+def test_status_text_has_one_line_for_each_healthy_cluster_component():
     lines = build_report(build_healthy_nodes(), EXPECTED).format_text(NOW).splitlines()
     assert [line.split()[:2] for line in lines] == [[name, "healthy"] for name in LAYERS] + [["lock", "free"]]
     assert lines[2].endswith("primary component of 3")
@@ -75,7 +75,7 @@ def test_status_shows_an_unreadable_deploy_lock_as_unknown_and_stays_healthy():
     assert report.format_text(NOW).splitlines()[-1] == f"lock     {B}: unknown, no answer"
 
 
-def test_status_shows_the_last_three_runs_from_all_nodes_journals_without_duplicates():
+def test_status_shows_the_last_three_deploy_runs_recorded_on_any_node_without_duplicates():
     entries = [entry(run(number), until=NOW + number, changed={"Galera: packages": (B,)}) for number in range(5)]
     nodes = build_nodes_with(B, C, runs=NodeLockState(None, tuple(entries[2:])))
     report = build_report(nodes | {A: replace_fields(nodes[A], runs=NodeLockState(None, tuple(entries[:3])))}, EXPECTED)

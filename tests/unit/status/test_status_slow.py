@@ -41,7 +41,7 @@ def test_status_retries_only_the_checks_that_timed_out(pace):
     assert retry["seconds"] == FIRST_RETRY_SECONDS
 
 
-def test_status_retries_failed_checks_only_on_a_slow_node():
+def test_status_retries_a_check_that_returned_an_error_only_if_the_node_is_slow():
     assert Status().plan_retry(build_paced_output(2.5, **FAILED), {}) == {
         "only": ("heal",),
         "seconds": FIRST_RETRY_SECONDS,
@@ -61,21 +61,21 @@ def test_status_does_not_retry_a_slow_node_that_answered_every_check():
     assert Status().plan_retry(build_paced_output(2.5), {}) is None
 
 
-def test_status_retries_a_slow_node_with_doubled_timeouts_while_more_checks_succeed():
+def test_status_doubles_the_timeout_for_a_slow_node_as_long_as_each_retry_completes_more_checks():
     first = Status().plan_retry(build_paced_output(2.5, **TIMED_OUT), {})
     second = Status().plan_retry(build_paced_output(2.5, health=("", 28)), first)
     assert second == {"only": ("health",), "seconds": 2 * FIRST_RETRY_SECONDS}
     assert Status().plan_retry(build_paced_output(2.5, health=("", 28)), second) is None
 
 
-def test_status_retries_a_very_slow_node_up_to_the_longest_timeout_even_without_progress():
+def test_status_retries_a_very_slow_node_with_15_30_and_60_second_timeouts_even_if_all_time_out():
     output, tries = build_paced_output(10.8, **TIMED_OUT), [{}]
     while retry := Status().plan_retry(output, tries[-1]):
         tries.append(retry)
     assert [retry["seconds"] for retry in tries[1:]] == [15, 30, 60]
 
 
-def test_status_retries_a_node_of_normal_speed_only_once():
+def test_status_retries_timed_out_checks_only_once_if_the_node_is_not_slow():
     """The database hangs and the virtual IP has moved: the page now answers, but the other checks never will."""
     first = Status().plan_retry(build_paced_output(0.1, **TIMED_OUT), {})
     assert Status().plan_retry(build_paced_output(0.1, health=("", 28)), first) is None

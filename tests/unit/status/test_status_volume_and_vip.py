@@ -58,7 +58,7 @@ def test_status_reports_each_problem_with_a_nodes_gluster_peers_volume_or_mount(
     assert find_problems_by_layer(build_nodes_with(C, gluster=state)) == {"gluster": [f"{C}: {message}"]}
 
 
-def test_status_does_not_call_a_non_gluster_mount_at_the_docroot_unresponsive():
+def test_status_does_not_report_an_ext4_mount_at_the_docroot_as_a_hanging_gluster_mount():
     (line,) = find_problems_by_layer(build_nodes_with(C, gluster=build_gluster_state(mounted="ext4")))["gluster"]
     assert "does not answer" not in line
 
@@ -71,7 +71,7 @@ def test_status_reports_a_down_gluster_brick_once_with_the_command_to_start_it(r
     assert build_report(nodes, EXPECTED).layers["gluster"].state == "2 of 3 bricks serve"
 
 
-def test_status_reports_a_gluster_brick_that_no_node_lists():
+def test_status_reports_an_expected_gluster_brick_that_is_missing_from_every_nodes_brick_list():
     nodes = build_nodes_with(bricks={brick: True for brick in BRICKS if not brick.startswith(f"{C}:")})
     assert "gluster" in find_problems_by_layer(nodes)
 
@@ -135,7 +135,7 @@ def test_virtual_ip_location_is_unknown_if_no_node_answered_the_check():
 
 
 @pytest.mark.parametrize("reporters", [(B,), (B, C)])
-def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_once(reporters):
+def test_status_reports_once_that_a_machine_outside_the_inventory_answers_for_the_virtual_ip(reporters):
     nodes = build_healthy_nodes() | {
         name: replace(build_healthy_nodes()[name], machine=build_machine(name, vip_holder=FOREIGN_MAC))
         for name in reporters
@@ -143,7 +143,7 @@ def test_status_reports_a_foreign_machine_that_answers_for_the_virtual_ip_only_o
     assert find_problems_by_layer(nodes) == {"vip": [f"{FOREIGN_MAC}, not in the inventory, answers for {VIP}"]}
 
 
-def test_status_does_not_report_an_unreachable_nodes_mac_address_as_a_foreign_machine():
+def test_status_does_not_mistake_an_unreachable_node_for_an_outside_machine_using_the_virtual_ip():
     nodes = build_nodes_with(B, held=True, machine=build_machine(B, vip_holder=MAC_ADDRESSES[A])) | {A: None}
     assert find_problems_by_layer(nodes)["vip"] == [f"{A}: {NOT_REACHED}"]
 

@@ -39,12 +39,12 @@ def test_a_node_in_standby_is_not_out_of_service_until_apache_has_stopped():
     assert decisions.decide_leave_service(A, build_peers(A, is_stopping=True)).action == "leave"
 
 
-def test_without_an_answer_from_pacemaker_maintenance_is_refused_but_returning_a_node_is_tried():
+def test_if_pacemaker_does_not_answer_starting_node_maintenance_is_refused_but_ending_it_is_tried():
     assert decisions.decide_leave_service(A, dict.fromkeys(NAMES)).action == "refuse"
     assert decisions.decide_return_to_service(A, dict.fromkeys(NAMES)).action == "back"
 
 
-def test_node_is_returned_to_service_if_it_is_in_standby_or_has_a_maintenance_note():
+def test_ending_maintenance_acts_only_on_a_node_that_is_in_standby_or_marked_as_under_maintenance():
     assert decisions.decide_return_to_service(A, build_peers()).action == "nothing"
     assert decisions.decide_return_to_service(A, build_peers(A)).action == "back"
     assert decisions.decide_return_to_service(A, build_peers(notes={A: SINCE})).action == "back"
@@ -71,7 +71,7 @@ def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
 
 
 @pytest.mark.parametrize("task", ["tasks/maintenance.py", "tasks/back.py"])
-def test_maintenance_and_back_tasks_require_a_node_name_from_the_inventory(task):
+def test_tasks_that_start_and_end_maintenance_require_a_node_name_from_the_inventory(task):
     with pytest.raises(PyinfraError, match=f"say which node: --data node=NAME, one of {', '.join(NAMES)}"):
         prepare(task)
     with pytest.raises(PyinfraError, match="www is not in the inventory"):
@@ -97,7 +97,7 @@ def test_stopped_rolling_update_reports_finished_and_remaining_nodes_and_how_to_
     )
 
 
-def test_node_counts_as_out_of_service_if_it_is_in_standby_or_has_a_maintenance_note():
+def test_node_is_listed_as_out_of_service_if_it_is_in_standby_or_marked_as_under_maintenance():
     assert decisions.find_out_of_service_nodes(build_peers()) == []
     assert decisions.find_out_of_service_nodes(build_peers(B)) == [B]
     assert decisions.find_out_of_service_nodes(build_peers(notes={C: SINCE})) == [C]

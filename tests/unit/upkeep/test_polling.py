@@ -8,7 +8,9 @@ from webha.upkeep import jobs
 
 
 @pytest.mark.parametrize(("poll_seconds", "pause"), [(0.1, 1), (4, 4), (60, jobs.MAX_POLL_PAUSE_SECONDS)])
-def test_pause_between_polls_of_a_node_matches_the_polls_duration_within_limits(monkeypatch, poll_seconds, pause):
+def test_polling_a_node_pauses_as_long_as_the_last_poll_took_between_a_minimum_and_a_maximum(
+    monkeypatch, poll_seconds, pause
+):
     pauses = []
     monkeypatch.setattr(time, "monotonic", lambda: poll_seconds)
     monkeypatch.setattr(jobs.gevent, "sleep", pauses.append)

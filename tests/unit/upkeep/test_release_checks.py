@@ -120,7 +120,7 @@ def test_debian_release_upgrade_checks_nodes_then_writes_php_settings_then_upgra
 
 
 @pytest.mark.parametrize("disks", [[], ["/dev/sdx"]])
-def test_upgrade_readiness_fact_parses_output_of_the_previous_webha_version(disks):
+def test_debian_upgrade_precheck_understands_the_answer_of_a_node_with_the_previous_webha_version(disks):
     answer = {"release": "bookworm", "begun": False, "free": 9000, "boot": 900, "no_disks": disks}
     answer |= {"held": [], "newer": [], "hour": 0, "kept": 1}
     state = ReleaseUpgradeReadiness().process(

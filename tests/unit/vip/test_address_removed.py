@@ -19,12 +19,12 @@ def test_leftover_virtual_ip_is_removed_from_every_interface_that_has_it():
     ]
 
 
-def test_virtual_ip_removal_does_nothing_if_it_is_absent_and_is_refused_if_that_is_unknown():
+def test_removing_the_virtual_ip_is_skipped_if_it_is_absent_and_refused_if_the_ip_query_failed():
     assert remove_vip(()).idle
     assert "cannot tell" in remove_vip(None).refused
 
 
-def test_virtual_ip_fact_parses_the_interface_and_prefix_from_ip_address_output():
+def test_virtual_ip_query_parses_the_interface_and_prefix_from_ip_address_output():
     line = (
         "2: eth0    inet 10.0.0.250/24 brd 10.0.0.255 scope global secondary eth0\\       valid_lft forever "
         "preferred_lft forever"

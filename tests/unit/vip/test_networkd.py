@@ -43,7 +43,7 @@ def test_networkd_drop_in_for_the_virtual_ip_is_installed_if_networkd_manages_th
     assert install_support_files(Link("eth0", NETPLAN_FILE)).text.endswith(f" {DROP_IN} 644 root:root")
 
 
-def test_networkd_drop_in_is_skipped_for_an_unmanaged_link_and_an_unknown_link_is_refused():
+def test_networkd_drop_in_is_skipped_if_networkd_does_not_run_the_link_and_refused_if_that_is_unknown():
     assert install_support_files(Link("eth0")).idle
     assert "cannot tell" in install_support_files(None).refused
 
@@ -102,7 +102,7 @@ def read_link(folder):
     )
 
 
-def test_vip_link_fact_reports_the_networkd_file_and_whether_the_managed_drop_in_exists(node):
+def test_vip_interface_query_reports_the_networkd_file_and_whether_the_deploys_drop_in_exists(node):
     assert read_link(node) == Link("eth0", NETPLAN_FILE, kept=False)
     assert read_link(node).can_drop_address
     (node / "10-netplan-eth0.network.d").mkdir()
@@ -111,14 +111,14 @@ def test_vip_link_fact_reports_the_networkd_file_and_whether_the_managed_drop_in
     assert not read_link(node).can_drop_address
 
 
-def test_vip_link_fact_prefers_the_interface_that_has_the_virtual_ip_to_the_one_that_routes_to_it(node):
+def test_vip_interface_query_prefers_the_interface_that_has_the_address_to_the_one_that_routes_to_it(node):
     fake_program(
         node / "bin", "ip", 'case "$*" in *address*) echo "4: br0    inet 10.0.0.250/32 scope global br0";; esac'
     )
     assert read_link(node).device == "br0"
 
 
-def test_vip_link_fact_reports_no_network_file_if_networkd_does_not_manage_the_link(node):
+def test_vip_interface_query_reports_no_network_file_if_networkd_does_not_manage_the_interface(node):
     fake_program(node / "bin", "networkctl", 'echo \'{"Name":"eth0","AdministrativeState":"unmanaged"}\'')
     assert read_link(node) == Link("eth0")
     fake_program(node / "bin", "systemctl", "exit 3")
@@ -126,7 +126,7 @@ def test_vip_link_fact_reports_no_network_file_if_networkd_does_not_manage_the_l
     assert read_link(node) == Link("eth0")
 
 
-def test_failed_link_query_makes_the_vip_link_unknown_without_failing_the_machine_fact(node):
+def test_networkctl_failure_makes_only_the_vip_interface_unknown_and_other_machine_data_is_kept(node):
     fake_program(node / "bin", "networkctl", "exit 1")
     assert read_link(node) is None
     machine = Machine().process(
@@ -145,7 +145,7 @@ def test_node_whose_networkd_link_lacks_the_virtual_ip_drop_in_is_reported():
     assert problem.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
 
 
-def test_reset_removes_the_managed_networkd_drop_in_and_keeps_a_foreign_one(node):
+def test_reset_removes_the_networkd_drop_in_written_by_the_deploy_and_keeps_the_admins_own(node):
     managed, foreign = node / "10-netplan-eth0.network.d", node / "20-lan.network.d"
     for folder, content in ((managed, "# Written by pyinfra-webha.\n"), (foreign, "# Mine\n")):
         folder.mkdir()

@@ -98,7 +98,7 @@ def node(ca, tmp_path, monkeypatch):
     return node
 
 
-def test_missing_first_acme_certificate_becomes_a_problem_after_an_hour(node):
+def test_missing_first_acme_certificate_is_reported_as_a_problem_only_after_an_hour(node):
     node.without_dns = {MAIN, ALIAS}
     assert node.run().problem == ""
     assert node.run(after=HOUR).problem.startswith(f"no certificate for {MAIN}, {ALIAS}: waiting for DNS")

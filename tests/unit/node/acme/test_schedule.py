@@ -37,12 +37,14 @@ def test_certificate_is_ordered_for_reachable_domains_when_missing_incomplete_or
 
 
 @pytest.mark.parametrize(("usable", "expected"), [(["a", "c"], ["a", "c"]), (["b", "c"], [])], ids=["alias", "main"])
-def test_certificate_for_a_new_domain_waits_for_a_failing_main_domain_but_not_for_a_failing_alias(usable, expected):
+def test_certificate_order_for_a_new_domain_is_postponed_if_the_main_domain_fails_but_not_if_an_alias_does(
+    usable, expected
+):
     assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], usable, CA, DAY) == expected
 
 
 @pytest.mark.parametrize(("now", "force"), [(60, False), (10 * DAY, True)], ids=["new certificate", "forced"])
-def test_adding_a_domain_does_not_drop_a_failing_alias_from_a_fresh_certificate_or_a_forced_renewal(now, force):
+def test_recent_or_force_renewed_certificate_is_not_replaced_by_one_that_adds_a_domain_but_loses_an_alias(now, force):
     assert choose_names(build_bundle("a", "b"), ["a", "b", "c"], ["a", "c"], CA, now, force=force) == []
 
 
@@ -54,7 +56,7 @@ def test_certificate_from_another_ca_is_replaced_immediately():
     assert choose_names(build_bundle("a"), ["a"], ["a"], "https://other.example.org/dir", DAY) == ["a"]
 
 
-def test_failing_certificate_orders_stay_below_five_per_hour():
+def test_failed_certificate_order_is_retried_fewer_than_five_times_per_hour():
     state, attempts = OrderState(), []
     for now in range(DAY, 3 * DAY, 10):
         if state.can_order("request", now):
@@ -71,13 +73,13 @@ def test_overdue_renewal_is_reported_long_before_the_certificate_expires(days, q
     assert "was not renewed: the CA is not reachable" in report.build_report(current, state, alert_day * DAY).problem
 
 
-def test_acme_report_tolerates_waiting_for_dns_at_first_but_flags_repeated_failed_orders():
+def test_acme_status_reports_repeated_failed_orders_as_a_problem_but_not_an_initial_wait_for_dns():
     assert report.build_report(None, OrderState(waiting="waiting for DNS"), DAY).problem == ""
     assert report.build_report(None, OrderState(failures=3, error="refused"), DAY).problem == "3 orders failed: refused"
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", json.dumps({"at": 0, "summary": "", "problem": "", "lifetime": 0})])
-def test_missing_corrupt_or_stale_acme_report_means_the_service_is_not_running(text):
+def test_missing_corrupt_or_stale_acme_status_file_is_reported_as_the_service_not_running(text):
     assert "webha-acme is not running" in report.parse_report(text, DAY).problem
 
 
@@ -95,6 +97,6 @@ def test_acme_failure_summary_prefers_the_error_detail_of_the_ca_to_that_of_the_
         ("The service is down for maintenance. See https://status.example.org", []),
     ],
 )
-def test_domain_counts_as_refused_only_if_the_error_detail_of_the_ca_names_it(detail, refused):
+def test_domain_counts_as_refused_by_the_ca_only_if_the_cas_error_message_names_it(detail, refused):
     output = f'Processing example.org with alternative names: www.example.org\n  "detail": "{detail}",\n'
     assert list_refused_names(output, ["example.org", "www.example.org"]) == refused

@@ -46,7 +46,7 @@ def run_php_request():
         yield
 
 
-def test_backup_gate_lock_files_are_world_readable_even_if_mariadb_created_their_directory():
+def test_lock_files_that_pause_php_for_backups_are_world_readable_even_if_mariadb_made_their_directory():
     gate.GATE_LOCK_FILE.parent.mkdir(mode=0o770)
     gate.close_gate(1).open()
     assert [
@@ -54,7 +54,7 @@ def test_backup_gate_lock_files_are_world_readable_even_if_mariadb_created_their
     ] == [0o755, 0o644, 0o644]
 
 
-def test_closing_the_backup_gate_waits_for_running_php_requests():
+def test_pausing_php_for_a_backup_waits_for_running_requests_to_finish():
     finish, entered = threading.Event(), threading.Event()
 
     def send_request():
@@ -73,7 +73,7 @@ def test_closing_the_backup_gate_waits_for_running_php_requests():
     assert closed_gate.open() >= 0.09
 
 
-def test_closed_backup_gate_blocks_new_php_requests_until_it_opens():
+def test_new_php_requests_wait_until_the_backup_pause_ends():
     closed_gate = gate.close_gate(0.1)
     entered = threading.Event()
 
@@ -89,7 +89,7 @@ def test_closed_backup_gate_blocks_new_php_requests_until_it_opens():
     thread.join()
 
 
-def test_backup_gate_lock_files_are_created_with_mode_644():
+def test_lock_files_that_pause_php_for_backups_are_created_with_mode_644():
     gate.close_gate(0.1).open()
     assert {oct(path.stat().st_mode & 0o777) for path in (gate.GATE_LOCK_FILE, gate.INSIDE_LOCK_FILE)} == {"0o644"}
 
@@ -119,7 +119,7 @@ def active_node(control_dir):
     node.stop()
 
 
-def test_snapshot_is_taken_while_requests_are_paused_on_the_active_node(control_dir, active_node):
+def test_backup_snapshot_is_taken_while_php_requests_are_paused_on_the_active_node(control_dir, active_node):
     gate_states = []
 
     def take_snapshot():
@@ -134,7 +134,7 @@ def test_snapshot_is_taken_while_requests_are_paused_on_the_active_node(control_
 
 
 @pytest.mark.usefixtures("active_node")
-def test_snapshot_that_exceeds_the_pause_limit_is_discarded_and_retried(control_dir):
+def test_backup_snapshot_is_discarded_and_retried_if_it_takes_longer_than_php_may_be_paused(control_dir):
     times, undone = [], []
 
     def take_snapshot():
@@ -152,7 +152,9 @@ def test_snapshot_that_exceeds_the_pause_limit_is_discarded_and_retried(control_
     assert undone == [1]
 
 
-def test_snapshot_is_not_reported_consistent_if_the_paused_node_lost_the_vip(control_dir, active_node, monkeypatch):
+def test_backup_snapshot_is_not_reported_as_consistent_if_the_node_that_paused_php_lost_the_vip(
+    control_dir, active_node, monkeypatch
+):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 1)
     active_node.holds_vip = False
     assert "took longer" in consistency.take_consistent_snapshot(control_dir, lambda: False, lambda: None, undo_nothing)
@@ -180,7 +182,7 @@ def test_hung_volume_does_not_keep_php_requests_paused_for_a_backup(control_dir,
     assert (control_dir / "one.late").exists()
 
 
-def test_snapshot_is_taken_with_a_warning_if_the_active_node_does_not_answer(control_dir, monkeypatch):
+def test_backup_snapshot_is_taken_with_a_warning_if_the_active_node_does_not_answer(control_dir, monkeypatch):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
     monkeypatch.setattr(consistency, "ANSWER_TIMEOUT_SECONDS", 0.1)
     snapshots = []
@@ -192,7 +194,7 @@ def test_snapshot_is_taken_with_a_warning_if_the_active_node_does_not_answer(con
 
 
 @pytest.mark.usefixtures("active_node")
-def test_snapshot_is_taken_with_a_warning_if_a_php_request_never_finishes(control_dir, monkeypatch):
+def test_backup_snapshot_is_taken_with_a_warning_if_a_php_request_never_finishes(control_dir, monkeypatch):
     monkeypatch.setattr(consistency, "MAX_SNAPSHOT_ATTEMPTS", 2)
     snapshots = []
     with run_php_request():
@@ -202,7 +204,7 @@ def test_snapshot_is_taken_with_a_warning_if_a_php_request_never_finishes(contro
     assert snapshots == [1]
 
 
-def test_active_node_takes_a_consistent_snapshot_without_asking_another_node(control_dir):
+def test_backup_on_the_active_node_takes_a_consistent_snapshot_without_contacting_another_node(control_dir):
     snapshots = []
     assert (
         consistency.take_consistent_snapshot(control_dir, lambda: True, lambda: snapshots.append(1), undo_nothing) == ""
@@ -210,7 +212,7 @@ def test_active_node_takes_a_consistent_snapshot_without_asking_another_node(con
     assert snapshots == [1]
 
 
-def test_failed_snapshot_reopens_the_backup_gate_for_php_requests(control_dir):
+def test_paused_php_requests_are_resumed_if_the_backup_snapshot_fails(control_dir):
     with pytest.raises(ZeroDivisionError):
         consistency.take_consistent_snapshot(control_dir, lambda: True, lambda: 1 / 0, undo_nothing)
     gate.close_gate(0.1).open()

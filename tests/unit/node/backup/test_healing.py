@@ -91,7 +91,7 @@ def test_backup_reports_pending_heals_and_split_brain_while_all_bricks_are_conne
     assert bool(expected) == bool(problem)
 
 
-def test_backup_waits_for_heals_and_treats_a_disconnected_local_brick_as_a_node_local_error(monkeypatch):
+def test_backup_fails_if_gluster_heals_do_not_finish_or_the_local_brick_is_disconnected(monkeypatch):
     clock, outputs = iter(range(0, 100_000, 31)), {"heal-count": HEAL_COUNTS, "summary": HEAL_SUMMARY}
     monkeypatch.setattr(healing.time, "monotonic", lambda: next(clock))
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)

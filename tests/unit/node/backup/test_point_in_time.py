@@ -71,7 +71,9 @@ def test_binlog_summary_does_not_count_gtid_text_in_user_data_as_a_transaction()
         ("GRANT ALL ON drupal.* TO x", False),
     ],
 )
-def test_point_in_time_recovery_detects_site_schema_changes_made_from_another_database(statement, is_skipped):
+def test_point_in_time_recovery_detects_skipped_changes_to_site_tables_made_from_another_default_database(
+    statement, is_skipped
+):
     everything, replayed = (
         summarize(build_transaction(5, statement), build_transaction(6, "CREATE TABLE t (a INT)")),
         summarize(build_transaction(5), build_transaction(6, "CREATE TABLE t (a INT)")),
@@ -112,7 +114,7 @@ def write_binlog(path, *, created=b"aaaa", closed=False, extra=b""):
     path.write_bytes(header + b"events" * 50 + extra)
 
 
-def test_binlog_fingerprint_survives_growth_and_closing_but_differs_for_a_recreated_log(tmp_path):
+def test_binlog_is_recognised_as_the_same_file_after_it_grows_or_is_closed_but_not_after_it_is_recreated(tmp_path):
     path = tmp_path / "webha-bin.000001"
     write_binlog(path)
     fingerprint = record.fingerprint_binlog(path, path.stat().st_size)

@@ -107,7 +107,7 @@ def test_backup_reuses_the_checksum_of_a_file_with_unchanged_size_and_mtime(tmp_
     assert record.compute_checksums(tmp_path, {"a": (size, mtime + 1, "known")})["a"] == checksums["a"]
 
 
-def test_backup_state_file_keeps_entries_until_cleared_and_the_request_time_is_read(tmp_path):
+def test_backup_state_entries_persist_until_cleared_and_the_time_of_a_backup_request_is_read_from_its_file(tmp_path):
     assert record.read_backup_state(tmp_path) == {}
     record.update_backup_state(tmp_path, last={"point": "x"}, failed={"why": "y"})
     record.update_backup_state(tmp_path, failed=None)

@@ -118,7 +118,7 @@ def cluster(tmp_path, monkeypatch):
     return PassiveNodeValues("a", "ha", str(root), "10.0.0.250", str(tmp_path / "brick"), "v", "d", "u", 0, 0, {})
 
 
-def test_backup_job_runs_once_and_repeats_only_after_a_new_request(cluster):
+def test_finished_backup_is_not_repeated_until_a_new_one_is_requested(cluster):
     created = []
 
     def create_point():
@@ -142,7 +142,9 @@ def test_backup_job_runs_once_and_repeats_only_after_a_new_request(cluster):
         ({"when": -86400}, True),  # created by a node whose clock was ahead
     ],
 )
-def test_scheduled_backup_is_skipped_only_after_a_recent_regular_restore_point(cluster, monkeypatch, last, is_created):
+def test_scheduled_backup_is_skipped_only_if_an_ordinary_backup_was_made_recently(
+    cluster, monkeypatch, last, is_created
+):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 5 * 86400.0)
     coordinator.prepare_control_dir(cluster)
     record.update_backup_state(cluster.control_dir, last=last | {"when": time.time() - last["when"]})

@@ -61,7 +61,7 @@ def test_pruning_frees_the_space_of_old_binlogs_even_if_no_restore_point_expires
 
 
 @pytest.mark.usefixtures("environment")
-def test_new_restore_point_id_is_looked_up_in_restic_so_that_it_does_not_look_like_a_number(tmp_path, monkeypatch):
+def test_new_backups_short_id_is_extended_from_restics_full_id_if_it_looks_like_a_number(tmp_path, monkeypatch):
     """restic 0.14 prints only eight digits of the ID."""
     programs = tmp_path / "bin"
     programs.mkdir()
@@ -89,7 +89,7 @@ def test_restic_progress_output_is_throttled(tmp_path, monkeypatch):
 
 @NEEDS_RESTIC
 @pytest.mark.usefixtures("initialized_repository")
-def test_the_last_restore_point_before_an_unverified_recovery_outlives_pruning(tmp_path):
+def test_pruning_keeps_the_last_backup_made_before_an_unverified_recovery(tmp_path):
     folder = tmp_path / "point"
     folder.mkdir()
     (folder / "file").touch()

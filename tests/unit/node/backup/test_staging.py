@@ -6,7 +6,9 @@ from webha_node.backup.repository import BackupError
 from webha_node.backup.staging import run_rsync
 
 
-def test_rsync_tolerates_vanished_files_on_the_live_volume_but_not_during_a_restore(tmp_path, monkeypatch):
+def test_rsync_vanished_files_error_is_ignored_when_backing_up_the_live_volume_but_fails_a_restore(
+    tmp_path, monkeypatch
+):
     (tmp_path / "rsync").write_text("#!/bin/sh\necho vanished >&2\nexit 24\n")
     (tmp_path / "rsync").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")

@@ -92,46 +92,46 @@ def run_guard(monkeypatch):
     return run
 
 
-def test_vip_guard_keeps_the_vip_while_corosync_reports_quorum(run_guard):
+def test_node_keeps_the_vip_while_corosync_reports_quorum(run_guard):
     assert run_guard(100, quorate_at=lambda now: now) == []
 
 
-def test_vip_guard_releases_the_vip_when_corosync_is_silent_past_the_timeout(run_guard):
+def test_node_gives_up_the_vip_if_corosync_reports_no_quorum_within_the_timeout(run_guard):
     (released_at, reason), *_ = run_guard(30)
     assert 1.5 < released_at <= 1.7
     assert "no quorum reported by Corosync" in reason
 
 
-def test_vip_guard_on_a_detached_node_tolerates_a_silent_corosync_but_not_a_node_freeze(run_guard):
+def test_node_with_corosync_stopped_for_maintenance_keeps_the_vip_unless_the_node_freezes(run_guard):
     assert run_guard(100, detached=True) == []
     ((released_at, reason),) = run_guard(100, quorate_at=lambda now: now, extra={50: 10.0}, detached=True)
     assert "was frozen" in reason
     assert released_at > 10
 
 
-def test_vip_guard_releases_the_vip_in_maintenance_mode_if_the_node_is_not_safely_detached(run_guard):
+def test_node_without_quorum_gives_up_the_vip_even_in_maintenance_mode_unless_corosync_was_stopped_safely(run_guard):
     (released_at, reason), *_ = run_guard(100, maintenance=True)
     assert "no quorum reported by Corosync" in reason
     assert 1.5 < released_at <= 1.8
 
 
-def test_vip_guard_releases_nothing_on_a_node_without_the_vip(run_guard):
+def test_vip_watchdog_does_nothing_on_a_node_without_the_vip(run_guard):
     assert run_guard(100, holds_vip=False) == []
 
 
-def test_vip_guard_releases_the_vip_after_a_long_node_freeze_even_if_quorum_is_back(run_guard):
+def test_node_gives_up_the_vip_after_a_long_freeze_even_if_quorum_is_back(run_guard):
     ((released_at, reason),) = run_guard(40, quorate_at=lambda now: now, extra={20: 2.5})
     assert released_at == pytest.approx(4.5)
     assert "was frozen for 2.6 s" in reason
 
 
-def test_vip_guard_retries_a_failed_release_with_the_same_reason(run_guard):
+def test_vip_watchdog_retries_a_failed_removal_of_the_vip_and_gives_the_same_reason(run_guard):
     attempts = run_guard(40, quorate_at=lambda now: now, extra={20: 2.5}, tries=3)
     assert len(attempts) == 3
     assert {reason for _, reason in attempts} == {attempts[0][1]}
 
 
-def test_vip_guard_does_not_count_a_short_node_freeze_as_corosync_silence(run_guard):
+def test_short_node_freeze_does_not_count_towards_the_corosync_timeout_for_giving_up_the_vip(run_guard):
     assert run_guard(24, quorate_at=lambda now: now if now < 101 else None, extra={12: 1.8}) == []
 
 
@@ -189,37 +189,37 @@ HEALTHY = (None, None, None, None)
 NO_VOLUME = ("not mounted", None, None, None)
 
 
-def test_readiness_score_is_not_published_until_every_check_has_a_result(run_readiness, capsys):
+def test_node_health_score_is_not_sent_to_pacemaker_until_every_check_has_a_result(run_readiness, capsys):
     assert run_readiness([None, None, HEALTHY]) == [1000]
     assert capsys.readouterr().out == "ready\n"
 
 
-def test_readiness_change_is_published_immediately_and_logged_once(run_readiness, capsys):
+def test_changed_node_health_score_is_sent_to_pacemaker_immediately_and_logged_once(run_readiness, capsys):
     assert run_readiness([HEALTHY, HEALTHY, NO_VOLUME, NO_VOLUME, HEALTHY]) == [1000, 500, 1000]
     assert capsys.readouterr().out.splitlines() == ["ready", "not ready (500): volume: not mounted", "ready"]
 
 
-def test_unchanged_readiness_score_is_republished_periodically(run_readiness):
+def test_unchanged_node_health_score_is_resent_to_pacemaker_periodically(run_readiness):
     assert run_readiness([HEALTHY] * 90) == [1000] * 3
 
 
-def test_readiness_score_that_pacemaker_rejected_is_retried_in_the_next_round(run_readiness):
+def test_node_health_score_that_pacemaker_rejected_is_sent_again_after_the_next_check(run_readiness):
     assert run_readiness([HEALTHY] * 4, accepts=False) == [1000] * 4
 
 
-def test_readiness_does_not_log_a_hung_check_again_as_its_duration_grows(run_readiness, capsys):
+def test_hung_health_check_is_logged_once_and_not_again_as_its_duration_grows(run_readiness, capsys):
     silent = [(None, f"no answer since {seconds} s", None, None) for seconds in (9, 10, 11)]
     run_readiness(silent)
     assert capsys.readouterr().out == "not ready (500): database: no answer since 9 s\n"
 
 
-def test_filling_disk_is_logged_once_and_lowers_the_readiness_score_to_750(run_readiness, capsys):
+def test_nearly_full_disk_is_logged_once_and_lowers_the_node_health_score_from_1000_to_750(run_readiness, capsys):
     filling = [(None, None, None, f"{left} MB free in /var/lib/mysql") for left in (190, 70, 3)]
     assert run_readiness([HEALTHY, *filling]) == [1000, 750]
     assert capsys.readouterr().out.splitlines()[1:] == ["not ready (750): disk: 190 MB free in /var/lib/mysql"]
 
 
-def test_galera_minority_lowers_the_readiness_score_and_is_logged(run_readiness, capsys):
+def test_being_in_a_galera_minority_lowers_the_node_health_score_and_is_logged(run_readiness, capsys):
     problem = "1 of 3 nodes in its component"
     assert run_readiness([HEALTHY] * 4, minority=lambda now: problem if now > 100.2 else None) == [1000, 750]
     assert capsys.readouterr().out.splitlines() == ["ready", f"not ready (750): database: {problem}"]
@@ -227,13 +227,13 @@ def test_galera_minority_lowers_the_readiness_score_and_is_logged(run_readiness,
     assert run_readiness([None, HEALTHY], minority=lambda _now: problem) == [750]
 
 
-def test_readiness_logs_a_second_failing_check_while_the_first_still_fails(run_readiness, capsys):
+def test_second_failing_health_check_is_logged_while_the_first_still_fails(run_readiness, capsys):
     run_readiness([(f"no answer since {9 + i} s", "stopped" if i else None, None, None) for i in range(2)])
     assert capsys.readouterr().out.splitlines()[-1].endswith("database: stopped")
 
 
 @pytest.mark.parametrize(("code", "is_published"), [(0, True), (1, False)])
-def test_readiness_score_is_sent_to_attrd_without_delay_and_the_outcome_is_returned(
+def test_node_health_score_is_sent_with_attrd_updater_without_delay_and_success_or_failure_is_returned(
     tmp_path, monkeypatch, code, is_published
 ):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
@@ -242,6 +242,6 @@ def test_readiness_score_is_sent_to_attrd_without_delay_and_the_outcome_is_retur
     assert (tmp_path / "asked").read_text() == "-n webha-ready -U 600 -d 0\n"
 
 
-def test_publishing_the_readiness_score_fails_if_attrd_updater_is_missing(tmp_path, monkeypatch):
+def test_sending_the_node_health_score_to_pacemaker_fails_if_attrd_updater_is_missing(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     assert ready.publish_score(1000) is False

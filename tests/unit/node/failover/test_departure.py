@@ -36,18 +36,18 @@ def run_departure(tmp_path, monkeypatch, capsys):
     return run
 
 
-def test_database_stop_skips_the_vip_handover_on_a_passive_node(run_departure):
+def test_stopping_mariadb_on_a_node_without_the_vip_does_not_request_a_vip_move(run_departure):
     assert run_departure(0) == ("", "")
 
 
-def test_database_stop_on_the_active_node_sets_the_readiness_score_to_zero_to_move_the_vip(run_departure):
+def test_stopping_mariadb_on_the_active_node_sets_its_health_score_to_zero_to_move_the_vip(run_departure):
     updates, output = run_departure(3)
     assert updates == " ".join(vip.ZERO_SCORE_COMMAND[1:]) + "\n"
     assert output == ""
 
 
 @pytest.mark.parametrize(("checks", "waited"), [(3, 45), (0, 0)], ids=["active", "passive"])
-def test_database_stop_waits_for_the_load_balancer_grace_time_only_on_the_active_node(
+def test_stopping_mariadb_waits_for_the_load_balancer_grace_period_only_on_the_active_node(
     run_departure, monkeypatch, checks, waited
 ):
     clock = SimpleNamespace(now=0.0)
@@ -61,16 +61,16 @@ def test_database_stop_waits_for_the_load_balancer_grace_time_only_on_the_active
     assert clock.now == waited
 
 
-def test_database_stop_continues_with_a_warning_if_no_node_takes_over_the_vip(run_departure):
+def test_stopping_mariadb_continues_with_a_warning_if_no_node_takes_over_the_vip(run_departure):
     assert "no other node took it over" in run_departure(1000)[1]
 
 
 @pytest.mark.parametrize("peer_score", [500, 250, 0, "unknown"])
-def test_database_stop_keeps_the_vip_if_no_other_node_would_have_a_higher_score(run_departure, peer_score):
+def test_stopping_mariadb_does_not_move_the_vip_if_no_other_node_would_be_healthier(run_departure, peer_score):
     assert run_departure(1000, peer_score) == ("", "")
 
 
-def test_database_stop_does_not_move_the_vip_in_maintenance_mode(run_departure, monkeypatch):
+def test_stopping_mariadb_does_not_move_the_vip_in_maintenance_mode(run_departure, monkeypatch):
     monkeypatch.setattr(maintenance, "is_enabled", lambda: True)
     assert run_departure(1000) == ("", "")
 
@@ -81,7 +81,7 @@ def marker(tmp_path, monkeypatch):
     return vip.HANDOVER_MARKER_PATH
 
 
-def test_vip_handover_request_holds_for_a_limited_time_and_then_expires(marker, monkeypatch):
+def test_request_to_move_the_vip_to_another_node_expires_after_a_limited_time(marker, monkeypatch):
     assert not vip.is_handover_requested()
     assert vip.prepare_handover_command() == vip.ZERO_SCORE_COMMAND
     assert vip.is_handover_requested()
@@ -92,7 +92,7 @@ def test_vip_handover_request_holds_for_a_limited_time_and_then_expires(marker, 
 
 
 @pytest.mark.parametrize("text", ["", "soon", "1e999", "-1", "nan"])
-def test_invalid_marker_file_does_not_count_as_a_vip_handover_request(marker, text):
+def test_request_to_move_the_vip_is_ignored_if_its_file_has_an_invalid_timestamp(marker, text):
     marker.parent.mkdir()
     marker.write_text(text)
     assert not vip.is_handover_requested()

@@ -48,7 +48,7 @@ def build_tracker():
 
 
 @pytest.mark.parametrize("state", ["inactive", "deactivating"])
-def test_clean_corosync_stop_in_maintenance_mode_counts_as_a_safe_detach(configure_node, state, capsys):
+def test_node_may_keep_the_vip_after_a_clean_corosync_stop_in_maintenance_mode(configure_node, state, capsys):
     configure_node(corosync=f"ActiveState={state}\nResult=success")
     assert build_tracker().is_safely_detached(PEERS, set())
     assert "detached in maintenance mode" in capsys.readouterr().out
@@ -65,7 +65,7 @@ def test_clean_corosync_stop_in_maintenance_mode_counts_as_a_safe_detach(configu
         "",
     ],
 )
-def test_corosync_crash_is_not_a_safe_detach_even_in_maintenance_mode(configure_node, state):
+def test_node_may_not_keep_the_vip_after_a_corosync_crash_even_in_maintenance_mode(configure_node, state):
     configure_node(corosync=state)
     assert not build_tracker().is_safely_detached(PEERS, set())
 
@@ -82,7 +82,7 @@ def test_corosync_crash_is_not_a_safe_detach_even_in_maintenance_mode(configure_
         "",
     ],
 )
-def test_stopped_corosync_is_not_a_safe_detach_without_maintenance_mode(configure_node, text):
+def test_node_may_not_keep_the_vip_if_corosync_is_stopped_outside_maintenance_mode(configure_node, text):
     configure_node(cib=text)
     assert not build_tracker().is_safely_detached(PEERS, PEERS)
 
@@ -108,14 +108,14 @@ def test_maintenance_mode_is_off_if_the_cib_file_is_missing(configure_node):
         (set(), PEERS, False),  # no node is missing, but Corosync reports no quorum
     ],
 )
-def test_node_with_running_corosync_is_safely_detached_only_if_all_missing_nodes_left_cleanly(
+def test_node_running_corosync_without_quorum_keeps_the_vip_in_maintenance_only_if_the_others_left_cleanly(
     configure_node, missing, departed, is_detached
 ):
     configure_node(corosync=RUNNING)
     assert build_tracker().is_safely_detached(missing, departed) is is_detached
 
 
-def test_corosync_restarted_after_a_clean_stop_stays_safely_detached_until_quorum_returns(configure_node):
+def test_node_may_keep_the_vip_in_maintenance_mode_after_a_clean_corosync_restart_while_awaiting_quorum(configure_node):
     configure_node(corosync=RUNNING)
     assert not build_tracker().is_safely_detached(PEERS, set())
     detach.COROSYNC_RESULT_PATH.write_text("success\n")
@@ -127,14 +127,14 @@ def test_corosync_restarted_after_a_clean_stop_stays_safely_detached_until_quoru
 
 
 @pytest.mark.parametrize("result", ["signal", "core-dump", "timeout", "watchdog", "exit-code", ""])
-def test_corosync_restarted_after_a_crash_is_not_a_safe_detach(configure_node, result):
+def test_node_without_quorum_may_not_keep_the_vip_if_corosync_was_restarted_after_a_crash(configure_node, result):
     configure_node(corosync=RUNNING)
     detach.COROSYNC_RESULT_PATH.write_text(f"{result}\n")
     assert not build_tracker().is_safely_detached(PEERS, set())
 
 
 @pytest.mark.usefixtures("configure_node")
-def test_start_and_end_of_a_maintenance_detach_are_each_logged_once(capsys):
+def test_start_and_end_of_running_without_corosync_in_maintenance_mode_are_each_logged_once(capsys):
     tracker = build_tracker()
     for _ in range(3):
         assert tracker.is_safely_detached(PEERS, set())
@@ -147,20 +147,26 @@ def test_start_and_end_of_a_maintenance_detach_are_each_logged_once(capsys):
 @pytest.mark.parametrize(
     ("unreachable", "is_detached"), [({"10.0.0.134"}, True), ({"10.0.0.134", "10.0.0.135"}, False)]
 )
-def test_node_is_safely_detached_only_while_it_reaches_a_majority_of_nodes(configure_node, unreachable, is_detached):
+def test_node_with_corosync_stopped_for_maintenance_keeps_the_vip_only_while_it_reaches_most_nodes(
+    configure_node, unreachable, is_detached
+):
     configure_node(away=unreachable)
     assert build_tracker().is_safely_detached(PEERS, set()) is is_detached
 
 
 @pytest.mark.parametrize("conflict", [1, 2, 127])
-def test_node_is_not_safely_detached_if_another_host_answers_for_the_vip_or_arping_fails(configure_node, conflict):
+def test_node_with_corosync_stopped_may_not_keep_the_vip_if_another_host_answers_for_it_or_arping_fails(
+    configure_node, conflict
+):
     configure_node(conflict=conflict)
     assert not build_tracker().is_safely_detached(PEERS, set())
     configure_node(conflict=0)
     assert build_tracker().is_safely_detached(PEERS, set())
 
 
-def test_vip_is_kept_for_a_resettable_one_second_grace_period_without_a_safe_detach(configure_node, monkeypatch):
+def test_vip_is_kept_for_a_one_second_grace_period_after_a_corosync_crash_and_the_period_can_be_reset(
+    configure_node, monkeypatch
+):
     clock = [100.0]
     monkeypatch.setattr(detach.time, "monotonic", lambda: clock[0])
     configure_node(corosync=KILLED)

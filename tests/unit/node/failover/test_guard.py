@@ -30,7 +30,7 @@ VALUES = guard.Values("nodoha", NODES, VIP, patience=1.5, detection=2.2, confirm
         (0.1, 1.6, False, "no quorum reported by Corosync for 1.6 s"),
     ],
 )
-def test_vip_guard_gives_node_freeze_lost_majority_or_silent_corosync_as_the_release_reason(
+def test_reason_for_giving_up_the_vip_names_a_node_freeze_a_lost_majority_or_an_unresponsive_corosync(
     gap, silence, lost, expected
 ):
     reason = guard.find_release_reason(gap, silence, lost, VALUES)
@@ -109,7 +109,7 @@ def test_releasing_the_vip_removes_it_from_both_of_two_interfaces(run_release):
     ]
 
 
-def test_releasing_the_vip_sets_the_pacemaker_readiness_score_to_zero(run_release):
+def test_giving_up_the_vip_sets_the_nodes_health_score_in_pacemaker_to_zero(run_release):
     assert run_release(["10.0.0.250/24"])[1] == "-n webha-ready -U 0 -d 0\n"
 
 
@@ -195,14 +195,14 @@ def run_quorum_monitor(monkeypatch, *connections, peers=(), number=1, departed=(
     return quorum, lost_flags
 
 
-def test_quorum_monitor_records_the_time_of_each_quorate_answer(monkeypatch):
+def test_quorum_monitor_records_when_corosync_last_reported_quorum(monkeypatch):
     quorum, lost_flags = run_quorum_monitor(monkeypatch, [1, 1, 1])
     assert lost_flags == [False, False, False]
     assert quorum.last_quorate_at == 3
     assert not quorum.loss_event.is_set()
 
 
-def test_quorum_monitor_deletes_the_record_of_the_last_corosync_exit_once_quorate(monkeypatch, tmp_path):
+def test_saved_corosync_exit_status_is_deleted_once_the_node_has_quorum(monkeypatch, tmp_path):
     monkeypatch.setattr(guard, "COROSYNC_RESULT_PATH", tmp_path / "corosync.ended")
     for answers, exists in (([0, 0], True), ([0, 1], False)):
         guard.COROSYNC_RESULT_PATH.write_text("success")
@@ -270,7 +270,7 @@ def test_tcp_connections_to_a_node_that_left_cleanly_are_kept(monkeypatch):
     assert quorum.get_missing_and_departed_nodes() == ({"nodoha3"}, {"nodoha3"})
 
 
-def test_no_tcp_connection_is_destroyed_if_corosync_node_ids_differ_from_the_configured_ones(monkeypatch):
+def test_connections_to_a_dead_node_are_kept_if_corosync_node_ids_differ_from_the_configured_ones(monkeypatch):
     """Corosync's configuration is older than these values, so ID 3 may be another node."""
     destroyed = []
     monkeypatch.setattr(reaper, "destroy_connections", lambda *args: destroyed.append(args))
@@ -288,7 +288,7 @@ def test_votequorum_info_struct_layout_matches_the_corosync_header():
     assert ctypes.sizeof(votequorum.VotequorumInfo) == 292
 
 
-def test_vip_guard_exits_if_its_quorum_monitor_crashes(monkeypatch):
+def test_service_that_removes_the_vip_on_quorum_loss_exits_if_its_quorum_polling_crashes(monkeypatch):
     exit_codes = []
     quorum = guard.QuorumMonitor.__new__(guard.QuorumMonitor)
     monkeypatch.setattr(guard.os, "_exit", exit_codes.append)
@@ -298,7 +298,7 @@ def test_vip_guard_exits_if_its_quorum_monitor_crashes(monkeypatch):
 
 @pytest.mark.parametrize("body", ["exit 1", "exec sleep 9"], ids=["fails", "hangs"])
 @pytest.mark.parametrize("subcommand", ["show", "del"])
-def test_failed_or_hung_ip_command_during_vip_release_is_logged_and_pacemaker_is_not_updated(
+def test_vip_removal_logs_an_error_and_does_not_update_pacemaker_if_the_ip_command_fails_or_hangs(
     tmp_path, monkeypatch, capfd, body, subcommand
 ):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

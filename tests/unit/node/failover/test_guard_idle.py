@@ -31,7 +31,7 @@ def test_corosync_is_queried_about_other_nodes_only_when_the_vote_total_changes(
     assert queried == [0, 2, 3, 0, 0, 2, 3, 0, 2, 3]
 
 
-def test_quorum_monitor_polls_slowly_only_while_all_nodes_are_members_and_the_log_is_quiet(monkeypatch):
+def test_quorum_is_polled_less_often_only_while_all_nodes_are_up_and_corosync_logs_no_change(monkeypatch):
     both, one_lost = (
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_MEMBER},
         {2: votequorum.NODE_STATE_MEMBER, 3: votequorum.NODE_STATE_DEAD},

@@ -74,7 +74,9 @@ def test_shutdown_in_maintenance_mode_does_not_wait_for_the_vip_to_move(run_hand
 
 
 @pytest.mark.parametrize("system", ["running", "degraded", "starting", "maintenance", ""])
-def test_stopping_the_handover_unit_without_a_shutdown_leaves_the_brick_running(run_handover, system):
+def test_stopping_the_vip_handover_service_leaves_the_gluster_brick_running_unless_the_node_shuts_down(
+    run_handover, system
+):
     commands = run_handover(system, checks=2)
     assert len(filter_commands(commands, "look")) == 3
     assert filter_commands(commands, "pkill", "pgrep") == []

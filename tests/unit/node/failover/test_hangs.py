@@ -14,7 +14,7 @@ VALUES = ready.Values("web1", 3, "/srv/site", 8081, interval=2, patience=20, han
 CHECKS = ("volume", "database", "web server")
 
 
-def test_hang_detection_sees_a_running_process_as_working_and_a_stopped_one_as_not(tmp_path: Path) -> None:
+def test_hang_detection_counts_a_cpu_busy_process_as_working_but_not_after_sigstop(tmp_path: Path) -> None:
     with subprocess.Popen([shutil.copy("/usr/bin/sha256sum", tmp_path / "webha-spinner"), "/dev/zero"]) as process:
         try:
             time.sleep(0.2)
@@ -67,35 +67,35 @@ def find_failure_time(
 
 
 @pytest.mark.parametrize("check", ["database", "web server"])
-def test_unresponsive_service_fails_readiness_quickly_when_idle_and_slowly_when_busy(monkeypatch, check):
+def test_unresponsive_database_or_apache_fails_the_health_check_sooner_when_idle_than_when_busy(monkeypatch, check):
     assert find_failure_time(monkeypatch, (check,)) == 6.5
     assert find_failure_time(monkeypatch, (check,), is_working=True) == 20.5
 
 
-def test_apache_gets_the_long_hang_timeout_while_the_volume_is_stalled(monkeypatch):
+def test_unresponsive_apache_gets_20_seconds_before_it_counts_as_hung_while_gluster_is_stalled(monkeypatch):
     assert find_failure_time(monkeypatch, ("volume", "web server")) == 20.5
 
 
-def test_apache_with_mod_php_gets_the_long_hang_timeout(monkeypatch):
+def test_unresponsive_apache_with_mod_php_gets_20_seconds_before_it_counts_as_hung(monkeypatch):
     assert find_failure_time(monkeypatch, ("web server",), has_fpm=False) == 20.5
 
 
 @pytest.mark.parametrize("stuck", [("volume",), ("volume", "web server")])
-def test_active_node_stays_ready_during_a_volume_stall_that_another_node_shares(monkeypatch, stuck):
+def test_active_node_stays_healthy_if_the_gluster_volume_hangs_on_another_node_too(monkeypatch, stuck):
     assert find_failure_time(monkeypatch, stuck, peer_stall=(6, 99)) is None
 
 
-def test_passive_node_fails_readiness_during_a_volume_stall_that_another_node_shares(monkeypatch):
+def test_passive_node_fails_its_health_check_even_if_the_gluster_volume_hangs_on_another_node_too(monkeypatch):
     assert find_failure_time(monkeypatch, ("volume",), peer_stall=(0, 99), is_active=False) == 20.5
 
 
-def test_stalled_active_node_fails_readiness_soon_after_the_other_nodes_recover(monkeypatch):
+def test_active_node_with_a_hung_gluster_mount_turns_unhealthy_soon_after_the_other_nodes_recover(monkeypatch):
     assert 30 < find_failure_time(monkeypatch, ("volume",), peer_stall=(0, 30)) <= 30 + hangs.SHARED_HOLD_SECONDS
 
 
-def test_long_standing_stall_on_another_node_does_not_delay_failover(monkeypatch):
+def test_old_gluster_hang_on_another_node_does_not_delay_failover_when_the_active_nodes_mount_hangs(monkeypatch):
     assert find_failure_time(monkeypatch, ("volume",), peer_stall=(-600, 99)) == 20.5
 
 
-def test_shared_volume_stall_does_not_delay_detecting_a_hung_database(monkeypatch):
+def test_gluster_hang_on_several_nodes_does_not_delay_detecting_a_hung_database(monkeypatch):
     assert find_failure_time(monkeypatch, ("volume", "database"), peer_stall=(0, 99)) == 6.5

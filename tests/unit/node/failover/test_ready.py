@@ -33,37 +33,37 @@ TWO_PASSES = ((0, 1, None), (2, 3, None))
 PASSED, FAILED = (4, 5, None), (4, 5, PROBLEM)
 
 
-def test_readiness_check_is_undecided_until_two_consecutive_results_agree():
+def test_node_health_is_unknown_until_two_consecutive_check_results_agree():
     assert build_status().is_healthy(0) is None
     assert [build_status((0, 1, problem)).is_healthy(1) for problem in (None, PROBLEM)] == [None, None]
     assert build_status((0, 1, None), (2, 3, PROBLEM), (4, 5, None)).is_healthy(5) is None
 
 
-def test_first_two_matching_results_decide_a_readiness_check():
+def test_new_health_check_becomes_healthy_after_two_passes_and_unhealthy_after_two_failures():
     assert build_status(*TWO_PASSES).is_healthy(3) is True
     status = build_status(FAILED, FAILED)
     assert status.is_healthy(5) is False
     assert status.problem == PROBLEM
 
 
-def test_readiness_check_tolerates_one_failure_but_not_two():
+def test_node_stays_healthy_after_one_failed_check_and_turns_unhealthy_after_two():
     assert (build_status(*TWO_PASSES, FAILED).is_healthy(5), build_status(*TWO_PASSES, FAILED).problem) == (True, None)
     assert build_status(*TWO_PASSES, FAILED, FAILED).is_healthy(5) is False
 
 
-def test_readiness_check_counts_only_consecutive_failures():
+def test_only_consecutive_health_check_failures_make_a_node_unhealthy():
     assert build_status(*TWO_PASSES, FAILED, PASSED, FAILED).is_healthy(5) is True
     assert build_status(*TWO_PASSES, FAILED, PASSED, FAILED, FAILED).is_healthy(5) is False
 
 
-def test_failed_readiness_check_recovers_after_two_consecutive_passes():
+def test_unhealthy_node_becomes_healthy_after_two_consecutive_passed_checks():
     assert build_status(FAILED, FAILED, PASSED).is_healthy(5) is False
     assert build_status(FAILED, FAILED, PASSED, FAILED, PASSED).is_healthy(5) is False
     status = build_status(FAILED, FAILED, PASSED, PASSED)
     assert (status.is_healthy(5), status.problem) == (True, None)
 
 
-def test_slow_but_successful_readiness_check_does_not_change_the_health_state():
+def test_health_check_that_passes_slowly_leaves_the_node_healthy_or_unhealthy_as_before():
     slow = (4, 13, None)
     assert build_status(*TWO_PASSES, slow).is_healthy(14) is True
     assert build_status((0, 1, None), slow).is_healthy(14) is None
@@ -71,7 +71,7 @@ def test_slow_but_successful_readiness_check_does_not_change_the_health_state():
     assert build_status(*TWO_PASSES, slow, slow, slow).is_healthy(14) is True
 
 
-def test_readiness_check_running_past_its_timeout_fails_and_reports_the_duration():
+def test_health_check_that_exceeds_its_timeout_fails_and_reports_how_long_it_has_waited():
     status = build_status(*TWO_PASSES)
     status.record_start(10)
     assert status.is_healthy(18) is True
@@ -79,7 +79,7 @@ def test_readiness_check_running_past_its_timeout_fails_and_reports_the_duration
     assert status.problem == "no answer since 9 s"
 
 
-def test_timed_out_readiness_check_needs_two_passes_to_recover():
+def test_timed_out_health_check_must_pass_twice_before_the_node_is_healthy_again():
     status = build_status(*TWO_PASSES)
     status.record_start(10)
     status.is_healthy(19)
@@ -105,16 +105,18 @@ def test_timed_out_readiness_check_needs_two_passes_to_recover():
         ([True, True, True], None, None),
     ],
 )
-def test_readiness_score_is_full_partial_or_unknown_depending_on_the_checks(serving, has_space, value):
+def test_node_health_score_drops_with_each_failed_check_and_is_unknown_while_results_are_pending(
+    serving, has_space, value
+):
     assert ready.compute_score(serving, has_space) == value
 
 
-def test_low_disk_space_lowers_the_readiness_score_by_more_than_the_vip_stickiness():
+def test_low_disk_space_lowers_a_nodes_health_score_enough_to_move_the_vip():
     assert ready.compute_score([True] * 3, True) - ready.compute_score([True] * 3, False) > 100
 
 
 @pytest.mark.parametrize(("free", "problem"), [(200, None), (199, "199 MB free in /var/lib/mysql, but 200 are needed")])
-def test_readiness_check_fails_below_200_mb_free_in_the_database_directory(monkeypatch, free, problem):
+def test_health_check_fails_below_200_mb_free_in_the_database_directory(monkeypatch, free, problem):
     disk = SimpleNamespace(f_bavail=free * 1_000_000 // 500, f_frsize=500, f_bfree=10**9)
     monkeypatch.setattr(ready.os, "statvfs", {"/var/lib/mysql": disk}.get)
     if problem is None:
@@ -142,7 +144,7 @@ def build_galera_reply(status="Primary", state="Synced", is_ready="ON"):
     return f"printf '{lines}'"
 
 
-def test_database_readiness_check_passes_on_a_synced_member_of_the_primary_component(mariadb):
+def test_database_health_check_passes_on_a_synced_member_of_galeras_primary_component(mariadb):
     mariadb(build_galera_reply())()
     assert "--connect-timeout=" in mariadb.read_arguments()
 
@@ -159,7 +161,7 @@ def test_database_readiness_check_passes_on_a_synced_member_of_the_primary_compo
         ("exit 1", "mariadbd does not answer"),
     ],
 )
-def test_database_readiness_check_fails_with_the_reason_if_galera_is_not_synced_or_down(mariadb, body, message):
+def test_database_health_check_fails_with_the_reason_if_galera_is_not_synced_or_is_down(mariadb, body, message):
     with pytest.raises(ready.CheckFailedError) as failure:
         mariadb(body)()
     assert message in str(failure.value)
@@ -190,7 +192,9 @@ def describe_minority(mariadb, monkeypatch):
     ("size", "nodes", "is_minority"),
     [(1, 3, True), (2, 3, False), (3, 3, False), (2, 4, True), (3, 4, False), (2, 5, True)],
 )
-def test_galera_minority_is_reported_only_after_it_lasts_ten_seconds(describe_minority, size, nodes, is_minority):
+def test_health_check_reports_a_node_in_a_galera_minority_only_after_ten_seconds(
+    describe_minority, size, nodes, is_minority
+):
     assert describe_minority(nodes, (100, build_size_reply(size)), at=110) is None
     expected = f"{size} of {nodes} nodes in its component" if is_minority else None
     assert describe_minority(nodes, (100, build_size_reply(size)), (105, build_size_reply(size)), at=110.1) == expected
@@ -205,12 +209,14 @@ def test_galera_minority_is_reported_only_after_it_lasts_ten_seconds(describe_mi
         'echo "ERROR 2002: no" >&2; exit 1',
     ],
 )
-def test_galera_minority_timer_resets_on_a_majority_or_an_answer_without_a_cluster_size(describe_minority, body):
+def test_time_spent_in_a_galera_minority_is_reset_when_the_cluster_size_is_a_majority_or_unknown(
+    describe_minority, body
+):
     assert describe_minority(3, (100, build_size_reply(1)), (111, body), at=111) is None
     assert describe_minority(3, (100, build_size_reply(1)), (111, body), (112, build_size_reply(1)), at=113) is None
 
 
-def test_galera_minority_node_ranks_below_a_healthy_node_and_above_one_without_a_database():
+def test_node_in_a_galera_minority_ranks_for_the_vip_below_a_healthy_node_and_above_one_without_mariadb():
     minority, without_database = ready.compute_score([True] * 3, False), ready.compute_score([True, False, True], True)
     assert without_database < minority < ready.compute_score([True] * 3, True) - 100
 
@@ -228,7 +234,7 @@ class StopLoopError(BaseException):
         (TimeoutError(), "TimeoutError"),
     ],
 )
-def test_exception_in_a_readiness_check_is_recorded_as_its_problem(monkeypatch, error, problem):
+def test_exception_in_a_health_check_is_recorded_as_the_reason_for_its_failure(monkeypatch, error, problem):
     monkeypatch.setattr(ready.time, "sleep", lambda _: (_ for _ in ()).throw(StopLoopError))
     problems = []
 

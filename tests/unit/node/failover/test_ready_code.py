@@ -26,13 +26,13 @@ def link(tmp_path, monkeypatch):
     return tmp_path / ".webha-current"
 
 
-def test_release_readiness_check_passes_without_a_link_or_with_code_on_the_volume(link):
+def test_site_code_health_check_passes_if_no_site_release_is_active_or_it_is_on_the_gluster_volume(link):
     ready._check_current_release(str(link))
     link.symlink_to(".webha-releases/1-a")
     ready._check_current_release(str(link))
 
 
-def test_release_readiness_check_fails_if_local_code_is_missing_or_unreadable_for_apache(link, tmp_path):
+def test_health_check_fails_if_the_site_code_is_missing_from_the_local_disk_or_unreadable_for_apache(link, tmp_path):
     link.symlink_to(tmp_path / "disk/release")
     with pytest.raises(ready.CheckFailedError, match="is not on this node's disk"):
         ready._check_current_release(str(link))
@@ -44,7 +44,7 @@ def test_release_readiness_check_fails_if_local_code_is_missing_or_unreadable_fo
 
 
 @pytest.mark.parametrize("release", [None, ".webha-releases/1-a", "disk/2-b-local/web"])
-def test_node_is_not_ready_while_apache_still_serves_another_release(link, tmp_path, release):
+def test_health_check_fails_while_apache_serves_a_site_release_other_than_the_current_one(link, tmp_path, release):
     if release:
         link.symlink_to(tmp_path / release if release.startswith("disk") else release)
     (tmp_path / "disk/2-b-local/web").mkdir(parents=True)

@@ -56,7 +56,7 @@ def test_web_server_check_requests_the_php_health_page():
         (b"<html>It works!</html>", "the health page is not from pyinfra-webha"),
     ],
 )
-def test_web_server_check_fails_on_raw_php_source_or_a_foreign_health_page(page, message):
+def test_web_server_check_fails_if_apache_returns_php_source_or_a_page_other_than_the_health_page(page, message):
     with run_fake_apache(200, page) as (checks, _), pytest.raises(ready.CheckFailedError, match=message):
         checks.check_web_server()
 

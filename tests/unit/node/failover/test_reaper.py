@@ -28,14 +28,14 @@ def detect_lost(*observations, quorate=True):
     return [name for states, now in observations for name in tracker.detect_lost_nodes(states, quorate, now)]
 
 
-def test_dead_node_is_declared_lost_once_after_the_confirmation_time():
+def test_dead_node_is_reported_as_lost_only_once_and_only_after_a_confirmation_delay():
     assert detect_lost((ALL_MEMBERS, 0.0), (ONE_LOST, 1.0), (ONE_LOST, 1.0 + CONFIRM_SECONDS / 2)) == []
     assert detect_lost(
         (ALL_MEMBERS, 0.0), (ONE_LOST, 1.0), (ONE_LOST, 1.01 + CONFIRM_SECONDS), (ONE_LOST, 2.0), (ONE_LOST, 9.0)
     ) == ["nodoha3"]
 
 
-def test_no_node_is_declared_lost_without_quorum():
+def test_node_without_quorum_does_not_declare_other_nodes_lost():
     tracker = LostNodeTracker(NODES, CONFIRM_SECONDS)
     tracker.detect_lost_nodes(ALL_MEMBERS, True, 0.0)
     assert tracker.detect_lost_nodes(ONE_LOST, True, 1.0) == []  # the loss is seen before quorum goes
@@ -44,7 +44,7 @@ def test_no_node_is_declared_lost_without_quorum():
 
 
 @pytest.mark.parametrize(("quorate_at", "lost"), [(2.0, ["nodoha3"]), (1.0 + MAX_LOSS_AGE_SECONDS + 1, [])])
-def test_dead_node_is_declared_lost_if_quorum_returns_soon_enough(quorate_at, lost):
+def test_node_that_died_during_a_quorum_loss_is_declared_lost_only_if_quorum_returns_soon(quorate_at, lost):
     """This node is briefly alone, then in a membership of two. The third node is dead throughout."""
     tracker = LostNodeTracker(NODES, CONFIRM_SECONDS)
     tracker.detect_lost_nodes(ALL_MEMBERS, True, 0.0)
@@ -86,7 +86,7 @@ def test_node_that_rejoins_quickly_is_not_declared_lost():
 
 
 @pytest.mark.parametrize("unknown", [{}, {"nodoha3": 0}, {"nodoha3": NODE_STATE_LEAVING}, {"nodoha4": NODE_STATE_DEAD}])
-def test_unknown_or_leaving_node_is_not_declared_lost(unknown):
+def test_node_whose_corosync_state_is_unknown_or_leaving_is_not_declared_lost(unknown):
     states = {"nodoha": NODE_STATE_MEMBER, "nodoha2": NODE_STATE_MEMBER} | unknown
     assert detect_lost((ALL_MEMBERS, 0.0), (states, 1.0), (states, 9.0)) == []
 

@@ -58,7 +58,7 @@ def test_two_consecutive_corosync_memberships_without_a_majority_count_as_flappi
     assert history.is_flapping() is is_flapping
 
 
-def test_flapping_detection_ignores_memberships_logged_before_it_started(isolation):
+def test_corosync_flapping_detection_ignores_log_lines_from_before_its_own_start(isolation):
     log_memberships(1, 1, 1)
     history = isolation.MembershipHistory(VALUES)
     history.update_from_log(1.0)
@@ -92,7 +92,9 @@ def test_loss_of_the_corosync_majority_counts_only_if_the_node_had_it_recently(i
 
 
 @pytest.mark.parametrize("node_name", ["nodoha2", "nodoha3"])
-def test_node_that_was_already_down_is_not_mistaken_for_a_broken_link(isolation, monkeypatch, node_name):
+def test_node_does_not_leave_the_cluster_over_an_unreachable_peer_that_was_already_down(
+    isolation, monkeypatch, node_name
+):
     """One node has been down for days. Another node's Corosync is restarted, and its kernel still answers."""
     clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha1"])
@@ -113,7 +115,7 @@ def test_node_that_was_already_down_is_not_mistaken_for_a_broken_link(isolation,
         ("nodoha2", [], "nothing"),
     ],
 )
-def test_node_that_reaches_only_one_of_two_peers_isolates_itself_for_a_broken_link(
+def test_node_that_reaches_only_one_of_its_two_peers_takes_itself_out_of_the_cluster(
     isolation, monkeypatch, node_name, unreachable, expected
 ):
     clock = Clock(monkeypatch, isolation)
@@ -128,7 +130,9 @@ def test_node_that_reaches_only_one_of_two_peers_isolates_itself_for_a_broken_li
     assert (clock.now > started_at) is (expected == "later")
 
 
-def test_first_node_of_a_broken_link_stays_if_the_other_node_has_left_meanwhile(isolation, monkeypatch):
+def test_earlier_listed_node_of_a_broken_network_link_stays_in_the_cluster_if_the_other_end_has_left(
+    isolation, monkeypatch
+):
     clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
     log_memberships(3)
@@ -139,7 +143,9 @@ def test_first_node_of_a_broken_link_stays_if_the_other_node_has_left_meanwhile(
     assert isolation.needs_isolation_for_broken_link(history) is False
 
 
-def test_first_node_of_a_broken_link_isolates_itself_at_once_when_membership_flaps(isolation, monkeypatch):
+def test_earlier_listed_node_of_a_broken_network_link_leaves_at_once_if_corosync_membership_flaps(
+    isolation, monkeypatch
+):
     clock = Clock(monkeypatch, isolation)
     monkeypatch.setattr(reachability, "is_reachable", lambda address: address != NODES["nodoha2"])
     log_memberships(3)
@@ -151,7 +157,7 @@ def test_first_node_of_a_broken_link_isolates_itself_at_once_when_membership_fla
     assert clock.now == started_at
 
 
-def test_minority_memberships_far_apart_in_time_do_not_count_as_flapping(isolation):
+def test_two_corosync_memberships_without_a_majority_11_seconds_apart_do_not_count_as_flapping(isolation):
     history = isolation.MembershipHistory(VALUES)
     log_memberships(1)
     history.update_from_log(0.0)
@@ -235,7 +241,9 @@ def test_isolated_node_rejoins_after_a_growing_delay_if_nodes_stay_unreachable(
         ("", ["pacemaker.service", "corosync.service"]),  # systemd did not answer: unknown is not stopped
     ],
 )
-def test_self_isolation_kills_pacemaker_and_corosync_if_they_do_not_stop(isolation, monkeypatch, state, killed):
+def test_node_that_isolates_itself_kills_pacemaker_and_corosync_if_they_do_not_stop(
+    isolation, monkeypatch, state, killed
+):
     Clock(monkeypatch, isolation)
     commands_run = record_commands(isolation, monkeypatch, state)
     isolation.stop_cluster_daemons()
@@ -279,14 +287,16 @@ def test_node_without_flapping_membership_does_not_isolate_itself(isolation, mon
     assert run_main_loop(isolation, monkeypatch, *counts) == []
 
 
-def test_self_isolation_starts_cluster_daemons_that_its_previous_process_left_stopped(isolation, monkeypatch):
+def test_restarted_self_isolation_service_starts_corosync_and_pacemaker_if_it_had_left_them_stopped(
+    isolation, monkeypatch
+):
     isolation.ISOLATION_MARKER_PATH.parent.mkdir(parents=True)
     isolation.ISOLATION_MARKER_PATH.touch()
     assert run_main_loop(isolation, monkeypatch, 3) == ["start"]
     assert not isolation.ISOLATION_MARKER_PATH.exists()
 
 
-def test_node_with_a_broken_link_stops_and_restarts_its_cluster_daemons(isolation, monkeypatch):
+def test_node_with_a_broken_network_link_to_a_peer_restarts_corosync_and_pacemaker(isolation, monkeypatch):
     monkeypatch.setattr(isolation, "needs_isolation_for_broken_link", lambda _: True)
     assert run_main_loop(isolation, monkeypatch, 3, 1, None, None, None) == ["--no-block", "start"]
 
@@ -297,7 +307,7 @@ def test_flapping_node_does_not_isolate_itself_in_maintenance_mode(isolation, mo
 
 
 @pytest.mark.parametrize(("members", "is_frozen"), [(3, True), (1, False)])
-def test_self_isolation_with_sbd_freezes_corosync_only_on_a_former_majority_member(
+def test_node_isolating_itself_with_sbd_sends_corosync_sigstop_only_if_it_had_been_in_the_majority(
     isolation, monkeypatch, members, is_frozen
 ):
     commands_run = []

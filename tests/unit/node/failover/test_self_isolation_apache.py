@@ -26,7 +26,9 @@ def processes():
         process.wait()
 
 
-def test_apache_survives_when_self_isolation_kills_a_hung_pacemaker(tmp_path, monkeypatch, processes):
+def test_apache_keeps_running_when_a_node_kills_its_hung_pacemaker_to_leave_the_cluster(
+    tmp_path, monkeypatch, processes
+):
     main, apache = processes
     fake_program(tmp_path, "systemctl", SYSTEMCTL.format(main=main.pid, apache=apache.pid))
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")

@@ -43,7 +43,7 @@ def test_node_is_a_latency_outlier_only_if_it_alone_is_slow(seconds, outlier):
     assert slow_node.find_outlier(dict(zip(("web1", "web2", "web3"), seconds, strict=True))) == outlier
 
 
-def test_node_is_reported_slow_after_sustained_slowness_and_stays_so_through_a_brief_recovery():
+def test_node_is_flagged_as_slow_only_after_sustained_latency_and_stays_flagged_during_a_brief_recovery():
     tracker, named = slow_node.SlowNodeTracker(), []
     for outlier in [*["web2", "web3", None] * 10, *[None] * 15, *["web3"] * 10, *[None] * 11]:
         tracker.record_round(outlier)

@@ -103,19 +103,19 @@ SITUATIONS = {
 
 
 @pytest.mark.parametrize(("states", "expected"), SITUATIONS.values(), ids=SITUATIONS)
-def test_galera_recovery_chooses_the_expected_action_on_each_node(states, expected):
+def test_galera_recovery_decides_from_all_database_states_which_node_waits_stops_starts_or_bootstraps(states, expected):
     assert decide_actions(*states) == expected
 
 
 @pytest.mark.parametrize(("states", "_"), SITUATIONS.values(), ids=SITUATIONS)
 @pytest.mark.parametrize("members", [(A,), (A, B), (B, C), ()])
-def test_galera_recovery_does_nothing_without_a_primary_while_a_node_is_missing(states, _, members):
+def test_galera_recovery_does_nothing_if_there_is_no_primary_component_and_a_node_is_missing(states, _, members):
     if not any(state is not None and state.kind == "primary" for state in states):
         assert set(decide_actions(*states, members=members)) <= {"nothing", None}
 
 
 @pytest.mark.parametrize(("states", "_"), SITUATIONS.values(), ids=SITUATIONS)
-def test_every_galera_recovery_decision_has_a_reason_and_at_most_one_node_claims_the_bootstrap(states, _):
+def test_galera_recovery_gives_a_reason_for_each_decision_and_picks_at_most_one_node_to_bootstrap(states, _):
     decided = [
         decisions.decide_next_action(build_view(*states, name=name))
         for name, state in zip(NAMES, states, strict=True)
@@ -127,23 +127,23 @@ def test_every_galera_recovery_decision_has_a_reason_and_at_most_one_node_claims
 
 
 @pytest.mark.parametrize(("settled", "action"), [(0.0, "nothing"), (29.0, "nothing"), (30.0, "stop")])
-def test_galera_recovery_gives_waiting_databases_30_seconds_before_stopping_them(settled, action):
+def test_galera_recovery_stops_databases_that_have_waited_30_seconds_for_a_primary_component(settled, action):
     assert decide_actions(WAITING, WAITING, WAITING, settled=settled) == [action] * 3
 
 
 @pytest.mark.parametrize(("settled", "action"), [(0.0, "nothing"), (5.0, "nothing"), (6.0, "claim")])
-def test_galera_recovery_claims_the_bootstrap_after_6_seconds_if_all_databases_are_down(settled, action):
+def test_most_advanced_node_announces_a_galera_bootstrap_after_all_databases_are_down_for_6_seconds(settled, action):
     assert decide_actions(down(9), down(8), down(8), settled=settled)[0] == action
 
 
-def test_galera_bootstrap_starts_only_after_the_claim_is_confirmed():
+def test_node_bootstraps_galera_only_after_its_announcement_to_the_other_nodes_is_confirmed():
     states = (claim(9), down(8), down(9))
     assert decisions.decide_next_action(build_view(*states)).action == "claim"
     assert decisions.decide_next_action(build_view(*states, confirmed=True)).action == "bootstrap"
 
 
 @pytest.mark.parametrize("other", [claim(9), down(10), down(None), WAITING, PRIMARY, DatabaseState("unknown"), None])
-def test_galera_bootstrap_claim_is_withdrawn_if_another_nodes_state_changes(other):
+def test_node_cancels_its_announced_galera_bootstrap_if_another_nodes_database_state_changes(other):
     assert decisions.decide_next_action(build_view(claim(9), down(8), other, confirmed=True)).action not in (
         "bootstrap",
         "claim",
@@ -164,7 +164,7 @@ def test_mariadb_outside_a_running_primary_component_is_restarted_after_a_minute
         (WAITING, (PRIMARY, PRIMARY)),
     ],
 )
-def test_mariadb_is_not_restarted_to_rejoin_with_foreign_data_while_on_hold_or_during_a_join(own, others):
+def test_mariadb_is_not_restarted_to_rejoin_if_it_has_other_cluster_data_is_paused_or_a_node_is_joining(own, others):
     assert decisions.decide_next_action(build_view(own, *others, outside=LONG_SECONDS)).action == "nothing"
 
 
@@ -206,13 +206,13 @@ def test_database_state_is_derived_from_the_systemd_unit_galera_status_and_grast
     assert decisions.derive_database_state(observation, "3", position, False) == state
 
 
-def test_galera_position_recovered_before_the_latest_database_stop_is_ignored():
+def test_galera_seqno_recovered_before_mariadb_last_stopped_is_ignored_as_outdated():
     assert decisions.derive_database_state(
         LocalObservation("failed", grastate=CRASHED, stopped_at="8"), "", RecoveredPosition("5", CLUSTER_UUID, 9), False
     ) == down(None)
 
 
-def test_retry_pause_puts_a_failed_database_on_hold():
+def test_failed_mariadb_is_marked_as_on_hold_during_the_pause_between_start_attempts():
     assert decisions.derive_database_state(LocalObservation("failed", grastate=ON_DISK), "", None, True).will == "held"
 
 

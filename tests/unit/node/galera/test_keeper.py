@@ -108,7 +108,7 @@ def test_galera_recovery_kills_a_mariadb_that_does_not_stop_within_a_minute(seed
     assert cluster.primary == list(NAMES)
 
 
-def test_published_database_state_counts_once_it_changes_and_expires_after_15_seconds():
+def test_peers_database_state_is_trusted_only_after_it_is_seen_to_update_and_for_15_seconds():
     cluster = SimulatedCluster(0, {name: Node() for name in NAMES})
     service = cluster.keepers[A]
 
@@ -124,7 +124,7 @@ def test_published_database_state_counts_once_it_changes_and_expires_after_15_se
     assert collect_fresh("4", 23.0) == []
 
 
-def test_published_primary_state_stays_valid_while_its_node_is_a_cluster_member():
+def test_peers_report_of_being_in_galeras_primary_component_stays_valid_while_it_is_a_cluster_member():
     service = SimulatedCluster(0, {name: Node() for name in NAMES}).keepers[A]
     value = {B: f"primary/{CLUSTER_UUID}/?/0/left/1"}
     assert sorted(service._collect_fresh_states({A, B}, value, 0.0)) == [B]

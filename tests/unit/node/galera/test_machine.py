@@ -56,7 +56,7 @@ def wait_for_position(machine):
     raise AssertionError("galera_recovery does not end")
 
 
-def test_failed_mariadb_is_observed_with_its_unit_state_and_grastate(node):
+def test_galera_recovery_reads_the_systemd_state_and_grastate_file_of_a_failed_mariadb(node):
     observation = node.machine.observe_database()
     assert (observation.unit, observation.stopped_at, observation.enabled, observation.queued) == (
         "failed",
@@ -67,7 +67,7 @@ def test_failed_mariadb_is_observed_with_its_unit_state_and_grastate(node):
     assert (observation.grastate, observation.room, observation.job) == ((CLUSTER_UUID, -1, False), True, "")
 
 
-def test_running_mariadb_is_observed_with_its_galera_status_and_cluster_uuid(node):
+def test_galera_recovery_reads_the_cluster_status_and_uuid_of_a_running_mariadb(node):
     set_unit_state(node.programs, "active")
     fake_program(node.programs, "mariadb", PRIMARY)
     observation = node.machine.observe_database()
@@ -83,7 +83,9 @@ def test_running_mariadb_is_observed_with_its_galera_status_and_cluster_uuid(nod
         (PRIMARY.replace(CLUSTER_UUID, "another"), "failed"),
     ],
 )
-def test_galera_recovery_queries_systemd_again_only_when_a_primary_changes_its_answer(node, answer, unit):
+def test_galera_recovery_skips_the_systemd_query_while_mariadb_keeps_reporting_the_same_primary_cluster(
+    node, answer, unit
+):
     set_unit_state(node.programs, "active")
     fake_program(node.programs, "mariadb", PRIMARY)
     node.machine.observe_database()
@@ -104,7 +106,7 @@ def test_database_state_is_unknown_if_systemctl_fails(node, body):
     assert decisions.derive_database_state(node.machine.observe_database(), "", None, False).kind == "unknown"
 
 
-def test_recovered_galera_position_is_returned_once_and_tied_to_the_latest_database_stop(node):
+def test_recovered_galera_seqno_is_returned_only_once_together_with_the_time_mariadb_stopped(node):
     node.machine.observe_database()
     node.machine.start_position_recovery()
     assert wait_for_position(node.machine) == decisions.RecoveredPosition("42", CLUSTER_UUID, 12)
@@ -112,14 +114,14 @@ def test_recovered_galera_position_is_returned_once_and_tied_to_the_latest_datab
 
 
 @pytest.mark.parametrize("body", ["exit 1", "echo", f"echo '--wsrep_start_position={CLUSTER_UUID}:-1'"])
-def test_failed_galera_position_recovery_returns_no_position(node, body):
+def test_failed_wsrep_recover_run_yields_no_galera_seqno(node, body):
     fake_program(node.programs, "runuser", body)
     node.machine.observe_database()
     node.machine.start_position_recovery()
     assert wait_for_position(node.machine) == decisions.RecoveredPosition("42")
 
 
-def test_galera_position_recovery_is_not_started_while_mariadb_runs(node, monkeypatch):
+def test_wsrep_recover_is_not_started_while_mariadb_runs(node, monkeypatch):
     monkeypatch.setattr(machine, "is_mariadb_running", lambda: True)
     node.machine.observe_database()
     node.machine.start_position_recovery()
@@ -145,34 +147,34 @@ def test_galera_bootstrap_is_skipped_if_a_peers_galera_port_may_be_open(node, mo
     assert NAMES[2] in capsys.readouterr().out
 
 
-def test_database_stop_requested_by_galera_recovery_is_remembered_across_its_restart(node):
+def test_galera_recovery_service_remembers_after_its_own_restart_that_it_stopped_mariadb(node):
     node.machine.save_requested_stop("42")
     assert machine.Machine(NAMES[0], ADDRESSES).load_requested_stop() == "42"
     (node.runtime_dir / "galera-keeper.json").write_text("")
     assert node.machine.load_requested_stop() == ""
 
 
-def test_galera_recovery_logs_each_reason_once_and_saves_it_for_the_status_task(node, capsys):
+def test_galera_recovery_logs_a_repeated_status_message_only_once_and_saves_the_latest_to_a_file(node, capsys):
     for reason in ("one", "one", "two", "two"):
         node.machine.log_reason(reason)
     assert capsys.readouterr().out == "one\ntwo\n"
     assert (node.runtime_dir / "galera-keeper.said").read_text() == "two\n"
 
 
-def test_galera_recovery_exchanges_members_and_states_through_pacemaker(node):
+def test_galera_recovery_reads_cluster_members_and_shares_database_states_through_pacemaker(node):
     fake_program(node.programs, "crm_node", "echo 'nodoha nodoha2 '")
     fake_program(node.programs, "attrd_updater", """echo 'name="webha-galera" host="nodoha" value="x/1"'""")
     assert node.machine.read_members_and_states() == ({"nodoha", "nodoha2"}, {"nodoha": "x/1"})
     assert node.machine.publish_state("x")
 
 
-def test_galera_recovery_sees_no_members_and_cannot_publish_without_pacemaker(node):
+def test_galera_recovery_sees_no_nodes_and_cannot_share_its_database_state_while_pacemaker_is_down(node):
     assert node.machine.read_members_and_states() == (set(), {})
     assert not node.machine.publish_state("x")
 
 
 @pytest.mark.parametrize(("method", "keeps_running"), [("bootstrap_cluster", True), ("start_position_recovery", False)])
-def test_overdue_galera_bootstrap_keeps_running_but_overdue_position_recovery_is_killed(node, method, keeps_running):
+def test_timeout_kills_a_wsrep_recover_run_but_never_a_galera_bootstrap(node, method, keeps_running):
     """galera_new_cluster clears its flag when it exits. If it were killed, every later start would bootstrap."""
     for program in ("galera_new_cluster", "runuser"):
         fake_program(node.programs, program, "exec sleep 60")

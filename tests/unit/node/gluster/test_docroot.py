@@ -132,7 +132,7 @@ def test_gluster_repair_mounts_and_starts_nothing_while_glusterd_is_down(node):
     assert node.run_checks(5) == []
 
 
-def test_stopped_brick_is_started_on_the_second_check(node):
+def test_stopped_gluster_brick_is_started_after_two_checks_in_a_row_find_it_down(node):
     node.processes["brick"] = []
     assert node.run_checks() == []
     assert node.run_checks() == ["gluster volume start fs_ha force"]
@@ -177,14 +177,14 @@ def drop_socket(pid, peer):
     return join_sockets(*(line for line in ALL_SOCKETS.splitlines() if line != format_socket(pid, peer)))
 
 
-def test_self_heal_daemon_disconnected_from_a_brick_is_restarted_on_the_third_check(node):
+def test_gluster_self_heal_daemon_is_restarted_after_three_checks_find_it_disconnected_from_a_brick(node):
     node.sockets = drop_socket(SHD, A)
     assert node.run_checks(2) == []
     assert node.run_checks() == [f"kill {SHD}", "gluster volume start fs_ha force"]
     assert node.run_checks()[2:] == []  # the count starts again
 
 
-def test_docroot_mount_disconnected_from_a_brick_is_unmounted_on_the_third_check(node):
+def test_gluster_repair_unmounts_the_docroot_after_three_checks_find_it_disconnected_from_a_brick(node):
     node.sockets = drop_socket(MOUNT, C)
     assert node.run_checks(3)[:1] == [f"umount -l {ROOT}"]
 
@@ -218,12 +218,12 @@ def test_connection_to_glusterd_does_not_count_as_a_connection_to_the_brick(node
     assert node.run_checks(3) == [f"kill {SHD}", "gluster volume start fs_ha force"]
 
 
-def test_gluster_client_is_not_restarted_for_a_brick_that_is_offline(node):
+def test_self_heal_daemon_is_not_restarted_if_the_brick_it_cannot_reach_is_offline(node):
     node.sockets, node.brick_online = drop_socket(SHD, A), False
     assert node.run_checks(20) == []
 
 
-def test_remount_countdown_starts_only_when_the_disconnected_brick_is_back_online(node):
+def test_docroot_disconnected_from_a_brick_is_remounted_only_three_checks_after_the_brick_is_back(node):
     node.sockets, node.brick_online = drop_socket(MOUNT, A), False
     node.run_checks(20)
     node.brick_online = True
@@ -241,7 +241,7 @@ def test_active_node_hands_over_the_vip_before_unmounting_the_docroot(node):
     assert node.run_checks(3)[:2] == ["attrd_updater -n webha-ready -U 0 -d 0", f"umount -l {ROOT}"]
 
 
-def test_docroot_stays_mounted_until_the_vip_has_left_the_node(node, monkeypatch):
+def test_gluster_repair_does_not_unmount_the_docroot_until_the_vip_has_left_the_node(node, monkeypatch):
     monkeypatch.setattr(docroot, "HANDOVER_TIMEOUT_SECONDS", 0.05)
     node.holds_vip, node.releases_vip, node.sockets = True, False, drop_socket(MOUNT, A)
     assert set(node.run_checks(4)) == {"attrd_updater -n webha-ready -U 0 -d 0"}
@@ -253,7 +253,7 @@ def test_gluster_mount_process_is_identified_by_the_docroot_path():
     assert docroot.DocrootKeeper(VALUES).client_patterns["mount"] == "^/usr/sbin/glusterfs .* /var/www/html/drupal$"
 
 
-def test_restart_countdown_resets_when_a_gluster_client_reconnects(node):
+def test_count_of_failed_checks_before_a_self_heal_daemon_restart_resets_when_it_reconnects(node):
     node.sockets = drop_socket(SHD, A)
     node.run_checks(2)
     node.sockets = ALL_SOCKETS
@@ -262,7 +262,7 @@ def test_restart_countdown_resets_when_a_gluster_client_reconnects(node):
     assert node.run_checks(2) == []
 
 
-def test_connection_of_a_process_with_a_similar_pid_is_not_credited_to_the_self_heal_daemon(node):
+def test_disconnected_self_heal_daemon_is_restarted_even_if_a_process_with_a_similar_pid_is_connected(node):
     node.sockets = join_sockets(drop_socket(SHD, A), format_socket(f"{SHD}7", A))
     assert node.run_checks(3) == [f"kill {SHD}", "gluster volume start fs_ha force"]
 
@@ -270,7 +270,9 @@ def test_connection_of_a_process_with_a_similar_pid_is_not_credited_to_the_self_
 @pytest.mark.parametrize(
     ("running", "answers", "follows"), [("11.2.10-b-local", True, True), (None, True, True), ("x", False, False)]
 )
-def test_node_switches_to_the_current_release_only_if_the_volume_responds(node, monkeypatch, running, answers, follows):
+def test_node_switches_apache_to_the_current_site_release_only_if_the_gluster_volume_responds(
+    node, monkeypatch, running, answers, follows
+):
     followed = []
     monkeypatch.setattr(docroot_service.layout, "get_current_release", lambda _: running)
     monkeypatch.setattr(docroot_service.web_server, "follow_current_release", followed.append)
@@ -279,7 +281,7 @@ def test_node_switches_to_the_current_release_only_if_the_volume_responds(node, 
     assert bool(followed) is follows
 
 
-def test_failure_to_switch_to_the_current_release_is_logged(node, monkeypatch, capsys):
+def test_failure_to_switch_apache_to_the_current_site_release_is_logged(node, monkeypatch, capsys):
     def get_current_release(_):
         raise docroot_service.layout.LayoutError("no link of ours")
 

@@ -37,7 +37,7 @@ def test_healthy_gluster_node_is_checked_without_subprocesses_until_something_ch
         assert not node.keeper.is_still_healthy()
 
 
-def test_gluster_client_disconnected_from_a_brick_always_gets_the_full_check(node, monkeypatch):  # noqa: F811 (the fixture)
+def test_gluster_repair_does_not_skip_its_next_check_while_a_client_is_disconnected_from_a_brick(node, monkeypatch):  # noqa: F811 (the fixture)
     monkeypatch.setattr(docroot, "read_socket_inodes", lambda _: frozenset({"socket:[1]"}))
     node.processes["brick"] = [str(os.getpid())]
     node.sockets = ALL_SOCKETS.replace(format_socket(SHD, C), "")

@@ -31,7 +31,7 @@ def test_gluster_repair_is_skipped_in_maintenance_mode(monkeypatch, in_maintenan
     ("event", "expected_checks"),
     [("nothing", docroot.CHECKS_PER_PROCESS), ("timer stopped", 2), ("deploy", 2), ("reset", 2), ("maintenance", 2)],
 )
-def test_gluster_repair_loop_ends_early_on_timer_stop_deploy_reset_or_maintenance(
+def test_gluster_repair_loop_exits_when_its_timer_stops_or_on_a_deploy_a_reset_or_maintenance_mode(
     monkeypatch, tmp_path, event, expected_checks
 ):
     calls, events, file = [], set(), tmp_path / "node.json"

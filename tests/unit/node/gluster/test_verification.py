@@ -45,7 +45,7 @@ def build_heartbeat(node: str, lacking: int, age: float = 0, report_age: float =
         "no heartbeat",
     ],
 )
-def test_brick_counts_as_complete_only_if_the_latest_peer_heartbeats_confirm_it(
+def test_gluster_brick_counts_as_a_complete_copy_only_if_peers_last_reported_no_pending_heals_for_it(
     heartbeats: list[Heartbeat], problem: str
 ) -> None:
     found = describe_copy_problem("web3", heartbeats)
@@ -54,7 +54,9 @@ def test_brick_counts_as_complete_only_if_the_latest_peer_heartbeats_confirm_it(
 
 
 @pytest.mark.parametrize("report", ["", "{", "[]", '{"at": 1}', '{"at": "x", "pending": {}}', '{"pending": 3}'])
-def test_unreadable_heal_report_does_not_confirm_a_brick_as_complete(report: str) -> None:
+def test_gluster_brick_does_not_count_as_a_complete_copy_if_a_peers_pending_heal_report_is_unreadable(
+    report: str,
+) -> None:
     assert UNCONFIRMED in describe_copy_problem("web3", [verification.parse_heartbeat("web1", NOW, report)])
 
 
@@ -89,7 +91,7 @@ def send_heartbeat(brick: Path) -> list[Heartbeat]:
     return verification.read_heartbeats(brick)
 
 
-def test_heartbeat_lists_pending_heals_per_node(brick: Path) -> None:
+def test_heartbeat_file_on_the_gluster_volume_lists_the_number_of_pending_heals_for_each_node(brick: Path) -> None:
     add_pending_heal(brick, "aabb01", web2=0, web3=4)
     add_pending_heal(brick, "aacc02", web3=1)
     (brick / ".glusterfs/indices/xattrop/deleted").touch()
@@ -97,19 +99,19 @@ def test_heartbeat_lists_pending_heals_per_node(brick: Path) -> None:
     assert heartbeat.pending == {"web1": 0, "web2": 0, "web3": 2}
 
 
-def test_node_whose_brick_is_gone_withdraws_its_heal_report(brick: Path) -> None:
+def test_node_stops_reporting_pending_heal_counts_when_its_gluster_brick_is_gone(brick: Path) -> None:
     assert send_heartbeat(brick)[0].pending
     (brick / ".glusterfs").rename(brick / "gone")
     assert send_heartbeat(brick)[0].pending == {}
 
 
-def test_brick_that_is_still_being_filled_publishes_no_heal_counts(brick: Path) -> None:
+def test_node_reports_no_pending_heal_counts_while_its_new_brick_is_still_receiving_the_files(brick: Path) -> None:
     verification.UNFILLED_MARKER_PATH.touch()
     assert send_heartbeat(brick)[0].pending == {}
 
 
 @pytest.mark.parametrize(("age", "lacking", "is_filled"), [(0, 0, True), (0, 1, False), (40, 0, False)])
-def test_new_brick_counts_as_filled_only_after_a_later_report_without_pending_heals(
+def test_new_gluster_brick_counts_as_synced_only_after_a_peer_reports_no_pending_heals_for_it(
     brick: Path, age: int, lacking: int, is_filled: bool
 ) -> None:
     marker, now = verification.UNFILLED_MARKER_PATH, time.time()
@@ -121,7 +123,7 @@ def test_new_brick_counts_as_filled_only_after_a_later_report_without_pending_he
 
 
 @pytest.mark.parametrize(("lacking", "age", "is_marked"), [(0, 5, True), (1, 5, False), (0, 600, False)])
-def test_brick_is_marked_complete_for_apache_only_after_a_recent_peer_confirmation(
+def test_gluster_brick_is_marked_as_a_complete_copy_only_if_a_peer_recently_reported_no_pending_heals(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lacking: int, age: float, is_marked: bool
 ) -> None:
     marker = tmp_path / "complete"

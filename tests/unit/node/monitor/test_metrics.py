@@ -64,7 +64,7 @@ def test_metrics_text_passes_promtool_check() -> None:
     assert (result.returncode, result.stdout + result.stderr) == (0, "")
 
 
-def test_metrics_file_is_written_world_readable_and_only_if_the_exporter_link_exists(
+def test_metrics_file_is_world_readable_and_written_only_if_the_prometheus_exporters_symlink_exists(
     tmp_path: Path, monkeypatch
 ) -> None:
     link, file = tmp_path / "webha.prom", tmp_path / "metrics.prom"

@@ -52,7 +52,7 @@ def test_monitor_finds_no_problem_in_a_healthy_cluster():
     assert find_codes() == []
 
 
-def test_unknown_measurements_are_not_problems_but_a_missing_readiness_report_is():
+def test_monitor_ignores_unknown_measurements_but_reports_missing_health_check_results_as_a_problem():
     assert list(find_problems(MonitorSnapshot(Measurements(), findings=READY_REPORT), NOW)) == []
     assert [problem.code for problem in find_problems(MonitorSnapshot(Measurements()), NOW)] == ["readiness"]
 
@@ -83,7 +83,7 @@ def test_unknown_measurements_are_not_problems_but_a_missing_readiness_report_is
         ({}, {"maintenance": True}, "maintenance"),
     ],
 )
-def test_monitor_reports_each_fault_with_its_own_problem_code(measurements, fields, code):
+def test_monitor_reports_each_kind_of_failure_with_its_own_problem_code(measurements, fields, code):
     assert find_codes(measurements, **fields) == [code]
 
 

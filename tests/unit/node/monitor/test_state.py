@@ -12,7 +12,7 @@ from webha_node.monitor.state import Measurements, Problem
 PROBLEM = Problem("gluster-heal", "gluster", "3 files", "gluster volume heal fs_ha info", since=1000.0)
 
 
-def test_monitor_state_file_has_the_schema_that_readers_rely_on():
+def test_monitor_state_file_has_the_expected_json_keys_and_format_version():
     document = json.loads(
         state.serialize_state("nodoha", 1234.56, [PROBLEM], Measurements(ready=True, disk_free={"/": 0.63}))
     )

@@ -35,7 +35,7 @@ def install_first_release(root, release, names, extra_names=()):
 
 
 @pytest.mark.parametrize("local", ["", layout.LOCAL_SUFFIX])
-def test_wordpress_settings_and_uploads_are_shared_by_all_releases(root, local):
+def test_wordpress_settings_and_uploads_are_shared_by_all_site_releases(root, local):
     install_first_release(root, OLD + local, CODE, ("wp-config.php", "wp-content/uploads/2026/a.png"))
     shared = root / ".webha-site"
     assert sorted(path.name for path in shared.iterdir()) == ["uploads"]
@@ -64,7 +64,7 @@ OWNER_FILES = (
 )
 
 
-def test_wordpress_core_update_carries_over_the_owners_plugins_and_languages(root):
+def test_wordpress_core_update_keeps_user_installed_plugins_and_languages(root):
     install_first_release(root, OLD, CODE, (*OWNER_FILES, "wp-content/plugins/akismet/old.php"))
     metadata = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
     release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
@@ -74,21 +74,21 @@ def test_wordpress_core_update_carries_over_the_owners_plugins_and_languages(roo
     assert not (release_dir / "wp-content/plugins/akismet").exists()
 
 
-def test_plugins_removed_from_the_owners_wordpress_project_are_not_carried_over(root):
+def test_deploying_a_custom_wordpress_archive_drops_plugins_that_it_no_longer_contains(root):
     install_first_release(root, OLD, CODE, OWNER_FILES)
     metadata = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
     release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
     assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in OWNER_FILES)
 
 
-def test_first_release_installs_wp_config_local_php_but_not_the_archives_wp_config_php(root):
+def test_first_wordpress_deploy_takes_wp_config_local_php_from_the_archive_but_not_wp_config_php(root):
     install_first_release(root, OLD, CODE, ("wp-config.php", "wp-config.local.php"))
     assert (root / ".webha-site/wp-config.local.php").read_text().startswith(OLD)
     assert not (root / ".webha-site/wp-config.php").exists()
     assert (root / ".webha-site/wp-config.local.php").stat().st_mode & 0o777 == 0o640
 
 
-def test_php_sites_own_webha_php_is_not_taken_for_managed_settings_and_is_exported(root):
+def test_php_sites_own_file_named_webha_php_is_exported_and_not_mistaken_for_generated_settings(root):
     install_first_release(root, OLD, ("index.php", "webha.php", "sites/a.php"))
     assert not (root / ".webha-site/webha.php").exists()
     assert exporter._list_exportable_names(layout.get_release_dir(root, OLD), apps.PHP) == [

@@ -85,7 +85,7 @@ def test_site_update_changes_nothing_if_the_new_code_has_unmet_requirements(root
 
 
 @pytest.mark.parametrize("restored", [True, False])
-def test_requested_rollback_returns_the_site_to_the_old_release_and_database(root, restored):
+def test_site_rollback_restores_the_previous_code_and_database(root, restored):
     site = FakeSite(root, updates=3 if restored else 0)
     update_site(site)
     if restored:
@@ -99,7 +99,7 @@ def test_requested_rollback_returns_the_site_to_the_old_release_and_database(roo
 
 
 @pytest.mark.parametrize("broken", ["look", "close"])
-def test_site_rollback_works_when_the_current_release_is_broken(root, broken):
+def test_site_rollback_works_even_if_the_currently_deployed_code_is_broken(root, broken):
     site = FakeSite(root)
     update_site(site)
     site.fails = broken
@@ -201,7 +201,7 @@ def test_site_rollback_cut_by_power_loss_at_any_step_ends_with_the_old_code_and_
     assert (site.database, site.closed) == ("old", False)
 
 
-def test_site_rollback_whose_dump_fails_changes_nothing_and_leaves_maintenance_mode(root):
+def test_site_rollback_keeps_the_new_code_and_turns_maintenance_mode_off_if_the_database_dump_fails(root):
     site = FakeSite(root)
     update_site(site)
     site.fails = "dump"

@@ -32,7 +32,7 @@ def list_changed_files(root: Path) -> bytes:
     return subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
 
 
-def test_code_repair_stops_reporting_a_file_whose_edit_was_reverted(root: Path) -> None:
+def test_site_code_repair_stops_listing_a_file_as_modified_if_its_content_matches_the_original(root: Path) -> None:
     file = layout.get_release_dir(root, LOCAL) / "index.php"
     file.write_bytes(file.read_bytes())
     assert list_changed_files(root)
@@ -40,7 +40,7 @@ def test_code_repair_stops_reporting_a_file_whose_edit_was_reverted(root: Path) 
     assert not list_changed_files(root)
 
 
-def test_code_repair_sets_aside_edited_and_added_files_and_restores_the_release(root: Path) -> None:
+def test_site_code_repair_moves_edited_and_added_files_aside_and_restores_the_originals(root: Path) -> None:
     release_dir, served = layout.get_release_dir(root, LOCAL), webroot.get_document_root()
     originals = {name: (served / name).read_bytes() for name in ("index.php", "core/lib/Drupal.php")}
     (release_dir / "core/lib/Drupal.php").write_text("edited")
@@ -55,7 +55,7 @@ def test_code_repair_sets_aside_edited_and_added_files_and_restores_the_release(
     assert local_releases.is_on_local_disk(root, LOCAL)
 
 
-def test_code_repair_restores_a_renamed_file_and_removes_an_added_modules_folder(root: Path) -> None:
+def test_site_code_repair_restores_a_renamed_file_and_removes_an_added_modules_folder(root: Path) -> None:
     release_dir = layout.get_release_dir(root, LOCAL)
     before = sorted(release_dir.rglob("*"))
     (release_dir / "core/lib/Drupal.php").rename(release_dir / "core/Drupal.php.bak")
@@ -67,7 +67,7 @@ def test_code_repair_restores_a_renamed_file_and_removes_an_added_modules_folder
     assert not list_changed_files(root)
 
 
-def test_code_repair_moves_nothing_if_the_release_archive_is_missing(root: Path) -> None:
+def test_site_code_repair_fails_and_keeps_edited_files_if_the_original_archive_is_missing(root: Path) -> None:
     file = layout.get_release_dir(root, LOCAL) / "index.php"
     file.write_text("edited")
     local_releases.get_archive_path(root, LOCAL).unlink()

@@ -136,7 +136,7 @@ def test_database_error_during_a_collation_lookup_is_not_treated_as_an_unsupport
         ),
     ],
 )
-def test_dump_import_keeps_rewrites_or_drops_each_kind_of_sql_statement(line, expected):
+def test_dump_import_rewrites_or_drops_incompatible_sql_lines_and_keeps_the_rest(line, expected):
     assert rewrite_lines(line) == ([] if expected is None else [expected])
 
 
@@ -209,7 +209,7 @@ def test_dump_import_keeps_a_table_or_alias_prefix_that_equals_the_database_name
     assert rewrite_lines(b"USE `shop`;\n", *lines) == lines
 
 
-def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_an_alias():
+def test_dump_import_strips_the_database_prefix_even_if_the_name_also_appears_in_a_comment_or_string():
     body = (
         b"DELIMITER ;;\n",
         b"BEGIN -- as the shop wants it\n",
@@ -226,12 +226,12 @@ def test_dump_import_does_not_take_the_database_name_in_a_comment_or_string_for_
         (b"CREATE TRIGGER t AFTER INSERT ON a FOR EACH ROW\n", b"INSERT INTO `shop`.`log` (`shop`) VALUES (1);\n"),
     ],
 )
-def test_dump_import_does_not_take_a_column_named_like_the_database_for_an_alias(lines):
+def test_dump_import_strips_the_database_prefix_even_if_a_column_has_the_same_name_as_the_database(lines):
     assert rewrite_lines(b"USE `shop`;\n", *lines) == [line.replace(b"`shop`.", b"") for line in lines]
 
 
 @pytest.mark.parametrize("name", [b"new", b"old"])
-def test_dump_import_keeps_new_and_old_in_triggers_if_the_database_has_the_same_name(name):
+def test_dump_import_keeps_new_and_old_row_references_in_triggers_if_the_database_is_named_new_or_old(name):
     trigger = b"CREATE TRIGGER t BEFORE UPDATE ON a FOR EACH ROW SET NEW.i = OLD.i;\n"
     assert rewrite_lines(b"-- Host: localhost    Database: " + name + b"\n", trigger)[1:] == [trigger]
 
@@ -241,7 +241,7 @@ def test_dump_import_does_not_take_a_dot_in_a_quoted_table_name_for_a_database_p
     assert rewrite_lines(b"USE `shop`;\n", *lines) == lines
 
 
-def test_dump_import_does_not_take_a_triggers_type_column_for_a_storage_engine():
+def test_dump_import_does_not_mistake_a_column_named_type_in_a_trigger_for_a_storage_engine_option():
     lines = [b"DELIMITER ;;\n", b"CREATE TRIGGER t BEFORE INSERT ON a FOR EACH ROW SET NEW.type = csv;;\n"]
     assert rewrite_lines(*lines) == lines
 

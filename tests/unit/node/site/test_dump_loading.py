@@ -74,7 +74,7 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     ],
     ids=["many rows", "one row"],
 )
-def test_restore_drill_fails_if_a_statement_exceeds_galeras_write_set_limit(server, tmp_path, statement):
+def test_trial_restore_of_a_backup_fails_if_a_statement_exceeds_galeras_write_set_limit(server, tmp_path, statement):
     path = tmp_path / "d.sql"
     path.write_bytes(TABLE % (b"", statement, b""))
     with pytest.raises(BackupError, match="raise wsrep_max_ws_size"):
@@ -82,7 +82,7 @@ def test_restore_drill_fails_if_a_statement_exceeds_galeras_write_set_limit(serv
 
 
 @PRESENT
-def test_database_restore_handles_a_row_whose_escaped_text_exceeds_max_allowed_packet(server, tmp_path):
+def test_database_restore_succeeds_for_a_row_whose_escaped_text_exceeds_max_allowed_packet(server, tmp_path):
     server.run_query(f"SET GLOBAL max_allowed_packet={1 << 20}")
     server.run_query("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
     database.dump_database("drupal", tmp_path / "d.sql.gz")

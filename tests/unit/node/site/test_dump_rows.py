@@ -49,7 +49,7 @@ def filter_dump(dump):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_dump_filters_keep_random_rows_unchanged_and_rewrite_the_schema_after_them(seed):
+def test_dump_rewriting_keeps_random_insert_statements_intact_and_still_converts_a_later_myisam_table(seed):
     generator = random.Random(seed)  # noqa: S311
     for _ in range(50):
         inserts = [generate_insert(generator) for _ in range(4)]

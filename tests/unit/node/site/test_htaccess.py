@@ -48,7 +48,7 @@ PASSWORD_PROTECTED = (
         ),
     ],
 )  # fmt: skip
-def test_htaccess_directives_that_have_no_effect_on_the_cluster_are_listed(app, files, expected, tmp_path):
+def test_htaccess_scan_lists_the_directives_that_the_clusters_apache_would_ignore(app, files, expected, tmp_path):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)

@@ -88,7 +88,7 @@ def test_imported_views_and_triggers_work_and_are_owned_by_the_sites_database_ac
     assert server.run_query(DEFINERS.format("triggers", "trigger")).strip() == "web@localhost"
 
 
-def test_site_database_account_is_unchanged_after_a_successful_or_failed_import(server, root, tmp_path):
+def test_dump_import_leaves_the_sites_database_account_unchanged_whether_it_succeeds_or_fails(server, root, tmp_path):
     before = server.run_query("SHOW CREATE USER web@localhost")
     import_dump(root, tmp_path, SHOP)
     assert server.run_query("SHOW CREATE USER web@localhost") == before
@@ -237,7 +237,7 @@ def test_import_of_a_damaged_dump_leaves_no_temporary_password_on_the_database_a
     assert server.run_query("SHOW CREATE USER web@localhost") == before
 
 
-def test_labs_sample_mysql_8_dump_imports_with_working_views_and_triggers(root, tmp_path, capsys):
+def test_sample_mysql_8_dump_imports_with_working_views_and_triggers(root, tmp_path, capsys):
     import_dump(root, tmp_path, MYSQL8.read_bytes())
     assert capsys.readouterr().out.strip() == "imported: 4 tables, 1 view, 2 triggers"
     assert run_sql_as_site(

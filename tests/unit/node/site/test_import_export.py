@@ -153,7 +153,7 @@ def test_database_import_reports_a_truncated_dump_as_damaged(root, fake_database
         (UNMANAGED_SETTINGS + "include 'settings.webha.php';\n", False),
     ],
 )
-def test_import_adds_the_cluster_settings_include_to_an_unmanaged_settings_php_only_once(
+def test_import_adds_the_include_of_the_cluster_settings_to_a_user_written_settings_php_only_once(
     root, fake_database, tmp_path, before, changes
 ):
     path = root / DRUPAL.settings
@@ -206,7 +206,7 @@ def test_uploads_import_adds_nothing_if_files_are_missing_from_the_transfer(root
 
 @pytest.mark.parametrize("settings", [MANAGED_SETTINGS, UNMANAGED_SETTINGS])
 @pytest.mark.parametrize("flat", [True, False])
-def test_site_export_contains_code_uploads_and_database_but_no_managed_settings(
+def test_site_export_contains_code_uploads_and_database_but_not_the_settings_generated_by_the_deploy(
     root, monkeypatch, tmp_path, settings, flat
 ):
     monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
@@ -235,7 +235,7 @@ def test_failed_site_export_leaves_no_temporary_folder(root, monkeypatch, tmp_pa
     assert not (tmp_path / "out").exists()
 
 
-def test_drush_runs_from_the_sites_release_as_www_data(root, tmp_path):
+def test_sites_own_drush_is_run_as_www_data(root, tmp_path):
     with pytest.raises(change.ChangeError, match="composer require drush/drush"):
         drush_runner.run_drush(root, "10.0.0.250", ["status"])
     drush = root / drush_runner.DRUSH_PATHS[0]

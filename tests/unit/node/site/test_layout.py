@@ -27,7 +27,7 @@ def add_release(root, tmp_path, release=NEW, **kwargs):
     return root / layout.RELEASES_DIR / release
 
 
-def test_unpacking_a_new_release_does_not_change_the_served_site(root, tmp_path):
+def test_unpacking_a_new_site_release_does_not_change_the_served_site(root, tmp_path):
     release_dir = add_release(root, tmp_path)
     assert layout.has_flat_layout(root)
     assert (root / "index.php").read_text().startswith(OLD)
@@ -35,14 +35,14 @@ def test_unpacking_a_new_release_does_not_change_the_served_site(root, tmp_path)
     assert [path for path in release_dir.rglob("*") if not path.is_symlink() and path.stat().st_mode & 0o022] == []
 
 
-def test_already_unpacked_release_is_not_unpacked_again(root, tmp_path):
+def test_already_unpacked_site_release_is_not_unpacked_again(root, tmp_path):
     release_dir = add_release(root, tmp_path)
     (release_dir / "index.php").write_text("as it is")
     add_release(root, tmp_path)
     assert (release_dir / "index.php").read_text() == "as it is"
 
 
-def test_partly_unpacked_release_is_unpacked_again(root, tmp_path):
+def test_partly_unpacked_site_release_is_unpacked_again(root, tmp_path):
     release_dir = add_release(root, tmp_path)
     (release_dir / "core/lib/Drupal.php").unlink()
     (root / layout.RELEASES_DIR / f"{NEW}.json").unlink()
@@ -50,7 +50,7 @@ def test_partly_unpacked_release_is_unpacked_again(root, tmp_path):
     assert (release_dir / "core/lib/Drupal.php").exists()
 
 
-def test_release_that_does_not_fit_on_the_volume_leaves_no_files(root, tmp_path, monkeypatch):
+def test_site_release_that_does_not_fit_on_the_gluster_volume_leaves_no_partial_files(root, tmp_path, monkeypatch):
     def fail_with_full_disk(path, *_):
         path.touch()
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
@@ -71,7 +71,7 @@ def test_composer_project_is_served_from_its_web_or_docroot_folder(root, tmp_pat
     assert (root / layout.RELEASES_DIR / NEW / docroot / "sites").resolve() == root / "sites"
 
 
-def test_release_archive_without_index_php_is_refused(root, tmp_path):
+def test_site_archive_without_index_php_is_refused(root, tmp_path):
     with pytest.raises(layout.LayoutError, match=r"no index\.php, neither"):
         add_release(root, tmp_path, names=("readme.txt",))
     assert layout.has_flat_layout(root)
@@ -88,17 +88,17 @@ def test_release_archive_without_index_php_is_refused(root, tmp_path):
         {"core/up": "../core", "core/up/x": "../../../y"},
     ],
 )
-def test_release_archive_with_symlinks_that_point_outside_it_is_refused(root, tmp_path, links):
+def test_site_archive_with_symlinks_that_point_outside_it_is_refused(root, tmp_path, links):
     with pytest.raises(layout.LayoutError, match="leads out of it"):
         add_release(root, tmp_path, links=links)
 
 
-def test_symlinks_within_a_release_archive_are_kept(root, tmp_path):
+def test_symlinks_that_point_inside_the_site_archive_are_kept_when_it_is_unpacked(root, tmp_path):
     release_dir = add_release(root, tmp_path, links={"vendor/bin/drush": "../autoload.php"})
     assert (release_dir / "vendor/bin/drush").read_text() == f"{NEW} vendor/autoload.php"
 
 
-def test_owners_own_file_in_the_docroot_survives_a_release_switch(root, tmp_path):
+def test_user_added_file_in_the_docroot_survives_a_switch_to_another_site_release(root, tmp_path):
     (root / "google1.html").write_text("proof")
     add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
@@ -107,7 +107,7 @@ def test_owners_own_file_in_the_docroot_survives_a_release_switch(root, tmp_path
     assert not (root / "google1.html").is_symlink()
 
 
-def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(root, tmp_path):
+def test_switching_site_releases_does_not_overwrite_a_robots_txt_that_the_user_replaced(root, tmp_path):
     add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     (root / "robots.txt").unlink()
@@ -116,7 +116,7 @@ def test_release_switch_does_not_overwrite_a_robots_txt_that_the_owner_replaced(
     assert (root / "robots.txt").read_text() == "mine"
 
 
-def test_modules_carried_over_to_a_new_release_lose_world_write_and_setuid_bits(root, tmp_path):
+def test_drupal_modules_copied_into_a_new_site_release_lose_world_write_and_setuid_bits(root, tmp_path):
     """Modules are code: only the owner may write them, and none is setuid or setgid."""
     write_tree(root, "mine", ("modules/x/x.module", "modules/x/bin/x"))
     (root / "modules/x").chmod(0o777)
@@ -127,7 +127,7 @@ def test_modules_carried_over_to_a_new_release_lose_world_write_and_setuid_bits(
     assert (release_dir / "modules/x/x.module").stat().st_mode & 0o7777 == 0o644
 
 
-def test_release_files_larger_than_the_buffer_limit_are_unpacked_correctly(root, tmp_path, monkeypatch):
+def test_site_archive_files_too_large_to_buffer_in_memory_are_unpacked_intact(root, tmp_path, monkeypatch):
     monkeypatch.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 4)
     release_dir = add_release(root, tmp_path)
     assert (release_dir / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
@@ -140,13 +140,13 @@ def test_drupal_core_update_carries_over_the_installed_modules_and_themes(root, 
     assert (release_dir / "themes/y/y.theme").exists()
 
 
-def test_release_with_its_own_modules_does_not_inherit_the_previous_releases_modules(root, tmp_path):
+def test_site_release_with_its_own_drupal_modules_does_not_inherit_those_of_the_previous_one(root, tmp_path):
     write_tree(root, "mine", ("modules/contrib/x/x.module",))
     release_dir = add_release(root, tmp_path, names=(*CODE, "modules/contrib/z/z.module"))
     assert not (release_dir / "modules/contrib/x").exists()
 
 
-def test_file_that_only_one_release_has_is_served_only_while_that_release_is_active(root, tmp_path):
+def test_file_that_only_one_site_release_has_is_served_only_while_that_release_is_active(root, tmp_path):
     add_release(root, tmp_path, names=(*CODE, "new.txt"))
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
@@ -156,7 +156,7 @@ def test_file_that_only_one_release_has_is_served_only_while_that_release_is_act
     assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == "11.1.9"
 
 
-def test_unmanaged_folder_in_place_of_the_current_release_symlink_is_refused(root):
+def test_real_directory_in_place_of_the_symlink_to_the_current_site_release_is_an_error(root):
     (root / layout.CURRENT_LINK).mkdir()
     with pytest.raises(layout.LayoutError, match="is not a link from pyinfra-webha"):
         layout.get_current_release(root)
@@ -195,7 +195,7 @@ def test_move_of_site_code_into_a_release_folder_resumes_after_an_interruption_a
     assert list(root.glob(".webha-new*")) == []
 
 
-def test_inactive_release_is_removed_with_its_dump_but_the_active_release_cannot_be_removed(root, tmp_path):
+def test_old_site_release_is_removed_with_its_database_dump_but_removing_the_active_one_is_refused(root, tmp_path):
     add_release(root, tmp_path)
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)

@@ -46,7 +46,7 @@ def clear_local_disk():
     shutil.rmtree(layout.LOCAL_RELEASES_DIR)
 
 
-def test_local_release_is_served_from_the_nodes_disk_and_archived_on_the_shared_volume(root):
+def test_site_release_is_served_from_the_nodes_local_disk_while_its_archive_is_on_the_shared_volume(root):
     release_dir = add_release(root)
     assert release_dir.parent == layout.LOCAL_RELEASES_DIR
     assert (root / layout.RELEASES_DIR / f"{LOCAL}.tar.gz").exists()
@@ -67,7 +67,7 @@ def test_site_can_switch_between_a_release_on_local_disk_and_one_on_the_shared_v
     assert layout.get_current_release(root) == LOCAL
 
 
-def test_second_node_unpacks_an_identical_copy_of_a_local_release_only_once(root):
+def test_second_node_unpacks_an_identical_copy_of_the_site_code_to_its_own_disk_only_once(root):
     write_tree(root, "mine", ("modules/contrib/x/x.module",))
     release_dir = add_release(root)
     before = {path.relative_to(release_dir): path.read_bytes() for path in release_dir.rglob("*") if path.is_file()}
@@ -84,7 +84,7 @@ def test_second_node_unpacks_an_identical_copy_of_a_local_release_only_once(root
     assert (release_dir / "index.php").read_text() == "as it is"
 
 
-def test_partly_unpacked_release_on_the_local_disk_is_unpacked_again(root):
+def test_partly_unpacked_site_release_on_the_local_disk_is_unpacked_again(root):
     release_dir = add_release(root)
     (layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").unlink()
     (release_dir / "index.php").unlink()
@@ -92,7 +92,7 @@ def test_partly_unpacked_release_on_the_local_disk_is_unpacked_again(root):
     assert (release_dir / "index.php").exists()
 
 
-def test_local_release_whose_archive_is_missing_from_the_shared_volume_is_an_error(root):
+def test_unpacking_site_code_to_the_local_disk_fails_if_its_archive_is_missing_from_the_shared_volume(root):
     add_release(root)
     clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).unlink()
@@ -101,7 +101,7 @@ def test_local_release_whose_archive_is_missing_from_the_shared_volume_is_an_err
         local_releases.ensure_local_copy(root, LOCAL)
 
 
-def test_corrupt_release_archive_leaves_no_files_on_the_local_disk(root):
+def test_unpacking_a_corrupt_site_archive_leaves_no_files_on_the_local_disk(root):
     add_release(root)
     clear_local_disk()
     local_releases.get_archive_path(root, LOCAL).write_text("broken")
@@ -110,7 +110,7 @@ def test_corrupt_release_archive_leaves_no_files_on_the_local_disk(root):
     assert [path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
 
 
-def test_removing_a_local_release_deletes_it_from_the_disk_and_the_shared_volume(root):
+def test_removing_a_site_release_deletes_it_from_both_the_local_disk_and_the_shared_volume(root):
     add_release(root)
     release_store.remove_release(root, LOCAL)
     assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
@@ -130,7 +130,9 @@ CODE_WITH_SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.p
 
 @pytest.mark.parametrize("release", [NEW, LOCAL])
 @pytest.mark.parametrize("docroot", ["", "web"])
-def test_first_release_on_an_empty_volume_is_served_with_shared_settings_and_uploads(empty_volume, release, docroot):
+def test_first_site_deploy_on_an_empty_volume_serves_the_code_with_shared_settings_and_uploads(
+    empty_volume, release, docroot
+):
     add_release(empty_volume, release, names=CODE_WITH_SITES, docroot=docroot)
     first_release.activate_first_release(empty_volume, release)
     assert (empty_volume / "index.php").read_text() == f"{release} index.php"
@@ -144,7 +146,7 @@ def test_first_release_on_an_empty_volume_is_served_with_shared_settings_and_upl
     assert not (empty_volume / first_release.STAGING_DIR).exists()
 
 
-def test_interrupted_activation_of_the_first_release_can_be_resumed(empty_volume, monkeypatch):
+def test_interrupted_activation_of_the_first_site_release_can_be_resumed(empty_volume, monkeypatch):
     add_release(empty_volume, names=CODE_WITH_SITES)
     with monkeypatch.context() as patch:
         patch.setattr(layout, "switch_release", lambda *_: (_ for _ in ()).throw(OSError("cut")))
@@ -160,7 +162,9 @@ def test_interrupted_activation_of_the_first_release_can_be_resumed(empty_volume
     ("is_staged", "message"),
     [(False, "during this run: robots.txt"), (True, "already exists")],
 )
-def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_way(empty_volume, is_staged, message):
+def test_first_site_deploy_is_refused_if_it_would_overwrite_a_users_file_in_the_docroot(
+    empty_volume, is_staged, message
+):
     add_release(empty_volume)
     (empty_volume / "robots.txt").write_text("mine")
     if is_staged:
@@ -171,7 +175,7 @@ def test_first_release_is_refused_if_an_unmanaged_file_in_the_docroot_is_in_the_
     assert not os.path.lexists(empty_volume / layout.CURRENT_LINK)
 
 
-def test_first_release_half_installed_by_version_0_3_is_installed_again(empty_volume):
+def test_site_left_half_installed_by_webha_0_3_is_installed_again(empty_volume):
     """Version 0.3 unpacked into the staging folder, marked it complete, and moved the entries one by one."""
     add_release(empty_volume)
     staging = empty_volume / first_release.STAGING_DIR
@@ -183,7 +187,7 @@ def test_first_release_half_installed_by_version_0_3_is_installed_again(empty_vo
     assert not staging.exists()
 
 
-def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(root):
+def test_site_code_on_the_local_disk_is_world_readable_even_if_unpacked_with_a_strict_umask(root):
     add_release(root)
     clear_local_disk()
     before = os.umask(0o077)
@@ -199,7 +203,7 @@ def test_local_release_is_world_readable_even_if_unpacked_with_a_strict_umask(ro
         assert path.stat().st_mode & 0o777 == 0o755
 
 
-def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outdated(root):
+def test_local_copy_of_a_site_release_counts_as_outdated_if_its_checksum_differs_from_the_archives(root):
     """The node was offline while the release was removed and added again with other modules."""
     release_dir = add_release(root)
     before = json.loads((layout.LOCAL_RELEASES_DIR / f"{LOCAL}.json").read_text())
@@ -213,26 +217,26 @@ def test_local_copy_of_a_release_with_the_same_name_but_another_checksum_is_outd
     assert release_dir.exists()
 
 
-def test_release_archive_and_its_bundled_settings_are_accessible_only_to_root(root):
+def test_stored_site_archive_and_the_settings_it_contains_are_accessible_only_to_root(root):
     release_dir = add_release(root, names=(*CODE, "sites/default/settings.php"))
     assert (release_dir / layout.BUNDLED_SHARED_DIR).stat().st_mode & 0o777 == 0o700
     assert local_releases.get_archive_path(root, LOCAL).stat().st_mode & 0o777 == 0o600
 
 
 @pytest.mark.parametrize("name", ["../x", "a/b", ".x-local", "/etc"])
-def test_release_name_with_a_slash_or_leading_dot_is_rejected(root, name):
+def test_site_release_name_with_a_slash_or_leading_dot_is_rejected(root, name):
     with pytest.raises(layout.LayoutError, match="is not a valid name of a release"):
         layout.get_release_dir(root, name)
 
 
-def test_sites_folder_bundled_in_a_release_archive_is_not_served(root):
+def test_drupal_sites_directory_shipped_in_the_code_archive_is_kept_out_of_the_docroot(root):
     add_release(root, names=(*CODE, "sites/default/default.settings.php"))
     update_site(FakeSite(root, updates=0))
     assert (layout.get_release_dir(root, LOCAL) / layout.BUNDLED_SHARED_DIR).is_dir()
     assert not os.path.lexists(root / layout.BUNDLED_SHARED_DIR)
 
 
-def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archive(root, monkeypatch):
+def test_unpacking_site_code_to_the_local_disk_records_progress_and_fails_on_a_damaged_archive(root, monkeypatch):
     add_release(root)
     clear_local_disk()
     written = []
@@ -249,7 +253,7 @@ def test_unpacking_a_local_release_records_progress_and_fails_on_a_damaged_archi
 
 
 @pytest.mark.parametrize("fetching", [False, True])
-def test_mount_service_starts_a_separate_systemd_unit_to_unpack_a_missing_release(root, monkeypatch, fetching):
+def test_site_code_missing_from_the_local_disk_is_unpacked_by_a_separate_systemd_unit(root, monkeypatch, fetching):
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", root.parent / "note")
     monkeypatch.setattr(apache, "APACHE_PID_FILE", root.parent / "no-apache")
     add_release(root)

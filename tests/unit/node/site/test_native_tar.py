@@ -46,7 +46,7 @@ def add_release(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_unpacked_release_gets_standard_modes_and_owner_regardless_of_the_archive(add_release, tmp_path, form):
+def test_unpacked_site_code_gets_standard_permissions_and_owner_regardless_of_the_archive(add_release, tmp_path, form):
     long = f"closed/{'ñ' * 90}.txt"
     release_dir = add_release(
         form,
@@ -77,7 +77,7 @@ def test_unpacked_release_gets_standard_modes_and_owner_regardless_of_the_archiv
         [build_symlink("p/q/d", "../.."), build_symlink("x", "p/q/d/../../../outside")],
     ],
 )
-def test_release_archive_with_path_traversal_or_special_files_is_refused_and_cleaned_up(
+def test_site_archive_with_path_traversal_or_special_files_is_refused_and_leaves_no_files(
     add_release, tmp_path, form, members
 ):
     with pytest.raises(layout.LayoutError):
@@ -86,7 +86,7 @@ def test_release_archive_with_path_traversal_or_special_files_is_refused_and_cle
     assert not list(tmp_path.rglob("outside"))
 
 
-def test_unpacking_a_release_on_a_full_disk_reports_tars_first_error(add_release, tmp_path, monkeypatch):
+def test_unpacking_a_site_archive_on_a_full_disk_reports_the_first_error_from_tar(add_release, tmp_path, monkeypatch):
     lines = (
         "tar: core: Cannot mkdir: No space left on device",
         "tar: core/a: Cannot open: No such file or directory",

@@ -68,7 +68,7 @@ def send_request(node, capsys, monkeypatch):
     return lambda **request: call_program(node, capsys, monkeypatch, **request)
 
 
-def test_node_updates_the_site_and_rolls_it_back_with_its_database(node, send_request):
+def test_site_update_activates_the_new_code_and_a_rollback_restores_the_old_code_and_database(node, send_request):
     assert send_request(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
     assert web_server.SERVED_RELEASE_FILE.read_text() == layout.get_current_release(node) == NEW
     actions = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
@@ -107,7 +107,7 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
     ],
     ids=["succeeds", "does nothing", "fails"],
 )
-def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails(
+def test_site_update_runs_drush_updatedb_from_the_new_code_and_rolls_back_if_it_fails(
     node, send_request, drush_script, reason
 ):
     notes = node.parent / "notes"
@@ -125,7 +125,7 @@ def test_site_update_runs_the_releases_drush_updatedb_and_rolls_back_if_it_fails
     assert "update" not in actions
 
 
-def test_php_fatal_error_in_a_new_release_is_reported_and_changes_nothing(node, send_request):
+def test_site_update_stops_before_any_change_if_the_new_code_has_a_php_fatal_error(node, send_request):
     (node.parent / "notes/look").write_text("PHP Fatal error: too old in x.php\n#0 main\n")
     with pytest.raises(
         SystemExit, match=r"^the site's code of the release .* fails .look.: PHP Fatal error: too old in x\.php$"
@@ -145,14 +145,14 @@ def test_failed_database_dump_before_an_update_takes_the_site_out_of_maintenance
     assert list((node / layout.RELEASES_DIR).glob("*.sql.gz*")) == []
 
 
-def test_node_reverts_an_interrupted_site_update_only_once(node, send_request):
+def test_interrupted_site_update_is_reverted_and_a_second_revert_request_does_nothing(node, send_request):
     send_request(do="update", release=NEW, before=OLD)
     journal.write_entry(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
     assert send_request(do="return") == {"running": OLD, "before": NEW, "why": ""}
     assert send_request(do="return") == {}
 
 
-def test_apache_is_reloaded_only_once_per_release_change(send_request, monkeypatch):
+def test_apache_is_reloaded_only_once_per_switch_of_the_site_release(send_request, monkeypatch):
     signals = []
     monkeypatch.setattr(os, "kill", lambda pid, number: signals.append((pid, number)))
     apache.APACHE_PID_FILE.write_text("77\n")

@@ -9,7 +9,7 @@ from webha_node.site import application
 
 
 @pytest.mark.parametrize("mode", [0o700, 0o770])
-def test_marker_file_of_a_running_database_restore_is_world_readable_and_removed_afterwards(
+def test_pid_file_that_blocks_pages_during_a_database_restore_is_world_readable_and_removed_afterwards(
     tmp_path, monkeypatch, mode
 ):
     marker = tmp_path / "site.restoring"

@@ -41,7 +41,7 @@ def test_document_root_serves_code_from_the_local_disk_and_uploads_from_the_shar
     assert not [path.name for path in webroot.get_document_root().iterdir() if path.name.startswith(".webha")]
 
 
-def test_file_that_the_owner_adds_to_the_docroot_is_served_and_overrides_the_release(root):
+def test_user_added_file_in_the_docroot_is_served_and_overrides_the_deployed_file_of_the_same_name(root):
     webroot.update_document_root(root)
     assert read_served_file("robots.txt") == f"{LOCAL} robots.txt"
     (root / "proof.html").write_text("proof")
@@ -56,7 +56,7 @@ def test_file_that_the_owner_adds_to_the_docroot_is_served_and_overrides_the_rel
     assert not (webroot.get_document_root() / "proof.html").is_symlink()
 
 
-def test_document_root_follows_each_switch_of_the_active_release(root):
+def test_document_root_serves_the_newly_active_code_after_each_switch_of_the_site_release(root):
     add_release(root, NEXT, docroot="web")
     for release in (NEXT, LOCAL, NEXT):
         layout.switch_release(root, release)
@@ -65,7 +65,7 @@ def test_document_root_follows_each_switch_of_the_active_release(root):
         assert [path.name for path in (layout.LOCAL_RELEASES_DIR / webroot.LINK_DIRS_NAME).iterdir()] == [release]
 
 
-def test_document_root_points_to_the_shared_volume_if_the_release_is_stored_there(root):
+def test_document_root_points_to_the_shared_volume_if_the_site_code_is_stored_there(root):
     webroot.update_document_root(root)
     add_release(root, NEW)
     layout.switch_release(root, NEW)
@@ -74,7 +74,7 @@ def test_document_root_points_to_the_shared_volume_if_the_release_is_stored_ther
     assert all((webroot.get_document_root() / name).exists() for name in CODE)
 
 
-def test_document_root_is_unchanged_if_the_active_release_is_missing_from_the_local_disk(root):
+def test_document_root_keeps_serving_the_old_code_if_the_new_site_release_is_not_on_the_local_disk(root):
     webroot.update_document_root(root)
     layout.replace_symlink(root / layout.CURRENT_LINK, str(layout.LOCAL_RELEASES_DIR / NEXT))
     with pytest.raises(layout.LayoutError):

@@ -3,7 +3,7 @@
 from webha_node.site import webroot
 
 
-def test_unmanaged_file_in_the_document_root_is_kept_and_moved_to_the_next_release(tmp_path):
+def test_user_added_file_in_the_document_root_is_kept_and_moved_to_the_next_site_release(tmp_path):
     old, new = tmp_path / "old", tmp_path / "new"
     webroot._sync_symlinks(old, {"index.php": tmp_path / "a", "gone": tmp_path / "b"})
     (old / ".well-known").mkdir()

@@ -51,7 +51,7 @@ def activate(root, release=None):
     return webroot.get_document_root()
 
 
-def test_writable_folders_are_created_on_the_shared_volume_with_the_releases_files(root, configure):
+def test_sites_writable_folders_are_created_on_the_shared_volume_and_filled_from_the_site_archive(root, configure):
     configure(FOLDERS)
     served = activate(root)
     targets = {name: root / writable.get_volume_path(WORDPRESS, name, kind) for name, kind in FOLDERS.items()}
@@ -78,7 +78,7 @@ def test_files_in_a_writable_folder_survive_a_site_update_and_a_change_of_folder
     assert (activate(root, "2-local") / "wp-content/wflogs/config.php").read_text() == "written"
 
 
-def test_folder_removed_from_writable_folders_reverts_to_the_releases_content(root, configure):
+def test_folder_removed_from_the_writable_folders_setting_reverts_to_the_content_of_the_site_archive(root, configure):
     configure(FOLDERS)
     (activate(root) / "wp-content/wflogs/uploaded.php").write_text("")
     configure({})
@@ -97,7 +97,7 @@ def test_writable_folder_can_be_outside_the_docroot_of_a_project(root, configure
 
 
 @pytest.mark.parametrize("folder", ["../storage", "index.php"])
-def test_writable_folder_that_is_a_file_or_outside_the_release_is_refused(root, configure, folder):
+def test_writable_folders_entry_that_is_a_file_or_outside_the_site_code_is_refused(root, configure, folder):
     configure({folder: "private"})
     with pytest.raises(LayoutError, match=f"writable_folders has {folder}"):
         activate(root)
@@ -115,7 +115,7 @@ def test_site_export_includes_writable_folders_except_caches_and_has_no_symlinks
     assert written == {"site/wp-content/wflogs/written", "site/exports/written"}
 
 
-def test_apache_gets_the_top_level_htaccess_only_if_it_has_custom_rules(root):
+def test_top_level_htaccess_is_put_in_the_document_root_only_if_it_has_custom_rules(root):
     add_release(root, "2-local", (*CODE, ".htaccess"))
     original = layout.LOCAL_RELEASES_DIR / "2-local/.htaccess"
     original.write_text(STANDARD_RULES)
@@ -132,7 +132,7 @@ def test_apache_gets_the_top_level_htaccess_only_if_it_has_custom_rules(root):
         "RewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule ^index\\.php$ - [L]\nHeader set A b\n",
     ],
 )
-def test_the_adapted_htaccess_keeps_every_line_of_the_original_in_order(text):
+def test_adapting_a_sites_htaccess_for_the_cluster_keeps_every_original_line_in_order(text):
     lines = iter(adapt_top_level_file(text, "", WORDPRESS).splitlines())
     assert all(line in lines for line in text.splitlines())
 
@@ -142,7 +142,7 @@ def test_drupals_stock_htaccess_is_recognised_despite_comments_and_line_endings(
     assert adapt_top_level_file("RewriteEngine  on\r\n# mine\r\nRewriteRule ^ index.php [L]", template, DRUPAL) is None
 
 
-def test_empty_writable_folder_is_filled_with_the_files_of_a_later_release(root, configure):
+def test_empty_writable_folder_is_filled_with_the_files_that_a_later_site_release_ships_in_it(root, configure):
     configure(FOLDERS)
     activate(root)
     add_release(root, "2-local", (*CODE, "exports/a.csv"))

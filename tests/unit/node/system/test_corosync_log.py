@@ -58,7 +58,7 @@ def test_incomplete_corosync_log_line_is_parsed_only_once_it_is_complete(read_de
     assert tracker.names == {"nodoha"}, "lines from before the tracker's start count"
 
 
-def test_missing_or_rotated_corosync_log_does_not_change_the_departed_nodes(read_departures):
+def test_list_of_nodes_that_left_cleanly_is_kept_when_the_corosync_log_is_missing_or_rotated(read_departures):
     assert read_departures() == set()
     tracker = DepartureTracker(NODES)
     read_departures(LEFT, LEFT)

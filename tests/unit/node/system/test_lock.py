@@ -47,7 +47,7 @@ def locking_process():
     process.wait()
 
 
-def test_free_node_lock_is_acquired_and_its_directory_is_removed_on_release(lock_dir):
+def test_node_lock_can_be_taken_when_free_and_unlocking_removes_its_directory(lock_dir):
     assert lock.describe_current_holder() is None
     with lock.hold_node_lock("upgrades", "security updates"):
         assert lock.describe_current_holder().startswith("upgrades from ")
@@ -57,7 +57,7 @@ def test_free_node_lock_is_acquired_and_its_directory_is_removed_on_release(lock
     assert not lock_dir.exists()
 
 
-def test_second_program_is_refused_the_node_lock_with_the_name_of_the_first(locking_process):
+def test_second_process_is_refused_the_node_lock_with_an_error_that_names_the_holder(locking_process):
     with pytest.raises(
         lock.LockedError,
         match=rf"upgrades from .* \(security updates, pid {locking_process.pid}, a program on the node\) holds the",
@@ -69,7 +69,7 @@ def test_second_program_is_refused_the_node_lock_with_the_name_of_the_first(lock
         pass
 
 
-def test_node_lock_of_a_killed_program_is_free(locking_process):
+def test_node_lock_becomes_free_when_the_process_that_holds_it_is_killed(locking_process):
     locking_process.kill()
     locking_process.wait()
     assert lock.LOCK_PATH.exists()
@@ -78,12 +78,12 @@ def test_node_lock_of_a_killed_program_is_free(locking_process):
         assert "backup" in lock.describe_current_holder()
 
 
-def test_deploy_can_parse_the_lock_file_of_a_program_on_the_node(locking_process):
+def test_deploy_can_read_who_holds_the_lock_from_a_lock_file_written_by_a_job_on_the_node(locking_process):
     decoded = state.decode_lock(b64encode(lock.LOCK_PATH.read_bytes()).decode())
     assert (decoded.run.who, decoded.run.task, decoded.run.pid) == ("upgrades", "security updates", locking_process.pid)
 
 
-def test_lock_file_of_a_deploy_blocks_programs_on_the_node(lock_dir):
+def test_lock_held_by_a_deploy_blocks_jobs_on_the_node_such_as_backups(lock_dir):
     lock_dir.mkdir()
     run = lock.LockHolder("0" * 32, "ana@control", "/srv/ha", "deploy.py", "0.2.0", 4711, 0)
     lock.LOCK_PATH.write_bytes(run.file_content)
@@ -95,7 +95,7 @@ def test_lock_file_of_a_deploy_blocks_programs_on_the_node(lock_dir):
     assert lock.LOCK_PATH.read_bytes() == run.file_content
 
 
-def test_releasing_the_node_lock_keeps_a_lock_file_that_a_deploy_took_over(lock_dir):
+def test_job_on_the_node_does_not_delete_the_lock_file_if_a_deploy_has_taken_over_the_lock(lock_dir):
     with lock.hold_node_lock("upgrades", "security updates"):
         new = lock_dir / "new"
         new.write_text("a deploy with takeover=True")
@@ -104,7 +104,7 @@ def test_releasing_the_node_lock_keeps_a_lock_file_that_a_deploy_took_over(lock_
 
 
 @pytest.mark.parametrize("text", ["", "nonsense", "[]", '{"flock": false}', '{"since": 1e300}'])
-def test_invalid_lock_file_counts_as_held(lock_dir, text):
+def test_node_counts_as_locked_if_its_lock_file_is_invalid(lock_dir, text):
     lock_dir.mkdir()
     lock.LOCK_PATH.write_text(text)
     assert "is not a valid lock file" in lock.describe_current_holder()
@@ -138,7 +138,7 @@ def become_node(tmp_path, monkeypatch):
     return become
 
 
-def test_only_one_node_at_a_time_holds_the_cluster_wide_maintenance_turn(become_node):
+def test_only_one_node_at_a_time_holds_the_cluster_wide_maintenance_lock(become_node):
     with lock.hold_cluster_turn("upgrades", "security updates"):
         assert 'value="nodoha"' in become_node.cib.read_text()
         lock.LOCK_PATH.unlink()  # nodoha2 has its own
@@ -153,7 +153,7 @@ def test_only_one_node_at_a_time_holds_the_cluster_wide_maintenance_turn(become_
         assert 'value="nodoha2"' in become_node.cib.read_text()
 
 
-def test_node_that_died_holding_the_cluster_wide_maintenance_turn_can_take_it_again(become_node):
+def test_node_that_died_holding_the_cluster_wide_maintenance_lock_can_take_it_again(become_node):
     turn = lock.hold_cluster_turn("upgrades", "security updates")
     turn.__enter__()
     Path(lock.LOCK_PATH).unlink()
@@ -162,7 +162,7 @@ def test_node_that_died_holding_the_cluster_wide_maintenance_turn_can_take_it_ag
     assert lock.TURN_PROPERTY not in become_node.cib.read_text()
 
 
-def test_node_without_quorum_is_refused_the_cluster_wide_maintenance_turn(become_node):
+def test_node_without_quorum_is_refused_the_cluster_wide_maintenance_lock(become_node):
     become_node("nodoha", quorum="0")
     with pytest.raises(lock.LockedError, match="does not belong to a majority"):
         lock.hold_cluster_turn("upgrades", "security updates").__enter__()

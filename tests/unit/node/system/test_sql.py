@@ -62,18 +62,18 @@ def build_checks():
     return ready.ReadinessChecks(ready.Values(NAMES[0], 3, "/srv", 8081, 1.0, 8.0))
 
 
-def test_galera_member_that_denies_root_login_is_still_ready(fake_mariadb):
+def test_database_health_check_passes_through_the_mysql_account_if_root_login_is_denied(fake_mariadb):
     fake_mariadb(root=build_error_reply(DENIED), mysql=f"printf '{ROWS}'")
     build_checks().check_database()
 
 
-def test_non_primary_galera_node_is_not_ready_when_queried_through_the_fallback_account(fake_mariadb):
+def test_database_health_check_detects_a_non_primary_galera_node_even_if_root_login_is_denied(fake_mariadb):
     fake_mariadb(root=build_error_reply(DENIED), mysql=f"printf '{ROWS.replace('Primary', 'non-Primary')}'")
     with pytest.raises(ready.CheckFailedError, match="non-Primary"):
         build_checks().check_database()
 
 
-def test_database_readiness_check_passes_if_all_logins_are_denied_but_fails_if_mariadb_is_down(fake_mariadb):
+def test_database_health_check_passes_if_all_logins_are_denied_but_fails_if_mariadb_is_down(fake_mariadb):
     fake_mariadb(root=build_error_reply(DENIED), mysql=build_error_reply(DENIED))
     build_checks().check_database()
     fake_mariadb(root=build_error_reply(CANNOT_CONNECT), mysql=build_error_reply(CANNOT_CONNECT))

@@ -22,7 +22,7 @@ FIB_TRIE = """Main:
 
 
 @pytest.mark.parametrize(("ip", "is_local"), [("127.0.0.1", True), ("192.0.2.1", False)])
-def test_vip_is_local_only_if_the_kernel_has_the_address(ip, is_local):
+def test_node_counts_as_holding_the_vip_only_if_its_kernel_has_the_address(ip, is_local):
     assert vip.is_vip_local(ip) is is_local
 
 
@@ -39,13 +39,15 @@ def test_vip_is_local_only_if_the_kernel_has_the_address(ip, is_local):
         ("10x0.0.133", False),
     ],
 )
-def test_only_an_exact_local_entry_in_the_routing_table_makes_the_vip_local(tmp_path, monkeypatch, ip, is_local):
+def test_node_counts_as_holding_the_vip_only_if_the_routing_table_has_that_exact_local_address(
+    tmp_path, monkeypatch, ip, is_local
+):
     monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "fib_trie")
     vip.FIB_TRIE_PATH.write_text(FIB_TRIE)
     assert vip.is_vip_local(ip) is is_local
 
 
-def test_vip_counts_as_local_if_the_routing_table_is_unreadable(tmp_path, monkeypatch):
+def test_node_assumes_that_it_holds_the_vip_if_the_routing_table_is_unreadable(tmp_path, monkeypatch):
     """The guard then checks with ip and removes the address if it is there. The docroot stays mounted."""
     monkeypatch.setattr(vip, "FIB_TRIE_PATH", tmp_path / "gone")
     assert vip.is_vip_local("10.0.0.250") is True

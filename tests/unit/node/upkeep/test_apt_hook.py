@@ -27,17 +27,17 @@ def run_hook(tmp_path, monkeypatch):
     return run
 
 
-def test_apt_hook_blocks_an_unattended_upgrade_only_if_it_is_not_this_nodes_turn(run_hook):
+def test_apt_hook_blocks_an_unattended_upgrade_only_if_it_is_not_this_nodes_turn_to_upgrade(run_hook):
     assert run_hook(apt_hook.NO_TURN_EXIT_STATUS) != 0
     assert run_hook(0) == 0
 
 
 @pytest.mark.parametrize("status", [1, 2, 64, 78])
-def test_apt_hook_does_not_block_installs_if_its_program_is_broken_or_outdated(run_hook, status):
+def test_apt_hook_lets_apt_proceed_if_the_hooks_helper_program_is_broken_or_outdated(run_hook, status):
     assert run_hook(status) == 0
 
 
-def test_apt_hook_does_not_block_if_no_unattended_upgrade_runs_or_its_program_is_missing(run_hook):
+def test_apt_hook_lets_apt_proceed_outside_unattended_upgrades_or_if_its_helper_program_is_missing(run_hook):
     assert run_hook(apt_hook.NO_TURN_EXIT_STATUS, upgrade=False) == 0
     assert run_hook(apt_hook.NO_TURN_EXIT_STATUS, archive="/nonexistent") == 0
 

@@ -63,13 +63,13 @@ def node(tmp_path, monkeypatch):
 ALL_STEPS = ["prepare", "leave", "systemctl", "stop", "pin", "moved", "php"]
 
 
-def test_release_upgrade_takes_the_node_out_of_service_upgrades_it_and_requests_a_reboot(node):
+def test_debian_upgrade_takes_the_node_out_of_service_upgrades_it_and_requests_a_reboot(node):
     assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"
     assert node.steps == ALL_STEPS
     assert "ExecStartPost=\n" in debian.MARIADB_DROP_IN.read_text()
 
 
-def test_node_returns_to_service_after_the_release_upgrades_reboot_and_is_not_upgraded_again(node):
+def test_node_returns_to_service_after_rebooting_into_the_new_debian_and_is_not_upgraded_again(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.steps.clear()
     assert debian.upgrade_node_release(VALUES, "trixie") == "reboot"  # the run was killed before the restart
@@ -78,7 +78,7 @@ def test_node_returns_to_service_after_the_release_upgrades_reboot_and_is_not_up
     assert node.steps == ["back"]
 
 
-def test_interrupted_release_upgrade_is_resumed(node):
+def test_interrupted_debian_release_upgrade_is_resumed(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.steps.clear()
     node.unfinished = True
@@ -90,13 +90,13 @@ def test_interrupted_release_upgrade_is_resumed(node):
     assert node.steps == ALL_STEPS
 
 
-def test_release_upgrade_skips_standby_if_pacemaker_does_not_answer_on_the_node(node):
+def test_debian_upgrade_does_not_put_the_node_in_standby_if_its_pacemaker_does_not_answer(node):
     node.pacemaker = None
     debian.upgrade_node_release(VALUES, "trixie")
     assert "leave" not in node.steps
 
 
-def test_release_upgrade_is_refused_if_packages_were_half_installed_before_it_began(node):
+def test_debian_upgrade_is_refused_if_packages_were_half_installed_before_it_began(node):
     node.unfinished = True
     with pytest.raises(UpkeepError, match="half-installed packages: dpkg --configure -a"):
         debian.upgrade_node_release(VALUES, "trixie")
@@ -111,7 +111,7 @@ def test_apt_sources_are_restored_if_they_do_not_offer_the_next_debian_release(n
     assert node.steps == ["put back before"]
 
 
-def test_apt_sources_are_restored_if_the_node_cannot_leave_service_for_the_release_upgrade(node, monkeypatch):
+def test_apt_sources_are_restored_if_the_node_cannot_be_put_in_standby_for_the_debian_upgrade(node, monkeypatch):
     def leave(*_):
         raise UpkeepError("maintenance-mode is on")
 
@@ -121,13 +121,13 @@ def test_apt_sources_are_restored_if_the_node_cannot_leave_service_for_the_relea
     assert node.steps == ["prepare", "put back before"]
 
 
-def test_release_upgrade_fails_if_the_node_still_runs_the_old_debian_after_apt_finishes(node):
+def test_debian_upgrade_fails_if_the_node_still_runs_the_old_release_after_apt_finishes(node):
     node.stuck_release = "bookworm"
     with pytest.raises(UpkeepError, match="apt has finished the Debian upgrade, but this node still runs bookworm"):
         debian.upgrade_node_release(VALUES, "trixie")
 
 
-def test_release_upgrade_keeps_sysctl_conf_active_and_installs_cryptsetup_for_encrypted_disks(node):
+def test_debian_upgrade_keeps_sysctl_conf_active_and_installs_cryptsetup_for_encrypted_disks(node):
     debian.SYSCTL_CONF.write_text("# a comment\nnet.core.somaxconn=4096\n")
     debian.CRYPTTAB.write_text("data UUID=1 none luks\n")
     debian.upgrade_node_release(VALUES, "trixie")
@@ -135,7 +135,7 @@ def test_release_upgrade_keeps_sysctl_conf_active_and_installs_cryptsetup_for_en
     assert debian.SYSCTL_LINK.read_text() == debian.SYSCTL_CONF.read_text()
 
 
-def test_release_upgrade_restores_sysctl_settings_after_procps_renames_sysctl_conf(node, monkeypatch):
+def test_debian_upgrade_restores_sysctl_settings_after_procps_renames_sysctl_conf(node, monkeypatch):
     debian.SYSCTL_CONF.write_text("net.core.somaxconn=4096\n")
     install = debian.packages.install_release_upgrade
 
@@ -149,7 +149,7 @@ def test_release_upgrade_restores_sysctl_settings_after_procps_renames_sysctl_co
     assert debian.SYSCTL_LINK.read_text() == "net.core.somaxconn=4096\n"
 
 
-def test_finishing_a_release_upgrade_runs_mariadb_upgrade_and_the_cleanup_only_once(node):
+def test_finishing_a_debian_upgrade_runs_mariadb_upgrade_and_the_cleanup_only_once(node):
     debian.upgrade_node_release(VALUES, "trixie")
     node.steps.clear()
     debian.finish_release_upgrade(VALUES)

@@ -56,7 +56,7 @@ def test_evicting_a_slow_node_is_blocked_only_by_problems_on_the_remaining_nodes
     ],
     ids=["in force", "Pacemaker does not answer", "a member has rebooted", "rules flushed", "a second node is lost"],
 )
-def test_evicted_node_is_readmitted_if_quorum_is_lost_or_a_member_stops_blocking_it(
+def test_evicted_slow_node_may_rejoin_if_quorum_is_lost_or_a_members_firewall_no_longer_blocks_it(
     monkeypatch, members, nft_status, published, reason
 ):
     monkeypatch.setattr(evict.eviction, "run", lambda *_: subprocess.CompletedProcess((), nft_status))

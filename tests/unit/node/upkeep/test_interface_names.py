@@ -33,14 +33,14 @@ def links(tmp_path, monkeypatch):
     return tmp_path / "links"
 
 
-def test_release_upgrade_pins_udev_interface_names_by_permanent_mac_address(links):
+def test_debian_upgrade_pins_network_interface_names_to_their_permanent_mac_addresses(links):
     interface_names.pin_names()
     assert sorted(os.listdir(links)) == ["90-webha-name-enp1s0.link", "90-webha-name-ens4.link"]  # noqa: PTH208 (names)
     text = (links / "90-webha-name-enp1s0.link").read_text()
     assert "[Match]\nPermanentMACAddress=02:00:00:00:00:01\nDriver=i40e\n\n[Link]\nName=enp1s0\n" in text
 
 
-def test_release_upgrade_keeps_name_pins_only_for_interfaces_that_would_be_renamed(links, tmp_path, capsys):
+def test_debian_upgrade_keeps_udev_name_pins_only_for_network_interfaces_that_would_be_renamed(links, tmp_path, capsys):
     interface_names.pin_names()
     (tmp_path / "enp1s0/properties").write_text("ID_NET_NAME_PATH=enp1s0\nID_NET_NAME_SLOT=ens1")
     interface_names.remove_unneeded_pins()

@@ -34,7 +34,7 @@ def apt(monkeypatch):
     return state
 
 
-def test_release_upgrade_downloads_packages_without_installing_them_if_they_fit_on_the_disk(apt):
+def test_debian_upgrade_downloads_packages_in_advance_if_they_fit_on_the_disk(apt):
     apt.output = DOWNLOAD_SUMMARY.format("343 MB")
     packages.download_release_upgrade()
     assert "--download-only" in apt.calls[-1]
@@ -51,7 +51,7 @@ def test_release_upgrade_downloads_packages_without_installing_them_if_they_fit_
         ),
     ],
 )
-def test_release_upgrade_is_refused_if_it_would_remove_needed_packages_or_fill_the_disk(apt, change, message):
+def test_debian_upgrade_is_refused_if_it_would_remove_needed_packages_or_fill_the_disk(apt, change, message):
     vars(apt).update(change)
     with pytest.raises(UpkeepError, match=message):
         packages.download_release_upgrade()

@@ -20,7 +20,7 @@ from .test_debian import VALUES
         (500, 500, True, False),
     ],
 )
-def test_node_stays_out_of_service_only_if_the_front_page_fails_there_but_works_elsewhere(
+def test_node_stays_out_of_service_after_maintenance_only_if_the_front_page_fails_on_it_but_works_elsewhere(
     monkeypatch, local_status, active_status, is_active, stays_out
 ):
     monkeypatch.setattr(page_check, "PAGE_TIMEOUT_SECONDS", 0)

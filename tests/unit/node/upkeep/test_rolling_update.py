@@ -51,7 +51,7 @@ def test_rolling_update_never_restarts_network_or_container_services_and_reboots
 
 
 @pytest.mark.parametrize("unit", ["networking.service", "getty@tty1.service", "once.service"])
-def test_rolling_update_does_not_drain_a_node_for_a_unit_that_would_not_be_restarted(node, unit):
+def test_rolling_update_keeps_a_node_in_service_if_its_only_outdated_service_is_one_it_never_restarts(node, unit):
     node.stale = {unit}
     rolling_update.upgrade_and_restart_node(VALUES, upgrade=False, restart=False, reboot="never")
     assert node.steps() == []
@@ -102,7 +102,9 @@ def test_grub_upgrade_that_would_fail_is_refused_before_the_node_leaves_service(
     ("machine", "own_loader", "installed"),
     [("aarch64", False, ["grub-cloud-arm64"]), ("aarch64", True, []), ("x86_64", False, [])],
 )
-def test_only_the_arm64_cloud_image_gets_the_cloud_boot_loader(tmp_path, monkeypatch, machine, own_loader, installed):
+def test_grub_cloud_package_is_installed_only_on_arm64_cloud_images_without_a_boot_loader_package(
+    tmp_path, monkeypatch, machine, own_loader, installed
+):
     calls = []
     for name, path in (
         ("EFI_DIR", tmp_path),

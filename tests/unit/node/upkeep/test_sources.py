@@ -37,7 +37,7 @@ def test_debian_apt_source_lines_are_rewritten_to_the_next_release(before, after
     assert rewrite_sources(after) == (after, [])
 
 
-def test_release_upgrade_disables_a_third_party_apt_source_only_once():
+def test_debian_upgrade_comments_out_a_third_party_apt_source_and_a_rerun_changes_nothing():
     line = "deb https://packages.example/apt bookworm main\n"
     changed, disabled_uris = rewrite_sources(f"deb http://deb.debian.org/debian bookworm main\n{line}")
     assert changed == f"deb http://deb.debian.org/debian trixie main\n{sources.DISABLED_PREFIX}{line}"
@@ -60,7 +60,7 @@ Components: main
 """
 
 
-def test_release_upgrade_rewrites_debian_deb822_sources_and_disables_third_party_ones():
+def test_debian_upgrade_rewrites_official_deb822_sources_and_disables_third_party_ones():
     changed, disabled_uris = rewrite_sources(STANZAS, deb822=True)
     assert "Suites: trixie trixie-updates\nComponents: main\n\nEnabled: no\nTypes: deb\n" in changed
     assert changed.startswith("# Debian\nTypes: deb\nURIs: http://mirror.example/debian/\n")
@@ -68,7 +68,7 @@ def test_release_upgrade_rewrites_debian_deb822_sources_and_disables_third_party
     assert rewrite_sources(changed, deb822=True) == (changed, [])
 
 
-def test_managed_mariadb_apt_source_is_rewritten_to_the_next_release():
+def test_mariadb_apt_source_added_by_the_deploy_is_rewritten_to_the_next_debian_release():
     managed_source = (
         f"# {sources.MANAGED_MARKER}.\nTypes: deb\nURIs: https://deb.mariadb.org/11.8/debian\nSuites: bookworm\n"
         "Components: main\n"

@@ -38,7 +38,7 @@ def test_drupal_archive_url_without_a_checksum_is_refused(archive):
 @pytest.mark.parametrize(
     ("archive", "url"), [("http://x/d", True), ("https://x/d", True), ("/http/d", False), ("d.tar.gz", False)]
 )
-def test_only_http_and_https_release_archives_count_as_urls(archive, url):
+def test_site_archive_location_is_treated_as_a_url_only_if_it_starts_with_http_or_https(archive, url):
     assert Release(archive, None).is_url is url
 
 
@@ -63,7 +63,7 @@ def write_release(path, mode="w:gz"):
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
 @pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
-def test_release_archive_with_a_matching_checksum_is_accepted_in_any_compression(tmp_path, mode, algorithm):
+def test_site_archive_with_a_matching_checksum_is_accepted_as_plain_tar_gzip_bzip2_or_xz(tmp_path, mode, algorithm):
     path = write_release(tmp_path / "d.tar", mode)
     checksum = f"{algorithm}:{hashlib.new(algorithm, path.read_bytes()).hexdigest()}"
     assert verify_archive(path, checksum) == checksum
@@ -71,31 +71,31 @@ def test_release_archive_with_a_matching_checksum_is_accepted_in_any_compression
     assert compute_file_checksum(path, algorithm) == checksum
 
 
-def test_release_archive_without_a_configured_checksum_is_identified_by_its_sha256(tmp_path):
+def test_site_archive_without_a_configured_checksum_is_identified_by_its_sha256(tmp_path):
     path = write_release(tmp_path / "d.tar.gz")
     assert verify_archive(path, None) == compute_file_checksum(path, "sha256")
 
 
 @pytest.mark.parametrize("checksum", ["sha256:" + "0" * 64, "sha512:" + "0" * 128, "sha256:", "sha256"])
-def test_release_archive_with_a_wrong_checksum_is_refused(tmp_path, checksum):
+def test_site_archive_with_a_wrong_checksum_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="has the checksum sha"):
         verify_archive(write_release(tmp_path / "d.tar.gz"), checksum)
 
 
 @pytest.mark.parametrize("checksum", ["md4:00", "00", "", ":00"])
-def test_release_checksum_with_an_unknown_algorithm_is_refused(tmp_path, checksum):
+def test_site_archive_checksum_with_an_unknown_algorithm_is_refused(tmp_path, checksum):
     with pytest.raises(ReleaseError, match="expected sha256"):
         verify_archive(write_release(tmp_path / "d.tar.gz"), checksum or "none")
 
 
 @pytest.mark.parametrize("name", ["missing.tar.gz", "."])
-def test_missing_release_archive_is_refused(tmp_path, name):
+def test_site_archive_path_that_is_not_an_existing_file_is_refused(tmp_path, name):
     with pytest.raises(ReleaseError, match="no such file"):
         verify_archive(tmp_path / name, None)
 
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:bz2", "w:xz"])
-def test_truncated_release_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
+def test_truncated_site_archive_is_refused_wherever_it_was_cut(tmp_path, mode):
     content = write_release(tmp_path / "whole", mode).read_bytes()
     for part in (0.02, 0.3, 0.6):
         path = tmp_path / "cut"
@@ -105,7 +105,7 @@ def test_truncated_release_archive_is_refused_wherever_it_was_cut(tmp_path, mode
 
 
 @pytest.mark.parametrize("compress", [gzip.compress, lzma.compress, bz2.compress], ids=["gz", "xz", "bz2"])
-def test_release_archive_corrupted_at_any_offset_is_refused(tmp_path, compress):
+def test_site_archive_corrupted_at_any_offset_is_refused(tmp_path, compress):
     plain = io.BytesIO()
     with tarfile.open(fileobj=plain, mode="w") as tar:
         for number in range(8):
@@ -136,7 +136,7 @@ def test_incomplete_drupal_archive_or_one_with_path_traversal_is_refused(tmp_pat
         verify_archive(write_archive(tmp_path / "d.tar.gz", names), None)
 
 
-def test_release_archive_may_contain_harmless_file_names_with_consecutive_dots(tmp_path):
+def test_site_archive_with_two_dots_inside_a_file_name_is_not_mistaken_for_path_traversal(tmp_path):
     names = ["drupal/", *(f"drupal/{name}" for name in REQUIRED_NAMES), "drupal/core/a..b", "drupal/core/..."]
     assert verify_archive(write_archive(tmp_path / "d.tar.gz", names), None).startswith("sha256:")
 

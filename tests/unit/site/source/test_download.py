@@ -40,7 +40,7 @@ def compute_served_checksum(tmp_path: Path) -> str:
     return compute_file_checksum(tmp_path / "www" / "release.tar", "sha512")
 
 
-def test_release_is_downloaded_once_and_then_taken_from_the_cache(url: str, tmp_path: Path) -> None:
+def test_site_archive_is_downloaded_once_and_then_taken_from_the_cache(url: str, tmp_path: Path) -> None:
     release = Release(url, compute_served_checksum(tmp_path))
     first = download.download_release(release)
     assert verify_archive(first, release.checksum) == release.checksum
@@ -48,13 +48,15 @@ def test_release_is_downloaded_once_and_then_taken_from_the_cache(url: str, tmp_
     assert _CountingHandler.request_count == 1
 
 
-def test_downloaded_release_with_a_wrong_checksum_is_not_cached(url: str, tmp_path: Path) -> None:
+def test_downloaded_site_archive_with_a_wrong_checksum_is_refused_and_not_cached(url: str, tmp_path: Path) -> None:
     with pytest.raises(ReleaseError, match="has the checksum"):
         download.download_release(Release(url, "sha512:" + "0" * 128))
     assert list((tmp_path / "cache").iterdir()) == []
 
 
-def test_missing_release_url_gives_an_error_that_suggests_a_manual_download(url: str, tmp_path: Path) -> None:
+def test_site_archive_url_that_is_not_found_gives_an_error_that_suggests_a_manual_download(
+    url: str, tmp_path: Path
+) -> None:
     with pytest.raises(ReleaseError, match="download it and set drupal_archive to the file"):
         download.download_release(Release(url + ".no", compute_served_checksum(tmp_path)))
 
@@ -114,7 +116,7 @@ def test_unavailable_release_feed_falls_back_to_the_default_drupal_with_a_notice
     assert "the newest on 2026-07-15" in final_notes[0]
 
 
-def test_drupal_release_feed_is_not_fetched_if_disabled_or_a_release_is_already_known(
+def test_drupal_orgs_release_feed_is_not_fetched_if_disabled_or_the_site_code_is_already_chosen(
     monkeypatch: pytest.MonkeyPatch, final_notes: list[str]
 ) -> None:
     stub_feed_response(monkeypatch, AssertionError("asked"))

@@ -32,7 +32,7 @@ def find_outdated_defaults(releases: dict[str, Any] | None, today: date) -> list
     ]  # fmt: skip
 
 
-def test_no_default_drupal_release_is_insecure_or_three_months_older_than_the_last_commit():
+def test_default_drupal_versions_are_secure_and_at_most_three_months_older_than_the_last_commit():
     git_log = subprocess.run(
         ["git", "log", "-1", "--format=%cs"], cwd=ROOT, capture_output=True, text=True, check=False
     )
@@ -50,7 +50,7 @@ def test_no_default_drupal_release_is_insecure_or_three_months_older_than_the_la
         *((version, False) for version in ("11.4.14", "10.6.23", "11.3.23", "11.5.0", "12.0.0", None)),
     ],
 )
-def test_drupal_versions_with_the_november_2026_vulnerability_are_known_offline(number, is_insecure):
+def test_drupal_versions_with_the_november_2026_vulnerability_are_flagged_without_network_access(number, is_insecure):
     assert feed.is_known_insecure(number) == is_insecure
 
 
@@ -65,7 +65,7 @@ def test_without_a_release_feed_or_default_drupal_the_error_says_to_set_drupal_a
     assert choice[0] == Release("https://ftp.drupal.org/files/projects/drupal-11.4.14.tar.gz", CHECKSUM)
 
 
-def test_insecure_default_drupal_kept_in_old_settings_is_used_with_a_warning():
+def test_insecure_drupal_version_pinned_by_an_old_settings_file_is_used_with_a_warning():
     release, notes = feed.choose_fallback_release(build_settings(default=OLD_DEFAULTS["13"]), "no", TODAY)
     assert release == Release(*OLD_DEFAULTS["13"][:2])
     assert "Drupal 11.4.4 is INSECURE" in notes[-1]

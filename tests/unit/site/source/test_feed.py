@@ -64,7 +64,7 @@ def test_drupal_releases_marked_insecure_in_the_feed_are_skipped():
     assert choose_release(13, insecure, last, insecure=True)[0] == "drupal-11.4.7.tar.gz"
 
 
-def test_after_drupal_10_end_of_life_debian_12_gets_its_last_release_with_a_warning():
+def test_debian_12_gets_the_last_drupal_10_release_with_a_warning_after_drupal_10_end_of_life():
     archive, notes = choose_release(12, ("<supported_branches>10.6.,", "<supported_branches>"))
     assert archive == "drupal-10.6.17.tar.gz"
     assert "gets no security fixes" in notes[0]
@@ -139,7 +139,7 @@ def test_malformed_drupal_release_feed_is_an_error(text):
         feed.parse_feed(text)
 
 
-def test_fallback_to_the_default_drupal_release_reports_its_age():
+def test_built_in_drupal_version_is_used_with_a_note_on_its_age_if_drupal_org_is_unreachable():
     release, notes = feed.choose_fallback_release(
         build_settings(), "updates.drupal.org could not be asked (timed out)", TODAY
     )
@@ -153,7 +153,7 @@ def test_fallback_to_the_default_drupal_release_reports_its_age():
     assert feed.choose_fallback_release(build_settings("11.4.14"), "no", TODAY)[0] == Release(*DEFAULT[:2])
 
 
-def test_custom_default_drupal_release_needs_no_date():
+def test_custom_fallback_drupal_archive_is_accepted_without_a_release_date():
     release, notes = feed.choose_fallback_release(build_settings(default=("/srv/site.tar", CHECKSUM)), "no", TODAY)
     assert release == Release("/srv/site.tar", CHECKSUM)
     assert notes == ["no: this pyinfra-webha knows Drupal /srv/site.tar; a newer one may be out"]

@@ -135,7 +135,7 @@ def test_wordpress_import_configures_the_table_prefix_of_the_dump(root, tmp_path
 
 @PRESENT
 @pytest.mark.parametrize("app", ["wordpress", "bedrock"])
-def test_restore_drill_finds_a_missing_wordpress_upload_with_any_table_prefix(server, root, tmp_path, app):
+def test_backup_restore_test_reports_a_missing_wordpress_upload_with_any_table_prefix(server, root, tmp_path, app):
     server.run_query("CREATE TABLE x_postmeta SELECT '_wp_attached_file' AS meta_key, 'a.jpg' AS meta_value")
     (root / WORDPRESS.uploads).mkdir(parents=True)
     (root / WORDPRESS.uploads / "a.jpg").touch()

@@ -56,7 +56,7 @@ def test_site_import_runs_once_and_never_overwrites_an_existing_database(volume,
     assert decide_import(volume, site, kind, "sha256:1").action == action
 
 
-def test_database_import_is_allowed_for_a_site_with_unmanaged_settings():
+def test_database_import_is_allowed_for_a_site_with_a_hand_written_settings_file():
     assert decide_import(FLAT, replace(EMPTY, settings="foreign"), "database", "sha256:1").action == "bring"
 
 
@@ -159,7 +159,7 @@ def test_incomplete_download_of_an_export_archive_is_an_error(monkeypatch, tmp_p
         operations._download_file("nodoha", "/x/code.tar.gz", tmp_path / "out", remote.NodeRunner())
 
 
-def test_site_export_does_not_delete_an_unexpected_path_returned_by_the_node(monkeypatch, tmp_path):
+def test_site_export_cleanup_deletes_nothing_if_the_node_names_etc_as_its_temporary_folder(monkeypatch, tmp_path):
     nodes = FakeNodes(monkeypatch, "/etc\n")
     run_operation(operations.export_site, str(tmp_path / "out"), "hacloud", NAMES, LOCATION)
     assert nodes.requests == [("nodoha", {"do": "export"})]

@@ -32,7 +32,7 @@ def read_progress(monkeypatch):
     return poll
 
 
-def test_import_progress_shows_the_percentage_sent_from_the_temporary_files_size(read_progress, tmp_path):
+def test_import_progress_computes_the_percentage_sent_from_the_size_of_the_partial_upload(read_progress, tmp_path):
     (tmp_path / "dump.aB3dE6").write_bytes(bytes(30))
     assert read_progress(tmp_path / "dump", 120) == "25 % sent"
 

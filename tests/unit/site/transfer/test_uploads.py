@@ -105,7 +105,7 @@ def test_uploads_import_refuses_an_archive_of_a_plain_php_application(tmp_path):
     [{"index.php": "", "plugin/index.php": "", "plugin/settings.php": "", "a.jpg": ""}, {"2026/files/a.jpg": ""}],
     ids=["plugin files", "a subfolder named files"],
 )
-def test_uploads_that_only_resemble_a_site_are_imported_unchanged(tmp_path, files):
+def test_uploads_archive_with_an_index_php_or_a_files_subfolder_is_not_mistaken_for_a_whole_site(tmp_path, files):
     assert transfer_and_unpack(write_tar(tmp_path / "f.gz", prefix_names("./", files))) == files
 
 

@@ -156,7 +156,7 @@ def test_alert_that_the_webhook_rejects_is_dropped_after_a_day_if_the_mail_arriv
     assert (queue.flush_channel("mail"), queue.flush_channel("url")) == (True, False)
 
 
-def test_alert_queued_without_quorum_is_superseded_once_peers_have_alerted_about_the_node(receivers):
+def test_alert_queued_by_a_node_without_quorum_is_obsolete_once_its_peers_have_reported_its_outage(receivers):
     queue = build_outbox(receivers)
     queue.enqueue_message(replace(MESSAGE, marks={"site": (1, True)}, alone=0), ("mail",))
     assert queue.get_expected_marks() == {"site": (1, True)}
@@ -198,7 +198,7 @@ def test_alert_delivered_by_webhook_is_still_sent_by_mail(receivers):
     assert {delivery["way"] for delivery in receivers.got} == {"mail", "url"}
 
 
-def test_alert_queued_without_quorum_is_dropped_only_if_peers_alerted_about_this_node(receivers):
+def test_alert_queued_by_a_node_without_quorum_is_dropped_only_if_its_peers_already_reported_its_outage(receivers):
     alone = replace(MESSAGE, marks={"site": (1, True)}, alone=0)
     queue = build_outbox(receivers, {"nodoha": (1, True)})
     queue.enqueue_message(alone, ("mail",))
@@ -242,12 +242,12 @@ def test_invalid_alert_queue_file_is_ignored(receivers, text):
     assert build_outbox(receivers).sent_marks == {}
 
 
-def test_monitoring_heartbeat_is_sent_as_an_http_request(receivers):
+def test_heartbeat_to_an_external_monitoring_service_is_sent_as_an_http_request(receivers):
     assert receivers.channels.send_heartbeat() == "answered 200 you asked for …"
     assert receivers.got[0]["way"] == "alive"
 
 
-def test_alert_delivery_check_reports_the_response_of_each_channel(receivers, capsys):
+def test_sending_a_test_alert_reports_the_responses_of_the_mail_server_webhook_and_heartbeat_url(receivers, capsys):
     channels.CHANNELS_FILE.write_text(json.dumps({"": "x", **vars(receivers.channels)}))
     receivers.web = 403
     delivery_check.main(delivery_check.Values("nodoha"))
@@ -260,7 +260,9 @@ def test_alert_delivery_check_reports_the_response_of_each_channel(receivers, ca
 
 
 @pytest.mark.parametrize(("text", "message"), [(None, "no mail address and no webhook"), ("[]", "deploy again")])
-def test_alert_delivery_check_fails_if_channels_are_unset_or_their_file_is_invalid(text, message, capsys):
+def test_sending_a_test_alert_fails_if_no_mail_or_webhook_is_configured_or_the_config_file_is_invalid(
+    text, message, capsys
+):
     if text is not None:
         channels.CHANNELS_FILE.write_text(text)
     with pytest.raises(SystemExit) as exit_info:

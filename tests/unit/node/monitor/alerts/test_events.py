@@ -70,7 +70,7 @@ def test_stopping_all_databases_sends_a_single_alert():
     assert set(begin) == {SITE_TOPIC, *NODES}
 
 
-def test_further_faults_on_a_node_with_a_stopped_database_are_alerted_only_after_it_recovers():
+def test_other_problems_on_a_node_whose_database_is_down_are_alerted_only_after_the_database_recovers():
     cluster = SimulatedCluster().run(60)
     cluster.faults[C, "database"] = cluster.now
     cluster.run(60)
@@ -96,7 +96,7 @@ def test_brick_loss_noticed_by_each_node_at_a_different_time_sends_one_alert():
     assert cluster.list_alerts() == [(("brick-away",), ()), ((), ("brick-away",))]
 
 
-def test_brief_faults_send_no_alert():
+def test_service_outages_of_20_seconds_send_no_alert():
     cluster = SimulatedCluster()
     for second in range(40):
         node = NODES[second % 3]
@@ -125,7 +125,7 @@ def test_overlapping_recoveries_of_two_nodes_are_sent_as_one_message():
     assert cluster.list_alerts() == [((C, B), ()), ((), (B, C))]
 
 
-def test_alert_postponed_during_another_fault_is_sent_by_only_one_node():
+def test_alert_held_back_while_a_node_was_down_is_later_sent_by_only_one_node():
     cluster = SimulatedCluster().run(60)
     cluster.down[C] = cluster.now
     cluster.run(60)
@@ -159,7 +159,7 @@ def test_alerts_queued_during_a_mail_outage_are_each_sent_once_afterwards():
     assert cluster.sent[0].at - started_at < 60  # it carries the time of the fault
 
 
-def test_alerts_are_suppressed_during_a_deploy_and_remaining_faults_are_alerted_afterwards():
+def test_alerts_are_suppressed_during_a_deploy_and_problems_that_remain_are_alerted_afterwards():
     cluster = SimulatedCluster(work="a deploy run").run(60)
     cluster.faults[C, "database"] = cluster.now
     cluster.run(600)
@@ -196,7 +196,7 @@ def test_clock_skew_on_another_node_does_not_change_alert_timing():
         assert cluster.list_alerts() == [((C,), ())]
 
 
-def test_open_alerts_of_a_node_are_not_resolved_when_the_node_goes_down():
+def test_disk_full_alert_gets_no_false_recovery_message_when_its_node_goes_down():
     cluster = SimulatedCluster().run(60)
     cluster.faults[B, "disk-full"] = cluster.now
     cluster.run(120)
@@ -218,7 +218,7 @@ CODES = ("database", "volume", "web-server", "disk-full", "unit-failed", "brick-
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_under_random_faults_lasting_outages_are_alerted_and_every_alert_is_resolved(seed):
+def test_random_failure_simulation_alerts_on_lasting_outages_and_ends_with_every_alert_resolved(seed):
     """Random faults, some simultaneous, some without a mail server or with a stopped monitor."""
     rng = random.Random(seed)  # noqa: S311 (reproducible test data)
     cluster, faults = SimulatedCluster().run(30), 0

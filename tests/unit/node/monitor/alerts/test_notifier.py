@@ -111,7 +111,7 @@ def test_node_without_quorum_that_cannot_reach_the_site_alerts_unless_its_peers_
 
 
 @pytest.mark.parametrize(("marks", "deliveries"), [({"nodoha": (1, True)}, 0), ({}, 1)])
-def test_alert_queued_without_quorum_waits_for_peer_reports_when_the_network_returns(
+def test_node_that_regains_quorum_sends_its_queued_alert_only_if_its_peers_have_not_reported_the_outage(
     node, receivers, tmp_path, monkeypatch, *, marks, deliveries
 ):
     """The network returns at the worst moment: while the node connects to the webhook."""
@@ -139,14 +139,16 @@ def test_alert_queued_without_quorum_waits_for_peer_reports_when_the_network_ret
     assert len(receivers.got) == deliveries
 
 
-def test_no_alert_is_queued_if_no_channel_is_configured(node, tmp_path):
+def test_no_alert_is_queued_if_neither_mail_nor_webhook_is_configured(node, tmp_path):
     (tmp_path / "alerts.json").write_text("{}")
     for second in range(1000, 1100, 5):
         node.publish_and_alert([NODE_AWAY], OWN_REPORT, quorate=True, now=float(second))
     assert node.outbox.get_expected_marks() == {}
 
 
-def test_corrupt_alert_channel_file_keeps_the_previous_channels(node, receivers, tmp_path, capfd):
+def test_monitor_keeps_its_previous_alert_destinations_if_their_config_file_becomes_corrupt(
+    node, receivers, tmp_path, capfd
+):
     node.publish_and_alert([], OWN_REPORT, quorate=True, now=1000.0)
     (tmp_path / "alerts.json").write_text("[]")
     node.publish_and_alert([], OWN_REPORT, quorate=True, now=1005.0)

@@ -26,13 +26,13 @@ REPORT = NodeReport(
 )
 
 
-def test_node_report_round_trips_through_the_pacemaker_attribute_with_special_characters():
+def test_node_status_report_with_special_characters_is_encoded_for_pacemaker_and_decoded_unchanged():
     value = encode_report(REPORT)
     assert not set(value) & set("\"'<>& \n")
     assert decode_report(value) == REPORT
 
 
-def test_node_report_from_an_older_release_parses_without_failover_history():
+def test_node_status_report_from_an_earlier_version_without_failover_history_is_still_parsed():
     fields = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
     del fields["failovers"]
     assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(fields).encode())).decode()) == replace(
@@ -53,7 +53,7 @@ def clock(monkeypatch):
     return now
 
 
-def test_node_report_is_published_on_change_and_every_minute(tmp_path, monkeypatch, clock):
+def test_monitor_writes_its_node_status_to_pacemaker_on_each_change_and_every_minute(tmp_path, monkeypatch, clock):
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     fake_program(tmp_path, "attrd_updater", f'echo "$*" >> {tmp_path}/asked; [ ! -e {tmp_path}/down ]')
     peers = ReportExchange()
@@ -69,7 +69,7 @@ def test_node_report_is_published_on_change_and_every_minute(tmp_path, monkeypat
     assert len((tmp_path / "asked").read_text().splitlines()) == 4
 
 
-def test_report_of_a_hung_monitor_expires_unless_it_has_no_heartbeat_counter(tmp_path, monkeypatch, clock):
+def test_peer_status_report_expires_when_its_counter_stops_but_never_if_it_has_no_counter(tmp_path, monkeypatch, clock):
     """Pacemaker keeps the last value. A report from an older release has no counter and never expires."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
 

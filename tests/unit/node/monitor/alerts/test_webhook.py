@@ -44,6 +44,6 @@ def test_chat_markup_in_a_file_name_is_neutralized_in_the_webhook_text(markup):
     assert markup in re.sub("\u200b", "", text)
 
 
-def test_shell_commands_are_unchanged_by_webhook_markup_escaping():
+def test_escaping_chat_markup_in_a_webhook_alert_leaves_shell_commands_intact():
     command = "ssh root@nodoha 'mariadb < dump.sql'; systemctl status getty@tty1"
     assert disarm_markup(command) == command

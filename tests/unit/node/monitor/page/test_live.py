@@ -37,14 +37,14 @@ def collect_states(page: StatusPage, node: str) -> set[str]:
     return {page.get_layer_state(layer, node) for layer in page.layers}
 
 
-def test_status_page_shows_every_layer_ok_on_a_healthy_cluster() -> None:
+def test_status_page_shows_every_component_as_ok_on_a_healthy_cluster() -> None:
     page = build_page(build_snapshot(), {B: PASSIVE, C: PASSIVE})
     assert (page.served, page.holder, page.survives, page.troubles) == (True, A, True, ())
     assert collect_states(page, A) == collect_states(page, B) == collect_states(page, C) == {STATE_OK}
     assert page.point == NOW - 3600
 
 
-def test_status_page_shows_a_missing_node_as_one_problem_and_its_other_layers_as_unknown() -> None:
+def test_status_page_shows_an_offline_node_as_one_problem_and_its_services_as_unknown() -> None:
     page = build_page(build_snapshot(away=(C,)), {B: PASSIVE})
     assert [(problem.nodes, problem.code) for problem in page.troubles] == [((C,), "node-away")]
     assert page.get_layer_state("cluster", C) == STATE_PROBLEM
@@ -52,13 +52,13 @@ def test_status_page_shows_a_missing_node_as_one_problem_and_its_other_layers_as
     assert page.survives is False
 
 
-def test_status_page_blames_only_the_node_that_sends_no_report() -> None:
+def test_status_page_shows_a_problem_only_for_the_node_whose_monitor_sends_no_status() -> None:
     page = build_page(build_snapshot(silent=(C,)), {B: PASSIVE})
     assert [(problem.nodes, problem.code) for problem in page.troubles] == [((C,), "node-silent")]
     assert collect_states(page, A) == collect_states(page, B) == {STATE_OK}
 
 
-def test_status_page_does_not_list_a_missing_node_as_silent_too() -> None:
+def test_status_page_lists_an_offline_node_as_offline_and_not_also_as_not_reporting() -> None:
     a_round_ago = NodeReport(tuple(find_problems(build_snapshot(silent=(C,)), NOW - 5)), False, True)
     page = build_page(build_snapshot(away=(C,)), {B: a_round_ago})
     assert [problem.code for problem in page.troubles] == ["node-away"]
@@ -97,7 +97,7 @@ def test_status_page_shows_other_nodes_as_unknown_without_corosync() -> None:
     assert page.served is None
 
 
-def test_status_page_attributes_a_cluster_wide_problem_to_no_single_node() -> None:
+def test_status_page_shows_an_outdated_backup_as_a_problem_of_the_cluster_and_not_of_one_node() -> None:
     page = build_page(
         build_snapshot(seen=replace(HEALTHY_MEASUREMENTS, restore_point_age=50 * 3600.0)), {B: PASSIVE, C: PASSIVE}
     )
@@ -105,7 +105,7 @@ def test_status_page_attributes_a_cluster_wide_problem_to_no_single_node() -> No
     assert {page.get_layer_state("backup", node) for node in NODES} == {STATE_PROBLEM}
 
 
-def test_status_page_omits_the_backup_layer_if_backups_are_disabled() -> None:
+def test_status_page_omits_the_backup_status_if_backups_are_disabled() -> None:
     page = build_page(build_snapshot(point_age=0.0), {B: PASSIVE, C: PASSIVE})
     assert "backup" not in page.layers
     assert not page.backups

@@ -121,7 +121,7 @@ def test_status_page_headline_says_whether_and_by_which_node_the_site_is_served(
         assert headline in PageReader(build_page(served=served)).texts["en"]
 
 
-def test_status_page_lists_an_unreachable_node_once_and_not_per_layer() -> None:
+def test_status_page_lists_an_unreachable_node_once_and_not_once_per_component() -> None:
     lost = tuple(
         build_problem(layer, "the node was not reached", ("nodoha3",), unknown=True) for layer in HEALTHY_PAGE.layers
     )
@@ -143,7 +143,7 @@ def test_status_page_lists_an_unreachable_node_once_and_not_per_layer() -> None:
         ({"troubles": (build_problem("vip", "x", ("nodoha2",)),)}, (STATE_OK, STATE_OK, STATE_OK)),
     ],
 )
-def test_status_page_shows_a_layer_as_ok_only_if_it_is_known_and_has_no_problem(
+def test_status_page_shows_a_component_as_ok_only_if_its_state_is_known_and_has_no_problem(
     changes: dict[str, object], cells: tuple[str, ...]
 ) -> None:
     assert tuple(build_page(**changes).get_layer_state("galera", node) for node in NODES) == cells

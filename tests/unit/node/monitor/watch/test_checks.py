@@ -29,7 +29,7 @@ def test_failing_monitor_check_has_no_result_and_logs_the_error_once(capsys):
     assert capsys.readouterr().out == "unknown for now: no such thing\n"
 
 
-def test_stale_monitor_check_result_becomes_unknown(monkeypatch):
+def test_monitor_treats_an_outdated_check_result_as_unknown(monkeypatch):
     check = checks.PeriodicCheck(lambda: 7, 10)
     check.run_once()
     assert check.get_latest_result() == 7
@@ -114,7 +114,7 @@ def test_certificate_expiry_is_read_from_the_certificate_that_the_server_present
     assert expires_at == pytest.approx(time.time() + 10 * 86400, abs=120)
 
 
-def test_readiness_report_is_readable_until_it_is_30_seconds_old(tmp_path, monkeypatch):
+def test_saved_health_check_results_are_ignored_once_they_are_older_than_30_seconds(tmp_path, monkeypatch):
     monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "run/ready.json")
     assert readiness.read_report() is None
     report = ReadinessReport(750, {"database": "gone"}, {"wsrep_cluster_size": "3"})
@@ -126,7 +126,7 @@ def test_readiness_report_is_readable_until_it_is_30_seconds_old(tmp_path, monke
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"at": "x"}', '{"at": 0}', '{"at": 1e99, "score": null}'])
-def test_invalid_readiness_report_file_is_ignored(tmp_path, monkeypatch, text):
+def test_invalid_health_check_results_file_is_ignored(tmp_path, monkeypatch, text):
     monkeypatch.setattr(readiness, "REPORT_PATH", tmp_path / "ready.json")
     readiness.REPORT_PATH.write_text(text)
     assert readiness.read_report() is None

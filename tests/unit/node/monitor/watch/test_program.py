@@ -99,7 +99,7 @@ def test_site_counts_as_served_only_if_the_active_node_is_ready(monitor, monkeyp
     assert monitor.collect_snapshot(1000.0).served is served
 
 
-def test_failed_restore_drill_does_not_count_as_a_recent_drill(monitor):
+def test_failed_trial_restore_of_a_backup_does_not_count_as_a_recent_restore_test(monitor):
     set_results(monitor, restore_points={"drill": {"at": 100.0, "why": "5 files differ"}})
     assert monitor.collect_snapshot(1000.0).seen.drill_age is None
 
@@ -128,7 +128,9 @@ def test_ongoing_problem_keeps_its_start_time_and_text_until_it_is_resolved(moni
         ("restore_points", {"failed": {"why": "no room"}}, {"last": {"when": 1000.0}}, "backup-failed"),
     ],
 )
-def test_problem_stays_open_while_its_check_has_no_result(monitor, check, bad, good, code):
+def test_monitor_keeps_reporting_a_problem_while_the_check_that_found_it_returns_no_result(
+    monitor, check, bad, good, code
+):
     readiness.write_report(ReadinessReport(1000, {}, {}))
     for result, codes in ((bad, [code]), (None, [code]), (good, [])):
         set_results(monitor, **{check: result})
@@ -144,7 +146,9 @@ def test_certificate_problem_clears_when_https_is_disabled(monitor):
     assert monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0) == []
 
 
-def test_galera_flow_control_pause_is_measured_since_the_previous_check(monitor, monkeypatch):
+def test_monitor_computes_the_share_of_time_galera_was_paused_by_flow_control_since_the_last_check(
+    monitor, monkeypatch
+):
     clock = iter((10.0, 20.0, 30.0, 40.0))
     monkeypatch.setattr(program.time, "monotonic", lambda: next(clock))
     assert monitor._measure_flow_control_pause("5000000000") is None
