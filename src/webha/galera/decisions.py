@@ -30,9 +30,8 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     if unknown:
         message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
         has_history = any(member.grastate and member.grastate.has_history for member in known.values())
-        return refuse(
-            f"{message}. {describe_recovery_options(members) if has_history and not primary else 'Run tasks/status.py'}"
-        )
+        advice = f". {describe_recovery_options(members)}" if has_history and not primary else ""
+        return refuse(message + (advice or ": run systemctl status mariadb there"))
     if primary:
         return Verdict(Action.NOTHING, f"a primary component is on {', '.join(primary)}")
     running = sorted(name for name, member in known.items() if member.is_running)
