@@ -11,10 +11,7 @@ from collections.abc import Callable
 from pyinfra.api.state import StateStage
 from pyinfra.context import host, state
 
-from webha.cloud import decisions
-from webha.cloud import floating_ips as cloud_floating
-from webha.cloud import removal as cloud_removal
-from webha.cloud import security_groups as cloud_groups
+from webha.cloud import decisions, floating_ips, removal, security_groups
 from webha.cloud.decisions import DesiredCloud, NeutronRequest
 from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
@@ -131,7 +128,7 @@ def security_group(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
         security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _apply_plan(cloud_groups.plan_security_group, cloud_name, wanted, "the security group has its rules")
+    yield from _apply_plan(security_groups.plan_security_group, cloud_name, wanted, "the security group has its rules")
 
 
 @operation()
@@ -145,7 +142,7 @@ def attach_security_group(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
         attach_security_group(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _apply_plan(cloud_groups.plan_group_attachments, cloud_name, wanted, "every node's port has it")
+    yield from _apply_plan(security_groups.plan_group_attachments, cloud_name, wanted, "every node's port has it")
 
 
 @operation()
@@ -162,7 +159,7 @@ def floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
         floating_ip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     noop_message = f"{wanted.floating_ip or 'a floating IP'} is associated with {wanted.vip}"
-    yield from _apply_plan(cloud_floating.plan_floating_ip, cloud_name, wanted, noop_message)
+    yield from _apply_plan(floating_ips.plan_floating_ip, cloud_name, wanted, noop_message)
 
 
 @operation()
@@ -180,7 +177,7 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     """
     project = _query_project_cached(cloud_name, wanted, wanted.security_group is not None)
     try:
-        address = project and cloud_floating.find_associated_address(project, wanted)
+        address = project and floating_ips.find_associated_address(project, wanted)
     except ValueError as error:
         raise shell.RefusedError(str(error)) from error
     if not address:
@@ -202,7 +199,7 @@ def remove_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
         remove_previous_vip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     yield from _apply_plan(
-        cloud_removal.plan_previous_vip_removal, cloud_name, wanted, "nothing is left of a former virtual IP"
+        removal.plan_previous_vip_removal, cloud_name, wanted, "nothing is left of a former virtual IP"
     )
 
 
@@ -219,4 +216,4 @@ def remove_cloud_resources(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
         remove_cloud_resources(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
-    yield from _apply_plan(cloud_removal.plan_full_removal, cloud_name, wanted, "nothing to remove", groups=True)
+    yield from _apply_plan(removal.plan_full_removal, cloud_name, wanted, "nothing to remove", groups=True)

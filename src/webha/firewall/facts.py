@@ -8,8 +8,7 @@ from webha.firewall.state import NFT_TABLE, RULES_FILE, UNIT, Connection, Firewa
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.ports import PORTLESS_PROTOCOLS
-from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT, SSH_SERVER_NAMES
-from webha_node.system.ssh_ports import parse_ssh_ports as ssh_ports
+from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT, SSH_SERVER_NAMES, parse_ssh_ports
 
 FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
 _LIST_TABLE_COMMAND = f"nft -s -t list table {NFT_TABLE}"  # omits the contents of sets, which change
@@ -82,7 +81,7 @@ class FirewallState(Probe[Firewall]):
             loaded=loaded,
             in_force=in_force,
             unit=unit.get("UnitFileState", ""),
-            ssh=ssh_ports(answers["ssh"].lines, sockets),
+            ssh=parse_ssh_ports(answers["ssh"].lines, sockets),
             others=tuple(
                 name
                 for name, is_active in (("ufw", ufw), ("firewalld", answers["firewalld"].text.strip() == "active"))

@@ -16,7 +16,6 @@ from webha.galera.decisions import (
     find_cluster_problems,
 )
 from webha.galera.durability import find_durability_problems
-from webha.galera.encryption import choose_next_tls_mode
 from webha.galera.facts import (
     LOADED_KEYS_DIGEST_PATH,
     SQL_COMMAND,
@@ -97,7 +96,7 @@ def configuration_file(between: File, wished: File, nodes: Iterable[str], *, tls
         )
     """
     members = get_fact_from_hosts(Galera, nodes)
-    mode = choose_next_tls_mode(members, encrypted=tls)
+    mode = encryption.choose_next_tls_mode(members, encrypted=tls)
     unresponsive = [
         name for name, state in members.items() if state is not None and state.is_running and state.tls_mode is None
     ]
@@ -291,8 +290,7 @@ def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800)
         activate_configuration(node="web2", nodes=["web1", "web2", "web3"])
     """
     members = get_fact_from_hosts(Galera, nodes)
-    verdict = decide_restart(node, members)
-    if needs_action(verdict):
+    if needs_action(decide_restart(node, members)):
         yield shell.build_command("systemctl", "restart", "mariadb.service")
         yield _build_synced_wait_command(len(members), seconds)
 

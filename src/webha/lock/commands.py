@@ -13,7 +13,6 @@ from webha.ground import shell
 from webha.ground.scripts import load_script
 from webha.lock import state
 from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE, MAX_JOURNAL_LINES
-from webha.lock.state import JournalEntry, Lock
 from webha_node.system.lock import MAX_LOCK_BYTES, LockHolder
 
 REPLY_NOT_ROOT, REPLY_ACQUIRED, REPLY_RELEASED = "no root", "taken", "given back"  # printed by the scripts
@@ -35,7 +34,7 @@ _RELEASE_SCRIPT = f"""{_SHARED_FUNCTIONS}
 """
 
 
-def build_acquire_command(run: LockHolder, lock_to_replace: Lock | None = None) -> StringCommand:
+def build_acquire_command(run: LockHolder, lock_to_replace: state.Lock | None = None) -> StringCommand:
     """Return the command that locks a node for ``run``, if it is free or has ``lock_to_replace``.
 
     The command prints ``REPLY_ACQUIRED``, ``REPLY_NOT_ROOT``, or the existing lock as base64.
@@ -45,7 +44,9 @@ def build_acquire_command(run: LockHolder, lock_to_replace: Lock | None = None) 
     )
 
 
-def build_release_command(run: LockHolder, entry: JournalEntry | None, remove_journal: bool = False) -> StringCommand:
+def build_release_command(
+    run: LockHolder, entry: state.JournalEntry | None, remove_journal: bool = False
+) -> StringCommand:
     """Return the command that appends ``entry`` to a node's journal and removes the lock of ``run``.
 
     Another run's lock is never removed. With ``remove_journal``, the journal is deleted instead. The directory is

@@ -23,8 +23,7 @@ from pyinfra.context import inventory, state
 
 from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
-from webha.lock.state import JournalEntry, Lock
-from webha.lock.state import decode_lock as parse_lock
+from webha.lock.state import JournalEntry, Lock, decode_lock
 from webha.run import changes, fact_cache, outcome, pyinfra_patches, summary
 from webha.run.remote import query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
@@ -139,7 +138,9 @@ class DeployLock(BaseStateCallback):
                     return
                 _raise_refusals([f"cannot create the cluster's lock on {node.name}: commands do not run as root there"])
             if answer != commands.REPLY_ACQUIRED:
-                _raise_refusals([decisions.LockCopies(parse_lock(answer), (node.name,)).describe_conflict(time.time())])
+                _raise_refusals(
+                    [decisions.LockCopies(decode_lock(answer), (node.name,)).describe_conflict(time.time())]
+                )
         self.result, self.last_check_time = "", time.monotonic()
         self.replaced_locks = decisions.group_lock_copies(self.existing_locks)
         for copies in self.replaced_locks:

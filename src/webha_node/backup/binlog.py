@@ -13,8 +13,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.backup import coordinator, record, repository
-from webha_node.backup.coordinator import Values
-from webha_node.backup.repository import BackupError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, get_binlog_dir, run_query
 
 BINLOG_BASENAME = "webha-bin"  # base name of the logs in MariaDB's data directory
@@ -23,13 +21,13 @@ MAX_ACTIVE_LOG_BYTES = 16 << 20  # a larger active log is rotated first, because
 LOCK_TIMEOUT_SECONDS = 150.0  # the other nodes save their logs at the same time
 
 
-def run_scheduled_binlog_backup(values: Values) -> None:
+def run_scheduled_binlog_backup(values: coordinator.Values) -> None:
     """Save this node's binary logs, unless a backup, drill or restore is holding the lock."""
     with suppress(coordinator.RepositoryBusyError), coordinator.hold_backup_lock(values, LOCK_TIMEOUT_SECONDS):
         save_binlogs(values)
 
 
-def save_binlogs(values: Values) -> None:
+def save_binlogs(values: coordinator.Values) -> None:
     """Save this node's binary logs and record the outcome on the volume.
 
     The caller must hold the backup lock. Raises BackupError if the logs cannot be saved.
@@ -38,7 +36,7 @@ def save_binlogs(values: Values) -> None:
     started_at = time.time()
     try:
         _upload_binlogs(values, started_at)
-    except (BackupError, OSError) as error:
+    except (repository.BackupError, OSError) as error:
         last_success = log_states.get(values.name, {}).get("at", 0.0)
         record.update_backup_state(
             values.control_dir, logs={**log_states, values.name: {"at": last_success, "why": str(error)}}
@@ -47,12 +45,14 @@ def save_binlogs(values: Values) -> None:
     record.update_backup_state(values.control_dir, logs={**log_states, values.name: {"at": started_at, "why": ""}})
 
 
-def _upload_binlogs(values: Values, started_at: float) -> None:
+def _upload_binlogs(values: coordinator.Values, started_at: float) -> None:
     repository.remove_stale_locks()
     # With wsrep_sync_wait, even a SELECT without a table waits (sql/sql_parse.cc, SQLCOM_SELECT). After it, everything
     # that was committed earlier is in the logs.
     if run_query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":
-        raise BackupError("MariaDB on this node keeps no binary logs: set galera_binlog and run tasks/galera.py")
+        raise repository.BackupError(
+            "MariaDB on this node keeps no binary logs: set galera_binlog and run tasks/galera.py"
+        )
     stage_binlogs(BINLOG_STAGING_DIR)
     repository.save_snapshot(
         BINLOG_STAGING_DIR, values.cluster, (repository.BINLOG_TAG, f"node={values.name}"), started_at, values.limit
@@ -93,7 +93,7 @@ def _link_or_copy_log(log: Path, copy: Path) -> None:
         shutil.copy2(log, copy)
 
 
-def list_binlog_snapshots(cluster: str, node: str) -> list[RestorePoint]:
+def list_binlog_snapshots(cluster: str, node: str) -> list[repository.RestorePoint]:
     """Return the snapshots of a node's binary logs, oldest first.
 
     Each snapshot contains everything that was committed on that node before its ``timestamp``.

@@ -10,10 +10,6 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.backup import coordinator, record, repository, restore, scratch_database
-from webha_node.backup.coordinator import Values
-from webha_node.backup.record import BackupRecord
-from webha_node.backup.repository import BackupError
-from webha_node.backup.scratch_database import ScratchDatabase
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.site.apps import APPS
 from webha_node.site.transfer.table_prefix import find_prefixes
@@ -42,7 +38,7 @@ REFERENCED_FILES_QUERIES = {
 _MAX_ITEMS_SHOWN = 5
 
 
-def run_scheduled_drill(values: Values) -> None:
+def run_scheduled_drill(values: coordinator.Values) -> None:
     """Run the drill on one node of the cluster, unless another node has just run it.
 
     Raises BackupError if the drill fails.
@@ -50,7 +46,7 @@ def run_scheduled_drill(values: Values) -> None:
     coordinator.run_on_one_node(values, ("drill",), lambda: run_restore_drill(values), needs_pause=False)
 
 
-def run_restore_drill(values: Values) -> None:
+def run_restore_drill(values: coordinator.Values) -> None:
     """Test the newest restore point on this node and record the outcome on the volume.
 
     The caller must hold the backup lock. Raises BackupError if the drill fails.
@@ -70,21 +66,21 @@ def run_restore_drill(values: Values) -> None:
             *_find_database_problems(folder, backup_record, values.staging_area.root),
         ]
         failure = "; ".join(problems)
-    except (BackupError, OSError, ValueError) as error:
+    except (repository.BackupError, OSError, ValueError) as error:
         failure = str(error)
     finally:
         shutil.rmtree(DRILL_DIR, ignore_errors=True)
     outcome = {**details, "at": time.time(), "seconds": round(time.time() - started_at, 1), "why": failure}
     record.update_backup_state(values.control_dir, drill=outcome)
     if failure:
-        raise BackupError(failure)
+        raise repository.BackupError(failure)
     print(
         f"the restore point {details['point']} works: {backup_record.files} files, "
         f"{sum(backup_record.rows.values())} rows in {len(backup_record.rows)} tables, {outcome['seconds']} s"
     )
 
 
-def _find_file_problems(folder: Path, backup_record: BackupRecord) -> Iterable[str]:
+def _find_file_problems(folder: Path, backup_record: record.BackupRecord) -> Iterable[str]:
     """Yield messages about restored files that do not match the recorded checksums or file count."""
     result = run(
         "sh",
@@ -100,7 +96,7 @@ def _find_file_problems(folder: Path, backup_record: BackupRecord) -> Iterable[s
         yield f"the restore point lists {listed_count} files, but should have {backup_record.files}"
 
 
-def _find_database_problems(folder: Path, backup_record: BackupRecord, root: Path) -> Iterable[str]:
+def _find_database_problems(folder: Path, backup_record: record.BackupRecord, root: Path) -> Iterable[str]:
     limit = sql.run_query("SELECT @@wsrep_max_ws_size").stdout.strip()
     max_write_set_bytes = int(limit) if limit.isdigit() else DEFAULT_MAX_WRITE_SET_BYTES
     with scratch_database.run_scratch_server(
@@ -127,7 +123,11 @@ def _find_database_problems(folder: Path, backup_record: BackupRecord, root: Pat
 
 
 def _find_missing_file_problems(
-    server: ScratchDatabase, files: Path, tables: list[str], backup_record: BackupRecord, root: Path
+    server: scratch_database.ScratchDatabase,
+    files: Path,
+    tables: list[str],
+    backup_record: record.BackupRecord,
+    root: Path,
 ) -> Iterable[str]:
     """Yield a message if the restore point lacks files that its database refers to and the site has."""
     app = APPS.get(backup_record.app)

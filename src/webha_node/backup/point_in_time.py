@@ -8,16 +8,12 @@ import time
 from pathlib import Path
 
 from webha_node.backup import binlog, record, repository, scratch_database, transactions
-from webha_node.backup.binlog import BINLOG_STAGING_DIR
-from webha_node.backup.record import BackupRecord
-from webha_node.backup.repository import BackupError, BackupRefusedError, RestorePoint
-from webha_node.backup.transactions import BinlogSummary
 
 _DUMP_SPACE_FACTOR, _BINLOG_SPACE_FACTOR = 4.0, 3.0  # copies on disk at once: loaded, decoded, dumped again
 _TIME_FORMATS = ("%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M")
 
 
-class MissingBinlogsError(BackupRefusedError):
+class MissingBinlogsError(repository.BackupRefusedError):
     """A gap in the saved binary logs between the restore point and the requested time."""
 
 
@@ -28,12 +24,14 @@ def parse_timestamp(text: str) -> float:
             return time.mktime(time.strptime(text, time_format))
         except (ValueError, OverflowError):
             continue
-    raise BackupRefusedError(
+    raise repository.BackupRefusedError(
         f"the option until is {text!r}, but must be a time by the nodes' clocks, such as 2026-11-25 12:00:00"
     )
 
 
-def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float, folder: Path) -> list[Path]:
+def fetch_binlogs(
+    point: repository.RestorePoint, backup_record: record.BackupRecord, until: float, folder: Path
+) -> list[Path]:
     """Extract the binary logs from the restore point up to ``until`` into ``folder`` and return them.
 
     Raises MissingBinlogsError if the saved logs do not cover that period.
@@ -59,7 +57,7 @@ def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float
         covering[0],
     ):
         logs = sorted(
-            repository.extract_snapshot(snapshot.id, BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
+            repository.extract_snapshot(snapshot.id, binlog.BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
         )
         needed_logs = [log for log in logs if log.name >= backup_record.log]
         if (
@@ -74,7 +72,7 @@ def fetch_binlogs(point: RestorePoint, backup_record: BackupRecord, until: float
     )
 
 
-def roll_dump_forward(backup_record: BackupRecord, folder: Path, logs: list[Path], until: float) -> int:
+def roll_dump_forward(backup_record: record.BackupRecord, folder: Path, logs: list[Path], until: float) -> int:
     """Replay ``logs`` onto the dump in ``folder`` and return the number of transactions replayed.
 
     Afterwards the dump holds the database as it was at the start of the second ``until``. Raises BackupError if the
@@ -92,7 +90,7 @@ def roll_dump_forward(backup_record: BackupRecord, folder: Path, logs: list[Path
     unfiltered = _decode_binlogs((*command, "--base64-output=decode-rows", *log_paths), replay_file)
     filtered = _decode_binlogs((*command, f"--database={backup_record.database}", *log_paths), replay_file)
     if skipped := transactions.find_skipped_schema_changes(unfiltered, filtered, backup_record.database):
-        raise BackupError(
+        raise repository.BackupError(
             f"{backup_record.database} was changed by {' '.join(skipped[0].split())[:200]!r} from a session in "
             "another database, which cannot be replayed: choose a restore point made after it"
         )
@@ -105,7 +103,7 @@ def roll_dump_forward(backup_record: BackupRecord, folder: Path, logs: list[Path
     return unfiltered.transactions
 
 
-def _decode_binlogs(command: tuple[str, ...], path: Path) -> BinlogSummary:
+def _decode_binlogs(command: tuple[str, ...], path: Path) -> transactions.BinlogSummary:
     scratch_database.write_command_output(
         path, "cannot read the binary logs (choose another restore point, or omit 'until')", "env", "TZ=UTC", *command
     )

@@ -12,7 +12,6 @@ from contextlib import suppress
 from webha_node import protocol
 from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
 from webha_node.backup.coordinator import Values
-from webha_node.backup.repository import BackupError
 from webha_node.system import files
 from webha_node.system.refusal import ChangeError, exit_with_error
 
@@ -25,7 +24,7 @@ def main(values: Values) -> None:
     try:
         request = protocol.decode_request(text, ACTIONS) if text.strip() else protocol.RunScheduledBackup()
         ACTIONS[type(request)](values, **vars(request))
-    except (BackupError, ChangeError, OSError, ValueError) as error:
+    except (repository.BackupError, ChangeError, OSError, ValueError) as error:
         exit_with_error(error)
 
 

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.site.apps import DRUPAL
-from webha_node.site.layout import BUNDLED_SHARED_DIR, CURRENT_LINK, LayoutError
 from webha_node.web.account import WEB_SERVER_USER
 
 STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
@@ -27,19 +26,21 @@ def activate_first_release(root: Path, release: str) -> None:
     if not (root / STAGING_DIR).exists() and (
         foreign_names := [entry.name for entry in root.iterdir() if not _is_allowed_on_empty_volume(entry)]
     ):
-        raise LayoutError(f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}")
+        raise layout.LayoutError(
+            f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}"
+        )
     _remove_legacy_partial_install(root, served_names | layout.DRUPAL_CORE_NAMES)
     (root / STAGING_DIR).mkdir(exist_ok=True)
     for name in sorted(served_names):
         path = root / name
         if os.path.lexists(path) and not _is_release_symlink(path):
-            raise LayoutError(
+            raise layout.LayoutError(
                 f"{path} already exists and is not from this release of the site: move it away, then run this again"
             )
     if not shared_dir.exists():
         partial_dir = root / ".webha-sites"
         shutil.rmtree(partial_dir, ignore_errors=True)
-        bundled_dir = release_dir / BUNDLED_SHARED_DIR
+        bundled_dir = release_dir / layout.BUNDLED_SHARED_DIR
         partial_dir.mkdir(mode=0o700)
         if bundled_dir.is_dir():
             shutil.copytree(bundled_dir, partial_dir, symlinks=True, dirs_exist_ok=True)
@@ -57,7 +58,7 @@ def activate_first_release(root: Path, release: str) -> None:
 
 
 def _is_release_symlink(path: Path) -> bool:
-    return path.is_symlink() and str(path.readlink()) == f"{CURRENT_LINK}/{path.name}"
+    return path.is_symlink() and str(path.readlink()) == f"{layout.CURRENT_LINK}/{path.name}"
 
 
 def _is_allowed_on_empty_volume(path: Path) -> bool:

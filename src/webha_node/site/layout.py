@@ -22,7 +22,6 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.site import apps
-from webha_node.site.apps import App
 from webha_node.system.files import write_atomically
 
 RELEASES_DIR = ".webha-releases"
@@ -43,12 +42,12 @@ class LayoutError(Exception):
     """A problem that prevents a release from being unpacked or activated."""
 
 
-def detect_app(release_dir: Path) -> App:
+def detect_app(release_dir: Path) -> apps.App:
     """Return the application in a release's directory; raise LayoutError if there is none."""
     return detect_app_and_served_dir(release_dir)[0]
 
 
-def detect_app_and_served_dir(release_dir: Path) -> tuple[App, Path]:
+def detect_app_and_served_dir(release_dir: Path) -> tuple[apps.App, Path]:
     """Return the application in a release's directory, and the directory that is served.
 
     Both are returned together because each lookup on the volume costs a round trip. Raises LayoutError if there is no

@@ -15,7 +15,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import htaccess, layout, writable
-from webha_node.site.layout import CURRENT_LINK, LOCAL_SUFFIX
 from webha_node.system.files import write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -40,7 +39,7 @@ def update_document_root(root: Path) -> None:
     with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         target = root
-        if release is not None and release.endswith(LOCAL_SUFFIX):
+        if release is not None and release.endswith(layout.LOCAL_SUFFIX):
             target = link_dirs / release
             with suppress(layout.LayoutError):  # a deploy or update reports this, and the site must still be served
                 writable.link_folders(root, release)
@@ -62,7 +61,7 @@ def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
     for name in layout.list_served_names(root, release):
         yield name, served_dir / name
     for entry in root.iterdir():
-        is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{CURRENT_LINK}/")
+        is_release_link = entry.is_symlink() and str(entry.readlink()).startswith(f"{layout.CURRENT_LINK}/")
         if entry.name == app.shared or not (is_release_link or entry.name.startswith(".webha")):
             yield entry.name, entry
 

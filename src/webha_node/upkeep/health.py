@@ -14,7 +14,6 @@ from webha_node.gluster.heal_info import parse_heal_summary
 from webha_node.system import attributes, sql
 from webha_node.system.commands import capture_stdout
 from webha_node.upkeep import pacemaker
-from webha_node.upkeep.pacemaker import PacemakerStatus
 from webha_node.upkeep.values import UpkeepError, Values
 
 _GALERA_STATUS_QUERY = (
@@ -50,7 +49,7 @@ def find_cluster_problems(
 
 
 def find_node_problems(
-    values: Values, status: PacemakerStatus, ready: dict[str, str] | None, without: Collection[str]
+    values: Values, status: pacemaker.PacemakerStatus, ready: dict[str, str] | None, without: Collection[str]
 ) -> list[str]:
     """Return messages about a lost quorum and offline nodes.
 

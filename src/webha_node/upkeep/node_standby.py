@@ -5,7 +5,6 @@ import time
 from webha_node.system import maintenance
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
 from webha_node.upkeep import drain, health, pacemaker, packages, page_check, pool, services
-from webha_node.upkeep.pacemaker import STANDBY_ATTRIBUTE
 from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
 
 STOP_TIMEOUT_SECONDS = 200.0  # for Apache to stop; longer than apache_timeouts allows it to take
@@ -30,7 +29,7 @@ def take_out_of_service(values: Values, reason: str = "") -> str:
     except UpkeepError:
         pacemaker.delete_node_attribute(values.name, MAINTENANCE_ATTRIBUTE)  # nothing has changed
         raise
-    pacemaker.set_node_attribute(values.name, STANDBY_ATTRIBUTE, "on")
+    pacemaker.set_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, "on")
     pacemaker.wait_for_status(
         lambda status: not status.list_active_resources(values.name),
         STOP_TIMEOUT_SECONDS,
@@ -53,14 +52,14 @@ def return_to_service(values: Values) -> str:
         HEAL_TIMEOUT_SECONDS,
         f"{values.name} to be healthy",
     )
-    pacemaker.delete_node_attribute(values.name, STANDBY_ATTRIBUTE)
+    pacemaker.delete_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE)
     health.wait_until_no_problems(
         lambda: health.find_cluster_problems(values, absent_nodes),
         READY_TIMEOUT_SECONDS,
         f"{values.name} to be ready to serve",
     )
     if problem := page_check.describe_local_page_failure(values):
-        pacemaker.set_node_attribute(values.name, STANDBY_ATTRIBUTE, "on")
+        pacemaker.set_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, "on")
         raise UpkeepError(problem)
     pacemaker.delete_node_attribute(values.name, MAINTENANCE_ATTRIBUTE)
     return ""

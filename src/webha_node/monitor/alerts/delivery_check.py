@@ -8,7 +8,6 @@ import time
 from dataclasses import dataclass
 
 from webha_node.monitor.alerts import channels
-from webha_node.monitor.alerts.channels import SendError
 from webha_node.monitor.alerts.message import Message
 from webha_node.system.refusal import RefusedError, exit_with_error
 
@@ -45,5 +44,5 @@ def main(values: Values) -> None:
 def _try_send_message(configured: channels.Channels, channel: str, message: Message) -> tuple[bool, str]:
     try:
         return True, configured.send_heartbeat() if channel == "alive" else configured.send(channel, message)
-    except SendError as error:
+    except channels.SendError as error:
         return False, str(error)

@@ -5,7 +5,6 @@ import time
 from collections.abc import Iterable, Mapping
 
 from webha_node.monitor.alerts import channels, silence
-from webha_node.monitor.alerts.channels import Channels, SendError
 from webha_node.monitor.alerts.events import (
     LOCAL_VIEW_CODES,
     AlertMarks,
@@ -35,7 +34,7 @@ class Notifier:
     def __init__(self, name: str, nodes: Mapping[str, str], vip: str, active_port: int = 0) -> None:
         """Start with no reports received and no channels configured."""
         self.name, self.nodes, self.vip, self.active_port = name, nodes, vip, active_port
-        self.peers, self.selector, self.channels = ReportExchange(), AlertSelector(), Channels()
+        self.peers, self.selector, self.channels = ReportExchange(), AlertSelector(), channels.Channels()
         self.reports: dict[str, NodeReport] = {}  # reports of the other members
         self._problem_texts: dict[str, str] = {}  # topic to the text of its last problem
         self._config_error = ""  # why the channel configuration could not be read
@@ -67,7 +66,7 @@ class Notifier:
             self.channels.check_connection(channel)
             # The first try may hit the kernel's cached ARP failure
             if self._is_site_served_by_others() or self._is_site_served_by_others():
-                raise SendError(
+                raise channels.SendError(
                     "the alert is held back, because other nodes serve the site, and may have sent this alert already",
                     answered=False,
                 )
@@ -163,7 +162,7 @@ class Notifier:
                 try:
                     self.channels.send_heartbeat()
                     error_logged = False
-                except SendError as error:
+                except channels.SendError as error:
                     if not error_logged:
                         print(f"the heartbeat was not sent: alert_alive_url {error}", flush=True)
                     error_logged = True

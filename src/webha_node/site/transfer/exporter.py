@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import apps, layout, writable
-from webha_node.site.apps import App
 from webha_node.site.transfer.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError
@@ -95,7 +94,7 @@ def _append_to_tar(
     _run_tar("-r", "-f", str(tar_path), *options, "-C", str(folder.parent), *members)
 
 
-def _list_exportable_names(folder: Path, app: App) -> list[str]:
+def _list_exportable_names(folder: Path, app: apps.App) -> list[str]:
     names = sorted(entry.name for entry in folder.iterdir())
     return [
         name for name in names if not name.startswith(".webha-") and name not in (layout.BUNDLED_SHARED_DIR, app.shared)

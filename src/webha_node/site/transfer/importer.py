@@ -17,7 +17,6 @@ from pathlib import Path
 
 from webha_node.site import apps, layout, progress, release_store
 from webha_node.site.application import Application
-from webha_node.site.apps import App
 from webha_node.site.transfer import table_prefix
 from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
@@ -227,6 +226,6 @@ def list_uploads(root: Path) -> Iterator[Path]:
             yield path
 
 
-def detect_current_app(root: Path) -> App:
+def detect_current_app(root: Path) -> apps.App:
     release = layout.get_current_release(root)
     return apps.DRUPAL if release is None else layout.detect_app(layout.get_release_dir(root, release))
