@@ -42,7 +42,9 @@ def decode_request(text: str, kinds: Iterable[type[Request]]) -> Request:
     try:
         return {kind.verb: kind for kind in kinds}[verb](**arguments)
     except (KeyError, TypeError) as error:
-        raise RequestError(f"this node's programs do not understand the request {verb!r}: run deploy.py") from error
+        raise RequestError(
+            f"the installed node.pyz is from another version, and rejects the request {verb!r}: run deploy.py"
+        ) from error
 
 
 class SendTestAlert(Request):

@@ -45,7 +45,7 @@ def test_deploy_decides_to_remove_the_default_one_node_cluster_of_debians_corosy
     assert classify_existing_cluster(state, "hacloud").action == "remove"
 
 
-def test_deployed_cluster_named_debian_is_not_mistaken_for_debians_default_cluster():
+def test_deployed_cluster_named_debian_is_not_mistaken_for_debians_sample_corosync_cluster():
     debian = f"# Written by pyinfra-webha.\n{configuration('debian')}"
     assert (
         classify_existing_cluster(build_peer(configuration=debian, running_configuration=None), "debian").action
@@ -69,7 +69,7 @@ def test_deploy_refuses_a_node_that_belongs_to_another_cluster_and_names_that_cl
     assert "'shop', not to 'hacloud'" in verdict.reason
 
 
-def test_deploy_refuses_to_remove_debians_default_cluster_if_it_has_user_resources_and_lists_them():
+def test_deploy_refuses_to_remove_debians_sample_corosync_cluster_if_it_has_user_resources_and_lists_them():
     used = build_peer(**DEBIAN_DEFAULT, running_configuration=None, has_cib=True, resources=("shop_ip",))
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
     assert "(shop_ip)" in classify_existing_cluster(used, "hacloud").reason
@@ -151,7 +151,7 @@ def test_error_for_a_hand_built_cluster_does_not_advise_deleting_resources_named
         (build_peer(configuration=configuration("shop")), "'shop'"),
     ],
 )
-def test_deploy_stops_debians_default_cluster_but_refuses_to_stop_another_or_an_unreadable_cluster(
+def test_deploy_stops_debians_sample_corosync_cluster_but_refuses_to_stop_another_or_an_unreadable_cluster(
     state, expected_text
 ):
     assert (
@@ -162,7 +162,7 @@ def test_deploy_stops_debians_default_cluster_but_refuses_to_stop_another_or_an_
     )
 
 
-def test_removing_debians_default_cluster_keeps_the_deployed_cib_unless_another_node_runs_the_cluster():
+def test_removing_debians_sample_corosync_cluster_keeps_the_deployed_cib_unless_another_node_runs_the_cluster():
     lost = build_peer(configuration=configuration("debian"), running_configuration=configuration("debian"), agent=True)
     (text,) = execute_operation(
         cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(lost, lost, lost)
@@ -178,7 +178,7 @@ def test_removing_debians_default_cluster_keeps_the_deployed_cib_unless_another_
 
 
 @pytest.mark.parametrize("state", [build_peer(), BARE])
-def test_removing_debians_default_cluster_does_nothing_on_an_already_deployed_or_empty_node(state):
+def test_removing_debians_sample_corosync_cluster_does_nothing_on_an_already_deployed_or_empty_node(state):
     assert execute_operation(
         cluster.remove_default_cluster, "hacloud", NAMES, peers=by_node_name(state, BARE, BARE)
     ).idle

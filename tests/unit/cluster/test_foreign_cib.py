@@ -69,7 +69,7 @@ def test_reading_a_truncated_cib_file_raises_an_error(tmp_path):
         read_cluster_fact(tmp_path, CIB[:30])
 
 
-def test_deploy_refuses_to_remove_debians_default_cluster_if_its_cib_has_a_user_created_resource(tmp_path):
+def test_deploy_refuses_to_remove_debians_sample_corosync_cluster_if_its_cib_has_a_user_created_resource(tmp_path):
     state = read_cluster_fact(tmp_path, CIB.format('<primitive class="ocf" id="ClusterIP"/>'))
     used = build_peer(**SHIPPED, has_cib=True, resources=state.resources)
     assert classify_existing_cluster(used, "hacloud").action == "refuse"
@@ -94,7 +94,7 @@ def run_on_fake_node(folder, command):
     return {path.name: path.read_text() for path in (folder / "var/backups").rglob("*") if path.is_file()}
 
 
-def test_cib_of_debians_default_cluster_is_backed_up_before_it_is_deleted(tmp_path):
+def test_cib_of_debians_sample_corosync_cluster_is_backed_up_before_it_is_deleted(tmp_path):
     (tmp_path / "var/lib/pacemaker/cib").mkdir(parents=True)
     (tmp_path / "var/lib/pacemaker/cib/cib.xml").write_text("theirs")
     (command,) = execute_operation(

@@ -165,7 +165,7 @@ def test_changing_the_corosync_port_on_a_running_cluster_is_refused_but_timeouts
     assert find_changes_needing_full_stop(by_node_name(BARE, BARE, BARE), configuration(port=5407)) == []
 
 
-def test_node_and_port_changes_are_detected_despite_an_edited_conf_but_not_in_debians_default_cluster():
+def test_node_and_port_changes_are_detected_despite_an_edited_conf_but_not_in_debians_sample_corosync_cluster():
     lost = build_running_state(configuration="# edited\ntotem {\n}\n")
     assert len(find_inventory_mismatches(by_node_name(lost, lost, lost), NODES[:2])) == 1
     assert len(find_changes_needing_full_stop(by_node_name(lost, lost, lost), configuration(port=5407))) == 3

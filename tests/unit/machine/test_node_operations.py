@@ -190,7 +190,7 @@ def test_systemd_unit_whose_state_is_unreadable_is_refused(build_file_facts):
 
 @pytest.mark.parametrize("arguments", [{}, {"running": None}, {"enabled": None}])
 @pytest.mark.parametrize("enabled", ["masked", "masked-runtime"])
-def test_starting_a_masked_unit_is_refused_with_the_unmask_command(enabled, arguments):
+def test_deploy_refuses_to_start_a_masked_unit_and_suggests_systemctl_unmask(enabled, arguments):
     state = UnitState(False, "inactive", enabled, False)
     assert (
         "is masked, so nothing starts it: run systemctl unmask x.service there"

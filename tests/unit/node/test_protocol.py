@@ -45,7 +45,7 @@ def test_request_to_a_node_omits_default_values_in_json_and_gets_them_back_when_
 
 @pytest.mark.parametrize("text", ['{"do": "later"}', '{"do": "make"}', '{"do": "look", "extra": 1}', "{}"])
 def test_node_rejects_an_unknown_or_incomplete_request_and_tells_the_user_to_deploy_again(text):
-    with pytest.raises(ValueError, match=r"do not understand the request .*: run deploy\.py"):
+    with pytest.raises(ValueError, match=r"rejects the request .*: run deploy\.py"):
         protocol.decode_request(text, backup.ACTIONS)
 
 

@@ -121,7 +121,7 @@ def test_failed_site_update_puts_all_nodes_on_the_old_code_and_then_fails_the_ru
     assert len(cluster.requests) == 1 + len(NAMES)
 
 
-def test_nodes_are_told_to_switch_to_the_current_site_release_only_if_one_serves_another(
+def test_nodes_switch_to_the_current_site_release_only_if_some_node_serves_a_different_release(
     monkeypatch: pytest.MonkeyPatch,
 ):
     cluster = FakeCluster(monkeypatch, {})

@@ -122,7 +122,7 @@ def test_status_check_that_ignores_sigterm_is_killed_in_time(tmp_path):
     assert elapsed < 4
 
 
-def test_unkillable_status_check_is_not_waited_for(tmp_path):
+def test_status_command_does_not_wait_for_a_query_process_that_cannot_be_killed(tmp_path):
     """A timeout(1) that never kills its command stands in for a process that is blocked on a file system."""
     fake_program(tmp_path / "bin", "timeout", 'shift 3; exec "$@"')
     answers, elapsed = run_checks({"stuck": "sleep 7", "other": "echo 1"}, 1, tmp_path, tmp_path / "bin")
