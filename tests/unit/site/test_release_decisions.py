@@ -123,7 +123,7 @@ def test_switching_to_a_site_release_is_done_skipped_or_refused_based_on_what_ea
         (ACTIVE, None, False, "change", "was not changed by the update"),
         (ACTIVE, OLD, False, "change", "was not changed by the update"),
         (ACTIVE, NEW, False, "nothing", f"{NEW} runs"),
-        (ACTIVE, "1.0.0-cccccccc", True, "refuse", f"no release 1.0.0-cccccccc on the volume: there are {NEW}, {OLD}"),
+        (ACTIVE, "1.0.0-cccccccc", True, "refuse", f"1.0.0-cccccccc of the site on the volume: there are {NEW}, {OLD}"),
         (replace(ACTIVE, schema=True), None, False, "refuse", "repeat with --data confirm="),
         (replace(ACTIVE, schema=True), None, True, "restore", f"goes back with the release {OLD}"),
         (replace(ACTIVE, schema=True, dumped=()), None, True, "refuse", "was not saved"),
