@@ -146,7 +146,7 @@ def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -
     on("nodoha", f"mv {TARGET} {TARGET}.away; mkdir {TARGET}")
     output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS)
     assert "has no backup repository: is the disk or share mounted?" in output
-    assert all(f"{name}: {TARGET} has no repository" in " ".join(status()["problems"]) for name in ADDRESSES)
+    assert all(f"{name}: {TARGET} has no backup repository" in " ".join(status()["problems"]) for name in ADDRESSES)
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
     output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")
     assert "wrong password for this repository" in output

@@ -94,14 +94,14 @@ def test_status_reports_a_problem_if_the_last_trial_restore_is_dated_in_the_futu
 @pytest.mark.parametrize(
     ("states", "message"),
     [
-        ((replace(UNINITIALIZED, last=LAST_BACKUP, begun="/b"),) * 3, "has no repository"),
+        ((replace(UNINITIALIZED, last=LAST_BACKUP, begun="/b"),) * 3, "has no backup repository"),
         ((UNINITIALIZED, None, UNINITIALIZED), "cannot read /b on b"),
         (
             (UNINITIALIZED, replace(UNINITIALIZED, target="absent"), UNINITIALIZED),
             "b: /b (backup_target) does not exist",
         ),
         ((HEALTHY, replace(UNINITIALIZED, last=LAST_BACKUP), HEALTHY), "b see no repository there"),
-        ((replace(UNINITIALIZED, last=LAST_BACKUP),) * 3, "has no repository"),
+        ((replace(UNINITIALIZED, last=LAST_BACKUP),) * 3, "has no backup repository"),
         ((replace(UNINITIALIZED, target="filled"),) * 3, "a: /b has files, but no repository"),
         ((UNINITIALIZED, UNINITIALIZED, replace(UNINITIALIZED, writable=False)), "c: cannot write to /b"),
     ],
@@ -135,7 +135,7 @@ def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        (replace(HEALTHY, target="absent"), "/b has no repository"),
+        (replace(HEALTHY, target="absent"), "/b has no backup repository"),
         (replace(HEALTHY, writable=False), "/b cannot be written"),
         (replace(HEALTHY, full=DISK_FULL_PERCENT), "/b is 90 % full"),
         (replace(HEALTHY, installed=False), "no timer makes restore points"),

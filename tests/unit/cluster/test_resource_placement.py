@@ -39,20 +39,26 @@ HINT = "crm_mon -1rf"
     [
         ((*WEB_INSTANCES, ADDRESS), []),
         ((build_instance("Web:0", "a"), build_instance("Web:1", "b"), build_instance("Web:2", "c"), ADDRESS), []),
-        ((*WEB_INSTANCES[:2], build_instance("Web"), ADDRESS), [f"Web does not run on c: {HINT}"]),
-        ((WEB_INSTANCES[1], ADDRESS), [f"Web does not run on a, c: {HINT}"]),
-        ((*WEB_INSTANCES, build_instance("VIP")), [f"VIP runs nowhere: {HINT}"]),
-        ((*WEB_INSTANCES, build_instance("VIP", "c", "a")), [f"VIP runs on a and c: {HINT}"]),
+        ((*WEB_INSTANCES[:2], build_instance("Web"), ADDRESS), [f"Web does not run on c: see {HINT}"]),
+        ((WEB_INSTANCES[1], ADDRESS), [f"Web does not run on a, c: see {HINT}"]),
+        ((*WEB_INSTANCES, build_instance("VIP")), [f"VIP runs nowhere, but must run on exactly one node: see {HINT}"]),
+        (
+            (*WEB_INSTANCES, build_instance("VIP", "c", "a")),
+            [f"VIP runs on a and c, but must run on exactly one node: see {HINT}"],
+        ),
         (
             (build_instance("Web"), build_instance("VIP")),
-            [f"VIP runs nowhere: {HINT}", f"Web does not run on a, b, c: {HINT}"],
+            [
+                f"VIP runs nowhere, but must run on exactly one node: see {HINT}",
+                f"Web does not run on a, b, c: see {HINT}",
+            ],
         ),
         ((*WEB_INSTANCES[:2], build_instance("Web", "c", failed=True), ADDRESS), [f"Web has failed on c: {HINT}"]),
         ((*WEB_INSTANCES, build_instance("VIP", "b", blocked=True)), [f"VIP is blocked on b: {HINT}"]),
         ((*WEB_INSTANCES, build_instance("VIP", "b", failed=True, blocked=True)), [f"VIP is blocked on b: {HINT}"]),
         (
             (*WEB_INSTANCES, build_instance("VIP", failed=True)),
-            [f"VIP runs nowhere: {HINT}", f"VIP has failed on a node: {HINT}"],
+            [f"VIP runs nowhere, but must run on exactly one node: see {HINT}", f"VIP has failed on a node: {HINT}"],
         ),
         (WEB_INSTANCES, ["VIP is configured nowhere: run tasks/vip.py"]),
         ((ADDRESS,), ["Web is configured nowhere: run tasks/vip.py"]),

@@ -84,16 +84,20 @@ def test_preflight_check_accepts_machines_that_just_meet_the_requirements(change
 @pytest.mark.parametrize(
     ("changes", "finding", "advice"),
     [
-        ({"system": "ubuntu", "release": 24}, "runs ubuntu 24", "install Debian 12 or 13"),
-        ({"release": 11}, "runs debian 11", "install Debian 12 or 13"),
-        ({"release": None}, "runs debian ", "install Debian 12 or 13"),
-        ({"system": "", "release": None}, "runs an unknown system", "install Debian 12 or 13"),
+        ({"system": "ubuntu", "release": 24}, "the machine runs ubuntu 24", "install Debian 12 or 13"),
+        ({"release": 11}, "the machine runs debian 11", "install Debian 12 or 13"),
+        ({"release": None}, "the machine runs debian ", "install Debian 12 or 13"),
+        ({"system": "", "release": None}, "the machine runs an unknown system", "install Debian 12 or 13"),
         ({"root": False}, "commands do not run as root", "set _sudo in inventory.py"),
-        ({"ram_mb": 1199}, "has 1199 MB of memory, 1200 MB are needed", "lower minimum_ram_mb"),
-        ({"disk_mb": 2999}, "has 2999 MB of free disk, 3000 MB are needed", "free some, or lower minimum_disk_mb"),
+        ({"ram_mb": 1199}, "the machine has 1199 MB of memory, 1200 MB are needed", "lower minimum_ram_mb"),
+        (
+            {"disk_mb": 2999},
+            "the machine has 2999 MB of free disk, 3000 MB are needed",
+            "free some, or lower minimum_disk_mb",
+        ),
         (
             {"addresses": ("10.0.0.9",)},
-            "does not have its address 10.0.0.2 (it has 10.0.0.9)",
+            "the machine does not have its address 10.0.0.2 (it has 10.0.0.9)",
             "set 'address' in inventory.py",
         ),
         ({"listeners": (Listener(80, "nginx"),)}, "port 80 (Apache) is in use by nginx", "stop and disable it"),

@@ -42,7 +42,7 @@ def test_deploy_reports_low_memory_low_disk_space_and_an_occupied_port_in_one_re
     listener = 'tcp LISTEN 0 1 0.0.0.0:4567 0.0.0.0:* users:(("python3",pid=700,fd=3))'
     answers = {"nodoha2": [answer("machine", listeners=listener)]}
     output = refused("deploy.py", answers, minimum_ram_mb=999999999, minimum_disk_mb=999999999)
-    assert "nodoha2: has" in output
+    assert "nodoha2: the machine has" in output
     assert "MariaDB may run out of memory" in output
     assert "of free disk" in output
     assert "nodoha2: port 4567 (Galera) is in use by python3" in output
