@@ -40,7 +40,8 @@ sync; echo $next
 
 def wait_until_healthy(cluster: Cluster) -> None:
     wait_for_healthy_cluster(180)
-    wait_until(lambda: cluster.start("tasks/status.py").wait() == 0, 60, f"a healthy status (see {LOG})")
+    # The queries of one status must end before the next, or they pile up on an emulated VM.
+    wait_until(lambda: cluster.start("tasks/status.py").wait() == 0, 60, f"a healthy status (see {LOG})", pause=120)
 
 
 def move_address_to_vm() -> None:

@@ -135,9 +135,7 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
         return [f"its database, volume and cluster are open to the whole network{cause}: run tasks/firewall.py"]
     problems = []
     if firewall.in_force is None:
-        problems.append(
-            f"it is unknown whether the kernel has the firewall rules of {RULES_FILE}: run tasks/firewall.py"
-        )
+        problems.append(f"unknown, whether the kernel has the firewall rules of {RULES_FILE}: run tasks/firewall.py")
     elif not firewall.in_force:
         problems.append("somebody changed the firewall's rules: run tasks/firewall.py to restore them")
     if firewall.unit != "enabled":

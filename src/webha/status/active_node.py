@@ -27,7 +27,7 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
     elif not active_nodes and all_answered:
         problems.append(f"no node has {address}, so the site cannot be reached there: see crm_mon -1rf")
     elif not active_nodes:
-        problems.append(f"the active node is unknown, none of the nodes that answered has {address}")
+        problems.append(f"unknown, none of the nodes that answered has {address}")
     machines = [status.machine for status in statuses.values() if status.machine is not None]
     if len(machines) == len(expected.names):
         node_macs = {mac for machine in machines for mac in machine.hardware}

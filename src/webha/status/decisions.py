@@ -203,7 +203,7 @@ def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
     reported_elsewhere = {unit for name, layer in table.LAYERS.items() if name not in _CHECKS for unit in layer.daemons}
     for name, status in statuses.items():
         if status.cluster is None:
-            problems.append(f"{name}: state unknown, Corosync and Pacemaker did not answer in time")
+            problems.append(f"{name}: unknown, Corosync and Pacemaker did not answer in time")
             continue
         problems += _find_daemon_problems(name, status, lambda unit: unit not in reported_elsewhere)
         problems += [f"{name}: {line}" for line in find_membership_problems(status.cluster.status, expected.names)]
@@ -268,7 +268,7 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
     for name, status in statuses.items():
         gluster_state = status.gluster
         if gluster_state is None or gluster_state.pool is None or gluster_state.volumes is None:
-            problems.append(f"{name}: state unknown, glusterd did not answer in time")
+            problems.append(f"{name}: unknown, glusterd did not answer in time")
         else:
             problems += [
                 f"{name}: {peer.hostnames[0]} is not connected"
@@ -299,11 +299,11 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
         if not is_online
     ]
     if statuses and not bricks:
-        problems.append("the volume's state is unknown, no node reported its bricks in time")
+        problems.append("unknown, no node reported its bricks in time")
     elif len(statuses) == len(expected.names) and len(bricks) < brick_count:
         problems.append(f"only {len(bricks)} of the volume's {brick_count} bricks are known")
     if statuses and not heal_counts:
-        problems.append("the volume's state is unknown, no node reported in time whether files need healing")
+        problems.append("unknown, no node reported in time whether files need healing")
     elif any(heal_counts):
         problems.append(f"{max(heal_counts)} files need healing: gluster volume heal {volume_name} info")
     state = f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else ""

@@ -14,7 +14,7 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     problems = []
     for name, status in statuses.items():
         if None in (status.machine, status.system.disks, status.system.read_only, status.system.failed):
-            problems.append(f"{name}: state unknown, the machine did not report its state in time")
+            problems.append(f"{name}: unknown, the machine did not report its state in time")
         for path, used in (status.system.disks or {}).items():
             if used >= DISK_FULL_PERCENT:
                 problems.append(

@@ -11,7 +11,7 @@ from webha_node.monitor.watch.failovers import merge_failovers
 
 # Matches the suggested command at the end of a problem message.
 _SUGGESTED_COMMAND = re.compile(
-    r": (?:run )?((?:(?:tasks/\w+|deploy)\.py(?: --data \S+)*|(?:systemctl|journalctl|crm_mon|crm|gluster|ping) "
+    r": (?:run |see )?((?:(?:tasks/\w+|deploy)\.py(?: --data \S+)*|(?:systemctl|journalctl|crm_mon|crm|gluster|ping) "
     r"[^:,]+))$"
 )
 

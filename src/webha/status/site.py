@@ -16,15 +16,11 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     for name, status in statuses.items():
         site = status.site.drupal
         if site is None or site.code is None or site.tables is None:
-            node_problems.append(
-                f"{name}: the site's state is unknown, the volume or the database did not answer in time"
-            )
+            node_problems.append(f"{name}: unknown, the volume or the database did not answer in time")
             continue
         node_problems += [f"{name}: {line}" for line in find_site_problems(site, expected.data.site.root)]
         if status.site.unfit is None or status.site.astray is None:
-            node_problems.append(
-                f"{name}: it is unknown whether all nodes have all of the site's database rows and files"
-            )
+            node_problems.append(f"{name}: unknown, whether all nodes have all of the site's database rows and files")
         node_problems += [f"{name}: {line}" for line in local_files.describe_changed_code(status.site.astray or ())]
         if status.apache.htaccess != "all" and (line := describe_ignored_directives(site.unread)):
             site_problems.append(line)

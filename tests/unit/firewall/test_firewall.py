@@ -131,7 +131,7 @@ def test_listening_service_that_the_firewall_blocks_is_reported():
         (replace(CLOSED, rules=None, loaded=False, in_force=None), "open to the whole network"),
         (replace(CLOSED, loaded=False, in_force=None), "flushed from the kernel"),
         (replace(CLOSED, in_force=False), "somebody changed the firewall's rules"),
-        (replace(CLOSED, in_force=None), "it is unknown whether the kernel has the firewall rules"),
+        (replace(CLOSED, in_force=None), "unknown, whether the kernel has the firewall rules"),
         (replace(CLOSED, unit=""), "at the next boot: systemctl enable webha-firewall.service"),
         (replace(CLOSED, unit="disabled"), "at the next boot"),
     ],

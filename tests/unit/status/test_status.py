@@ -124,8 +124,8 @@ def test_status_check_without_an_answer_marks_only_the_component_it_checks_as_un
 @pytest.mark.parametrize(
     ("part", "message"),
     [
-        ("bricks", "the volume's state is unknown, no node reported its bricks in time"),
-        ("heal", "the volume's state is unknown, no node reported in time whether files need healing"),
+        ("bricks", "unknown, no node reported its bricks in time"),
+        ("heal", "unknown, no node reported in time whether files need healing"),
     ],
 )
 def test_status_knows_gluster_bricks_and_pending_heals_as_long_as_one_node_reports_them(part, message):

@@ -10,6 +10,7 @@ from webha.cluster.state import PageResponse as Answer
 from webha.status.decisions import build_report
 from webha.status.html_page import build_status_page
 from webha.status.screen import require_writable_files
+from webha.status.state import NodeStatus
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.page.state import STATE_OK, STATE_PROBLEM, STATE_UNKNOWN, StatusPage
 from webha_node.monitor.state import Failover
@@ -95,3 +96,9 @@ def test_status_output_path_that_is_a_folder_or_in_a_missing_folder_is_refused(t
         with pytest.raises(PyinfraError, match=message):
             require_writable_files(None, str(file))
     assert list(tmp_path.iterdir()) == []
+
+
+def test_status_page_marks_every_query_that_timed_out_as_unknown_rather_than_broken():
+    problems = build_page(dict.fromkeys(NAMES, NodeStatus())).troubles
+    assert sum(problem.unknown for problem in problems) > 10
+    assert [problem.text for problem in problems if "unknown" in problem.text and not problem.unknown] == []

@@ -44,8 +44,8 @@ def build_gluster_with_peer(**changes):
 @pytest.mark.parametrize(
     ("state", "message"),
     [
-        (build_gluster_state(pool=None), "state unknown, glusterd did not answer in time"),
-        (build_gluster_state(volumes=None), "state unknown, glusterd did not answer in time"),
+        (build_gluster_state(pool=None), "unknown, glusterd did not answer in time"),
+        (build_gluster_state(volumes=None), "unknown, glusterd did not answer in time"),
         (build_gluster_with_peer(connected=False), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
         (build_gluster_with_peer(state="5"), f"{GLUSTER.pool[0].hostnames[0]} is not connected"),
         (build_gluster_state(volumes=()), "volume fs_ha is not there"),
@@ -88,8 +88,8 @@ def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"code": None}, "the site's state is unknown, the volume or the database did not answer in time"),
-        ({"tables": None}, "the site's state is unknown, the volume or the database did not answer in time"),
+        ({"code": None}, "unknown, the volume or the database did not answer in time"),
+        ({"tables": None}, "unknown, the volume or the database did not answer in time"),
         ({"code": "partial"}, "the code on the volume is partial: run tasks/drupal.py"),
         ({"code": "none"}, "the code on the volume is none: run tasks/drupal.py"),
         (
@@ -124,7 +124,7 @@ def test_virtual_ip_location_is_unknown_if_only_an_unreachable_node_could_have_i
     nodes = build_nodes_with(held=False) | {C: None}
     assert find_problems_by_layer(nodes)["vip"] == [
         f"{C}: {NOT_REACHED}",
-        f"the active node is unknown, none of the nodes that answered has {VIP}",
+        f"unknown, none of the nodes that answered has {VIP}",
     ]
 
 
