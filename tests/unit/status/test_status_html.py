@@ -99,6 +99,7 @@ def test_status_output_path_that_is_a_folder_or_in_a_missing_folder_is_refused(t
 
 
 def test_status_page_marks_every_query_that_timed_out_as_unknown_rather_than_broken():
-    problems = build_page(dict.fromkeys(NAMES, NodeStatus())).troubles
+    problems = build_page(dict.fromkeys(EXPECTED.names, NodeStatus())).troubles
     assert sum(problem.unknown for problem in problems) > 10
-    assert [problem.text for problem in problems if "unknown" in problem.text and not problem.unknown] == []
+    unmarked = {problem.text for problem in problems if "unknown" in problem.text and not problem.unknown}
+    assert unmarked <= {"state unknown"}  # Galera shares that message with its refusals
