@@ -516,9 +516,28 @@ drupal_releases = None
 # title, administrator, database and cron apply to all.
 app = "drupal"
 
-# Your own site, to deploy instead of a plain release: a folder or an archive on the control machine. A Drupal
-# project must include vendor/.
+# Your own site, to deploy instead of a plain release: a git URL, or a folder or an archive on the control machine.
+# A Drupal project must include vendor/, or create it in site_build.
 site_source = None
+
+# The branch, tag or commit of the git repository in site_source. None: its default branch.
+site_ref = None
+
+# A shell command that builds a clean checkout of that repository, such as "composer install --no-dev".
+site_build = None
+
+# The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
+# closed, and are rolled back with the update.
+site_database_commands = []
+
+# The commands that run after an update, such as ["wp cache flush"].
+site_after_commands = []
+
+# wp-cli for a site that has none of its own: a URL, or a file on the control machine.
+wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
+
+# The checksum of that file.
+wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
 # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
 # None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.

@@ -72,7 +72,7 @@ if context.is_cluster_node():
             site.root,
             data.active_address,
             choose_cron_minutes(data),
-            settings_files.build_site_url(data.server_name, data.https),
+            site.url,
         ),
     )
 
@@ -93,7 +93,10 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
-    machine.managed_files(name=f"{app.title}: programs on the nodes", files=build_program_files(nodes))
+    machine.managed_files(
+        name=f"{app.title}: programs on the nodes",
+        files=[*build_program_files(nodes), settings_files.build_password_file(password)],
+    )
 
     repair_code(name=f"{app.title}: each node's code matches the release", root=site.root)
 

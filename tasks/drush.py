@@ -9,7 +9,6 @@ See docs/sites.md.
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site.settings_files import build_site_url
 from webha.site.transfer import operations
 
 if context.is_cluster_node():
@@ -20,7 +19,7 @@ if context.is_cluster_node():
 
     operations.drush(
         name="Site: run drush",
-        line=data.run and f"--uri={build_site_url(data.server_name, data.https)} {data.run}",
+        line=data.run and f"--uri={data.site.url} {data.run}",
         nodes=[member.name for member in nodes],
         where=data.site,
         _if=context.is_first_node,

@@ -15,12 +15,12 @@ from functools import partial
 
 from pyinfra.api.exceptions import PyinfraError
 
+from webha.ground.cache_dir import CACHE_DIR
 from webha.machine import operations as machine
 from webha.programs import values as programs
 from webha.run import context
 from webha.site import preflight
 from webha.site.settings_files import render_update_script
-from webha.site.source.download import CACHE_DIR
 from webha.site.transfer import dumps, inputs, operations
 from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_archive

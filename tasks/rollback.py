@@ -14,6 +14,7 @@ from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight
+from webha.site.changed_code import repair_code
 from webha.site.settings_files import render_update_script
 
 tolerate_absent_nodes()
@@ -36,3 +37,5 @@ if context.is_cluster_node():
         confirmed=data.confirm == data.cluster_name,
         _if=context.is_first_node,
     )
+
+    repair_code(name="Site: each node's code matches the release", root=data.site.root)

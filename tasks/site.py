@@ -1,13 +1,13 @@
 """Update the site to another release on all nodes, and run that release's database updates.
 
-The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. If the update
-fails, code and database are rolled back. See docs/sites.md.
+The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. A git branch is
+fetched first. If the update fails, code and database are rolled back. See docs/sites.md.
 """
 
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
-from webha.site import operations, preflight
+from webha.site import operations, preflight, update_commands
 from webha.site.changed_code import repair_code
 from webha.site.deploy_plan import plan_update
 from webha.site.settings_files import render_update_script
@@ -26,14 +26,30 @@ if context.is_cluster_node():
 
     if context.is_first_node():
         desired_release = plan_update(data)
+        commands = update_commands.read_update_commands(data)
 
         operations.unpack_release(name="Site: release unpacked", wanted=desired_release, where=site)
+
+        if update_commands.needs_wp_cli(commands):
+            update_commands.supply_wp_cli(
+                name="Site: wp-cli on the nodes",
+                source=data.wp_cli_phar,
+                checksum=data.wp_cli_checksum,
+                release=desired_release.name,
+                nodes=names,
+                where=site,
+            )
 
         operations.activate_release(
             name="Site: release active on all nodes",
             wanted=desired_release,
             nodes=names,
             where=site,
+            commands=commands,
+        )
+
+        update_commands.run_after_commands(
+            name="Site: commands after the update", commands=commands, nodes=names, where=site
         )
 
         operations.prune_releases(

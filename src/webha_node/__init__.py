@@ -11,6 +11,8 @@ PROGRAMS = {
     "acme-renewal": "webha_node.acme.renewal",
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
+    "console": "webha_node.site.console",
+    "logs": "webha_node.monitor.logs",
     "join-check": "webha_node.failover.join_check",
     "departure": "webha_node.failover.departure",
     "docroot-keeper": "webha_node.site.docroot_service",

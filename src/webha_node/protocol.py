@@ -60,6 +60,26 @@ class RenewCertificate(Request):
     fingerprint: str = ""
 
 
+class RunTool(Request):
+    """Run wp, drush or sql. Standard input is the tool's, so the request is in the file that ``VARIABLE`` names."""
+
+    VARIABLE: ClassVar = "WEBHA_REQUEST"
+    program = "console"
+    words: Sequence[str]
+    url: str
+    wp_cli: str
+    prompts: bool  # the caller's input is a terminal, although the session has none
+
+
+class ReadLogs(Request):
+    """Print this node's logs of some kinds, from the Unix time ``since``."""
+
+    program = "logs"
+    kinds: Sequence[str]
+    since: float
+    follow: bool
+
+
 class SiteRequest(Request):
     """A request to :mod:`webha_node.site.program`."""
 
@@ -72,6 +92,7 @@ class AddRelease(SiteRequest, verb="place"):
     release: str
     archive: str
     what: Mapping[str, Any]  # the release's metadata
+    base: str = ""  # the release from which the archive is a difference
 
 
 class FetchRelease(SiteRequest, verb="spread"):
@@ -91,6 +112,18 @@ class ActivateRelease(SiteRequest, verb="update"):
 
     release: str
     before: str  # the release name for code that is still stored at the top of the volume
+    database_commands: Sequence[str] = ()
+    after_commands: Sequence[str] = ()
+    url: str = ""  # the site's public URL, for those commands
+    wp_cli: str = ""  # the path of wp-cli for a site that has none
+
+
+class RunAfterCommands(SiteRequest, verb="after"):
+    """Run the commands that follow an update, if the journal says that they are due."""
+
+    after_commands: Sequence[str]
+    url: str
+    wp_cli: str
 
 
 class RollBackRelease(SiteRequest, verb="rollback"):
@@ -110,6 +143,12 @@ class ServeCurrentRelease(SiteRequest, verb="follow"):
 
 class RemoveReleases(SiteRequest, verb="remove"):
     """Remove releases from the volume and from this node's disk."""
+
+    releases: Sequence[str]
+
+
+class RemoveLocalCopies(SiteRequest, verb="remove-local"):
+    """Remove releases from this node's disk only."""
 
     releases: Sequence[str]
 

@@ -31,6 +31,7 @@ MODULES = (
         "faults",
         "attack",
         "site",
+        "daily_work",
         "single_server",
     ),
     *(

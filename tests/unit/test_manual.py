@@ -8,8 +8,11 @@ import pytest
 
 from tests import manual
 
-# webha parses its arguments but does not start pyinfra. git, tar, cp and mv are real.
+# webha parses its arguments but starts neither pyinfra nor ssh. git, tar, cp and mv are real.
 SHELL = f"""
+START_WEBHA='import os, webha.__main__; from webha.console import tools
+os.execv = tools.run_tool = lambda *words, **more: print(words, more)
+webha.__main__.main()'
 pyinfra() {{
     for word; do
         case $word in
@@ -22,7 +25,7 @@ pyinfra() {{
     mkdir -p secrets
 }}
 webha() {{
-    {sys.executable} -P -c 'import os, webha.__main__; os.execv = print; webha.__main__.main()' "$@" || return
+    {sys.executable} -P -c "$START_WEBHA" "$@" || return
     [ "$1" != export ] || {{ mkdir -p "$3/site/wp-content/plugins" && tar -C "$3" -czf "$3/code.tar.gz" site; }}
 }}
 unzip() {{ {sys.executable} -m zipfile -e "$1" "$3"; }}

@@ -14,6 +14,8 @@ UNITS = [path for path in (ROOT / "templates").rglob("*.service.j2") if "User=" 
 # These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {
+    "console",
+    "logs",
     "release",
     "site",
     "alert",

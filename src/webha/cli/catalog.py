@@ -16,6 +16,10 @@ class TaskCommand:
     asks: bool = True  # False if the command runs without showing its changes and asking first
 
 
+# For nodes on which webha.cli.console cannot run Drush, and for hints.
+DRUSH_TASK = TaskCommand(
+    "drush", "tasks/drush.py", "Run the site's drush.", "cache:rebuild", argument="run", asks=False
+)
 SECTIONS = {
     "Deploy": (
         TaskCommand("deploy", "deploy.py", "Set up the cluster, or apply changed settings.", "--step firewall"),
@@ -33,14 +37,13 @@ SECTIONS = {
             "update",
             "tasks/site.py",
             "Put a new release of the site's code on all nodes.",
-            "--site-source /srv/mysite",
-            settings=("site_source", "drupal_version", "site_code"),
+            "--site-ref v1.2",
+            settings=("site_source", "site_ref", "drupal_version", "site_code"),
         ),
         TaskCommand("rollback", "tasks/rollback.py", "Return to an earlier release.", "--confirm hacloud"),
         TaskCommand(
             "export", "tasks/export_site.py", "Download the code, database and uploads.", "--to export", asks=False
         ),
-        TaskCommand("drush", "tasks/drush.py", "Run the site's drush.", "cache:rebuild", argument="run", asks=False),
     ),
     "Backups": (
         TaskCommand("backup", "tasks/backup.py", "Create a restore point now.", ""),

@@ -4,12 +4,13 @@ import textwrap
 
 import click
 
-from webha.cli import catalog, hints, project, tasks
+from webha.cli import catalog, console, hints, project, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, Settings
 
 _EPILOG = """\b
 Exit codes: 0 success, 1 failed or unhealthy, 2 wrong usage, 3 refused, 130 interrupted.
+drush, wp, sql and ssh exit with their program's code.
 Completion: eval "$(_WEBHA_COMPLETE=bash_source webha)"; also zsh_source, fish_source."""
 
 
@@ -19,6 +20,7 @@ class SectionedGroup(click.Group):
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         sections = {"Folder": ["init", "refresh", "settings"]}
         sections |= {title: [task.name for task in commands] for title, commands in catalog.SECTIONS.items()}
+        sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
         for title, names in sections.items():
             with formatter.section(title):
@@ -58,3 +60,5 @@ cli.add_command(project.refresh)
 for _commands in catalog.SECTIONS.values():
     for _task in _commands:
         cli.add_command(tasks.build_command(_task, hints.translate_hints))
+for _command in console.COMMANDS:
+    cli.add_command(_command)

@@ -21,12 +21,14 @@ _HINT_PATTERN = re.compile(
     rf"(?P<assignments>(?: {re.sub(r'[?]P<[a-z]+>', '?:', _ASSIGNMENT)})*)|{_ASSIGNMENT}"
 )
 _LIMIT_ADVICE_PATTERN = re.compile(r",? and run without --limit")  # webha has no such option
-_COMMANDS_BY_FILE = {command.file: command for section in catalog.SECTIONS.values() for command in section}
+_COMMANDS_BY_FILE = {
+    command.file: command for section in (*catalog.SECTIONS.values(), [catalog.DRUSH_TASK]) for command in section
+}
 
 
-def translate_hints(text: str, current_file: str = "", inventory: str = tasks.DEFAULT_INVENTORY) -> str:
+def translate_hints(text: str, current_file: str = "", inventory: str = options.DEFAULT_INVENTORY) -> str:
     """Return ``text`` with its hints as ``webha`` commands. ``current_file`` is the task that is running."""
-    inventory_option = [] if inventory == tasks.DEFAULT_INVENTORY else ["--inventory", shlex.quote(inventory)]
+    inventory_option = [] if inventory == options.DEFAULT_INVENTORY else ["--inventory", shlex.quote(inventory)]
 
     def translate(hint: re.Match[str]) -> str:
         file = hint["file"] or _find_task_for_option(hint["key"], current_file)

@@ -15,6 +15,7 @@ from webha.settings.schema import VALIDATORS, find_invalid_value_problems
 _OPTION_LINE_PATTERN = re.compile(r"^    --data (\w+)=(\S+)  +(.+)$", re.MULTILINE)
 _OPTIONS_BLOCK_PATTERN = re.compile(r"^Options:\n(    --data .+\n?)+", re.MULTILINE)
 _REQUIRED_SUFFIX = " (required)"
+DEFAULT_INVENTORY = "inventory.py"
 FLAG_PLACEHOLDERS = ("True", "False")
 _PATH_PLACEHOLDERS = ("ARCHIVE", "DUMP", "FILE", "FOLDER")
 
@@ -82,6 +83,12 @@ def build_data_option() -> click.Option:
         callback=_validate_assignments,
         shell_complete=_complete_setting,
         help="Override a setting for this run; see 'webha settings'.",
+    )
+
+
+def build_inventory_option() -> click.Option:
+    return click.Option(
+        ["--inventory"], type=click.Path(), default=DEFAULT_INVENTORY, help="Use this file instead of inventory.py."
     )
 
 

@@ -17,7 +17,7 @@ from webha.cli.catalog import TaskCommand
 from webha.ground.package_data import DATA_ROOT
 from webha.settings.descriptions import read_descriptions
 
-DEPLOY_FILE, DEFAULT_INVENTORY = "deploy.py", "inventory.py"
+DEPLOY_FILE = "deploy.py"
 _NESTED_STEPS = ("fencing", "cloud")  # tasks/vip.py includes them
 _COMMAND_LINE_OPTION = "run"  # takes all remaining words
 
@@ -32,7 +32,7 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
     """Return the click command for a task. ``translate`` rewrites the hints in the descriptions of its settings."""
     description, task_options = options.read_task_usage(task.file)
     parameters: list[click.Parameter] = [
-        _build_argument(option.key) if option.key == task.argument else options.build_task_option(option)
+        click.Argument([option.key]) if option.key == task.argument else options.build_task_option(option)
         for option in task_options
     ]
     parameters += (
@@ -48,30 +48,21 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
         click.Option(["-y", "--yes"], is_flag=True, hidden=not task.asks, help="Do not ask before changing anything."),
         click.Option(["-v", "--verbose"], count=True, help="Show pyinfra's full output; repeat for more detail."),
         options.build_data_option(),
-        click.Option(
-            ["--inventory"], type=click.Path(), default=DEFAULT_INVENTORY, help="Use this file instead of inventory.py."
-        ),
+        options.build_inventory_option(),
     ]
     return click.Command(
         task.name,
-        callback=partial(_run_task, task),
+        callback=partial(run_task, task),
         params=parameters,
         help=description,
         short_help=task.summary,
         epilog=f"\b\nExample:  webha {task.name} {task.example}\nRuns:     pyinfra inventory.py {task.file}",
-        context_settings={"allow_interspersed_args": task.argument != _COMMAND_LINE_OPTION},
     )
 
 
 def list_steps() -> list[str]:
     """Return the steps of a deploy that can run alone, in order."""
     return [*re.findall(r"tasks/(\w+)\.py\"", (DATA_ROOT / DEPLOY_FILE).read_text(encoding="utf-8")), *_NESTED_STEPS]
-
-
-def _build_argument(key: str) -> click.Argument:
-    if key == _COMMAND_LINE_OPTION:
-        return click.Argument([key], metavar="COMMAND...", nargs=-1, required=True)
-    return click.Argument([key])
 
 
 def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[str]:
@@ -93,13 +84,18 @@ def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[s
     ]
 
 
-def _run_task(task: TaskCommand, **values: Any) -> None:
-    arguments = build_pyinfra_arguments(task, values)
-    inventory, file = arguments[:2]
+def require_inventory(inventory: str) -> None:
     if not Path(inventory).is_file():
         raise FolderError(
             f"{Path(inventory).absolute()} does not exist. Go to your cluster's folder, or run 'webha init'."
         )
+
+
+def run_task(task: TaskCommand, **values: Any) -> None:
+    """Replace this process by a pyinfra run of the task."""
+    arguments = build_pyinfra_arguments(task, values)
+    inventory, file = arguments[:2]
+    require_inventory(inventory)
     if not Path(file).is_file():
         raise FolderError(f"this folder has no {file}. 'webha refresh' adds the tasks of the installed version.")
     # A new interpreter, because gevent must patch the standard library before anything else imports it.

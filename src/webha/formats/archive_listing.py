@@ -12,7 +12,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TypeVar
 
-from webha.formats.archive_reader import ArchiveMember
+from webha.formats.member import ArchiveMember
 
 _READ_CHUNK_BYTES = 1 << 13
 _PROGRESS_INTERVAL_SECONDS = 10.0  # between two progress lines

@@ -11,14 +11,15 @@ import zipfile
 import zlib
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import partial
 from io import BufferedReader
 from pathlib import Path
-from typing import IO, Any, Literal
+from typing import IO, Any
 
+from webha.formats import folder_list
 from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
+from webha.formats.member import ArchiveMember, MemberKind
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
 from webha_node.sql.dump import DumpError
 
@@ -54,24 +55,6 @@ _OTHER_FILE_TYPES = {
     b"<": ("a web page (an error or a login page)", "download the archive itself again"),
     b"{": ("a JSON response (an error from the server)", "download the archive itself again"),
 }
-
-
-MemberKind = Literal["file", "folder", "link", "same", "other"]
-
-
-@dataclass(frozen=True)
-class ArchiveMember:
-    """One entry of an archive.
-
-    ``target`` is the target of a symlink (kind ``link``), or the earlier member that a hard link (kind ``same``) refers
-    to.
-    """
-
-    name: str
-    kind: MemberKind
-    size: int = 0
-    executable: bool = False
-    target: str = ""
 
 
 ContentOpener = Callable[[], Any]  # opens a member's content, which must be read before the next member
@@ -112,6 +95,9 @@ def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
     with translate_archive_errors(path):
         if not read_magic_bytes(path):
             raise ReleaseError(f"{path} is empty: download or pack it again")
+        if read_magic_bytes(path) == folder_list.MAGIC:
+            yield from folder_list.iter_folder_members(path)
+            return
         if read_magic_bytes(path) == ZIP_MAGIC:
             yield from _iter_zip_members(path)
             return

@@ -22,13 +22,13 @@ from webha.formats.archive_listing import Listing, iter_with_progress
 from webha.formats.archive_reader import (
     CHUNK_BYTES,
     MAGIC_UNSUPPORTED_ON_NODES,
-    ArchiveMember,
     iter_members,
     read_magic_bytes,
     translate_archive_errors,
 )
 from webha.formats.compression import ZIP_MAGIC
 from webha.formats.errors import ReleaseError
+from webha.formats.member import ArchiveMember
 from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS
 
@@ -144,8 +144,8 @@ def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> It
                     pass
         for suffix, pattern in version_files:
             if member.kind == "file" and f"/{member.name}".endswith(suffix):
-                with translate_archive_errors(path):
-                    match = re.search(pattern, content().read(CHUNK_BYTES))
+                with translate_archive_errors(path), content() as file:
+                    match = re.search(pattern, file.read(CHUNK_BYTES))
                 if match:
                     versions[index] = match[1].decode()
         yield member
@@ -283,19 +283,21 @@ def _iter_output_entries(
     entries = iter_with_progress(
         iter_members(archive_contents.path), lambda entry: entry[0].size, archive_contents.path, _PROGRESS_TEMPLATE
     )
-    for (member, content), names in zip(entries, _iter_output_paths(archive_contents, omitted), strict=True):
-        if member.kind != "file" or len(names) == 1:
-            for name in names:
-                yield _build_tar_info(member, name), content() if member.kind == "file" else None
+    for (member, content), names in zip(entries, iter_output_paths(archive_contents, omitted), strict=True):
+        if member.kind != "file":
+            yield from ((build_tar_info(member, name), None) for name in names)
+        elif len(names) == 1:
+            with content() as file:
+                yield build_tar_info(member, names[0]), file
         elif names:
             with SpooledTemporaryFile(_MAX_SPOOL_BYTES) as copy, content() as file:
                 shutil.copyfileobj(file, copy, CHUNK_BYTES)
                 for name in names:
                     copy.seek(0)
-                    yield _build_tar_info(member, name), copy
+                    yield build_tar_info(member, name), copy
 
 
-def _iter_output_paths(archive_contents: ArchiveContents, omitted: set[str]) -> Iterator[list[str]]:
+def iter_output_paths(archive_contents: ArchiveContents, omitted: set[str]) -> Iterator[list[str]]:
     """Yield the output paths of each member. A file also gets the paths of its hard links."""
 
     def filter_path(path: str | None) -> list[str]:
@@ -327,7 +329,7 @@ def _group_hard_links(archive_contents: ArchiveContents) -> dict[int, list[str |
     return hard_links
 
 
-def _build_tar_info(member: ArchiveMember, name: str) -> tarfile.TarInfo:
+def build_tar_info(member: ArchiveMember, name: str) -> tarfile.TarInfo:
     info = tarfile.TarInfo(f"site/{name}")
     info.mode = 0o755 if member.executable or member.kind == "folder" else 0o644
     if member.kind == "file":

@@ -72,6 +72,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "brick": settings.gluster_brick,
         "root": settings.volume_mount,
         "site root": site.root,
+        "console root": site.root,
         "release root": site.root,
         "unit": get_mount_unit_name(settings.volume_mount),
         "site": settings.server_name,

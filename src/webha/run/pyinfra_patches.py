@@ -9,18 +9,23 @@ A wrapper receives the original function, followed by the arguments of the call.
 
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cache, partial, wraps
 from importlib import import_module
 from importlib.metadata import version
+from pathlib import Path
 from types import FrameType, SimpleNamespace
 from typing import Any, NamedTuple, get_type_hints
 
+from gevent import monkey
 from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
+from pyinfra.api.inventory import Inventory
 from pyinfra.api.operation import OperationMeta
+from pyinfra.api.state import State
+from pyinfra.context import ctx_state
 
 Wrapper = Callable[..., Any]
 
@@ -140,6 +145,20 @@ def _parse_command_line(words: tuple[str, ...]) -> Any:
 def run_deploy_file(path: str) -> None:
     """Run a deploy file the way the command line does, so that its operations are ordered by their lines."""
     _get_attribute("pyinfra_cli.util", "exec_file")(path)
+
+
+def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict[str, Any]]:
+    """Load an inventory outside a run. Also return the values of the ``--data`` options ``texts``."""
+    # Importing pyinfra_cli makes gevent patch the standard library, which takes long and is needed only for a run.
+    patch_all, monkey.patch_all = monkey.patch_all, lambda: None
+    try:
+        import_module("pyinfra_cli")
+    finally:
+        monkey.patch_all = patch_all
+    overrides = {key: _get_attribute("pyinfra_cli.util", "parse_cli_arg")(text) for key, text in texts.items()}
+    with ctx_state.use(State()):
+        make_inventory = _get_attribute("pyinfra_cli.inventory", "make_inventory")
+        return make_inventory(str(Path(file).absolute()), override_data=overrides, cwd=str(Path.cwd())), overrides
 
 
 def run_command_line(wrapper: Wrapper) -> None:

@@ -1,5 +1,6 @@
 """A site with everything that the settings say about it. Code outside this package reads it instead of them."""
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
@@ -7,6 +8,8 @@ from typing import Literal
 from webha.settings import types
 from webha_node.site.apps import App
 from webha_node.site.model import Site
+
+_GIT_URL = re.compile(r"(ssh|git|file)://|[\w.-]+@[^/:]+:|.*\.git/?$")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -27,6 +30,11 @@ class ConfiguredSite(Site):
 
     app: App
     source: str | None  # the owner's code, instead of a plain release
+    reference: str | None  # of a git repository in ``source``
+    build_command: str | None
+    database_commands: Sequence[str]
+    after_commands: Sequence[str]
+    url: str  # with https only if visitors can trust the certificate
     release: DrupalRelease
     code_location: Literal["volume", "local"] | None
     releases_to_keep: int
@@ -38,6 +46,11 @@ class ConfiguredSite(Site):
     title: str
     admin: str
     admin_mail: str
+
+    @property
+    def is_from_git(self) -> bool:
+        """True if ``source`` is a git repository. A folder or an https URL must end in .git, or have a reference."""
+        return self.source is not None and bool(self.reference or _GIT_URL.match(self.source))
 
     @property
     def is_installer_closed(self) -> bool:

@@ -1,5 +1,7 @@
 """Checks for settings that are valid on their own but do not fit together."""
 
+import re
+import shlex
 from ipaddress import IPv6Address
 
 from webha.settings.schema import Settings
@@ -12,6 +14,7 @@ _PREREQUISITES = {
     "vip6": "vip_interface",
     "vip6_gateway": "vip6",
     "openstack_cloud": "vip",
+    "site_ref": "site_source",
 }
 
 
@@ -22,7 +25,13 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
         for key, required in _PREREQUISITES.items()
         if getattr(settings, key) and not getattr(settings, required)
     ]
-    checks = (_find_address_conflicts, _find_proxy_conflicts, _find_acme_conflicts, _find_writable_folder_conflicts)
+    checks = (
+        _find_address_conflicts,
+        _find_proxy_conflicts,
+        _find_acme_conflicts,
+        _find_source_conflicts,
+        _find_writable_folder_conflicts,
+    )
     return [*problems, *(problem for check in checks for problem in check(settings))]
 
 
@@ -63,6 +72,28 @@ def _find_acme_conflicts(settings: Settings) -> list[str]:
     if settings.server_name == Settings.server_name or settings.server_name.lower() not in settings.dns_names:
         return [f'https is "acme", but server_name is {settings.server_name}: set it to a DNS name that you own']
     return []
+
+
+def _find_source_conflicts(settings: Settings) -> list[str]:
+    site, problems = settings.site, []
+    if (site.source or "").startswith("-"):
+        problems.append(
+            "site_source starts with -, which would be taken for an option: name a URL, a folder or an archive"
+        )
+    if re.match(r"[a-z+]+://[^/@\[]*:(?!\d+/).*@", site.source or "", re.IGNORECASE):
+        problems.append("site_source contains a password: remove it, and use an SSH key or a credential helper of git")
+    programs = {shlex.split(line)[0] for line in (*site.database_commands, *site.after_commands)}
+    problems += [
+        f"site_database_commands or site_after_commands runs {program}, but app is {settings.app!r}: remove it"
+        for program, family in (("drush", "drupal"), ("wp", "wordpress"))
+        if program in programs and site.app.family != family
+    ]
+    if site.database_commands and not site.app.program:
+        problems.append(
+            'site_database_commands is set, but a site with app = "php" cannot be closed for them: '
+            "use site_after_commands"
+        )
+    return problems
 
 
 def _find_writable_folder_conflicts(settings: Settings) -> list[str]:

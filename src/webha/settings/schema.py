@@ -96,6 +96,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
             hosts=" ".join((self.server_name, *self.server_aliases)),
             app=APPS[self.app],
             source=self.site_source,
+            reference=self.site_ref,
+            build_command=self.site_build,
+            database_commands=self.site_database_commands,
+            after_commands=self.site_after_commands,
+            url=f"{'https' if self.has_trusted_certificate else 'http'}://{self.server_name}/",
             release=DrupalRelease(
                 archive=self.drupal_archive,
                 checksum=self.drupal_checksum,
@@ -195,6 +200,7 @@ SECRET_SETTINGS = (
     "alert_url",
     "alert_alive_url",
     "fencing",
+    "site_source",
 )  # may contain a secret, so messages do not show their values
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
@@ -261,6 +267,6 @@ def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str
             quoting_hint = (
                 f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
             )
-            shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
+            shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, (str, list)) else repr(value)
             problems.append(f"{key} is {shown}: allowed is {validator.allowed}{quoting_hint}")
     return problems

@@ -1,6 +1,7 @@
 """Annotated types for the settings, each pairing a Python type with its validator."""
 
 import re
+import shlex
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from ipaddress import IPv6Address, ip_network
@@ -77,6 +78,13 @@ def _make_parse_predicate(parse: Callable[[str], object]) -> Callable[[Any], boo
         return True
 
     return lambda value: isinstance(value, str) and value.isascii() and can_parse(value)
+
+
+def _is_command_line(value: Any) -> bool:
+    try:
+        return accept_text().fits(value) and bool(shlex.split(value))
+    except ValueError:
+        return False
 
 
 def _validate_network(address: str) -> None:
@@ -168,6 +176,8 @@ BackupTarget = Annotated[
     ),
 ]
 BindAddress = Annotated[str, accept_text(r"[0-9A-Fa-f.:,*]+", "an address, several with commas, or *")]
+GitReference = Annotated[str, accept_text(r"(?!.*\.\.)\w[\w./+@-]*", "the name of a branch or tag, or a commit's ID")]
+CommandLine = Annotated[str, Validator("a command with balanced quotes", _is_command_line)]
 Checksum = Annotated[str, accept_text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
 FenceDevices = Annotated[
     Mapping[str, Mapping[str, str]],

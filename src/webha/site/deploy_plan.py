@@ -1,24 +1,29 @@
 """What the site's tasks decide before their first operation: the release to deploy, and the installer's input."""
 
 import json
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from pyinfra.context import host
 
 from webha.firewall.state import parse_networks
+from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.inventory import Node
 from webha.run import context, summary
 from webha.secrets.credentials import get_or_create_secret
+from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site import settings_files
 from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer
 from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
 from webha.site.manifest import TWIG_CACHE, get_installer_path
-from webha.site.source.archive import Release
+from webha.site.source.archive import Release, find_application_root
+from webha.site.source.composer import pack_project
 from webha.site.source.download import choose_release
 from webha.site.source.feed import read_release_settings
+from webha.site.source.git import Checkout
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.vip import FLOATING_IP_PATH
@@ -38,9 +43,13 @@ def plan_first_release(data: Settings) -> FirstRelease:
         return FirstRelease()
     state = host.get_fact(SiteInstallation, **data.site.storage)
     has_code = (state is not None and state.code == "complete") or context.is_restore_run()
-    named, to_unpack = _choose_release(data, has_code), None
+    named, to_unpack, is_local = None, None, data.site.code_location != "volume"
+    if not data.site.is_from_git:
+        named = _choose_release(data, has_code)
+    elif not has_code:  # only an update follows a branch
+        named = context.call_or_abort(_build_git_release, data.site, is_local, ())
     if named is not None and state is not None and not has_code:
-        to_unpack = context.call_or_abort(resolve_release, named, data.site.code_location != "volume")
+        to_unpack = context.call_or_abort(resolve_release, named, is_local)
     if warning := describe_exposed_installer(state, data.site.is_installer_closed):
         summary.add_final_note(warning)
     return FirstRelease(named, to_unpack)
@@ -48,9 +57,26 @@ def plan_first_release(data: Settings) -> FirstRelease:
 
 def plan_update(data: Settings) -> RequestedRelease:
     """Return the release that an update deploys."""
-    release, site = _choose_release(data, None), data.site
-    is_local = is_stored_locally(site.code_location, host.get_fact(SiteReleases, root=site.root, vip=site.vip))
+    site = data.site
+    volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
+    is_local = is_stored_locally(site.code_location, volume)
+    if site.is_from_git:
+        release = context.call_or_abort(_build_git_release, site, is_local, volume.placed if volume else ())
+    else:
+        release = _choose_release(data, None)
     return context.call_or_abort(resolve_release, release, is_local)
+
+
+def _build_git_release(site: ConfiguredSite, is_local: bool, stored: Collection[str]) -> Release | None:
+    """Fetch the configured commit, and build it unless its release is among the ``stored`` ones."""
+    checkout = Checkout(site.source or "", CACHE_DIR)
+    origin = checkout.fetch(site.reference, site.build_command)
+    release = Release(origin.repository, None, site.app, origin)
+    if resolve_release(release, is_local).name in stored:
+        return release
+    release = replace(release, archive=str(pack_project(checkout.build(origin), CACHE_DIR, site.app)))
+    find_application_root(Path(release.archive), site.app)  # reject an incomplete site before anything is changed
+    return release
 
 
 def _choose_release(data: Settings, has_code: bool | None) -> Release | None:

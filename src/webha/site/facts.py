@@ -166,6 +166,7 @@ class SiteInstallation(Probe[SiteState]):
             code=answers["code"].text.strip() if answers["code"].ok and answers["release"].ok else None,
             release=marker.get("checksum"),
             version=marker.get("version"),
+            commit=marker.get("commit"),
             primary=member.is_synced,
             database=answers["database"].text.strip() == "1",
             tables=None if tables is None else len([table for table in tables if table not in MARKER_TABLES]),
@@ -253,6 +254,7 @@ class SiteReleases(Probe[ReleaseState]):
             if journal.get("phase") == "done" and journal.get("why") != REASON_REQUESTED
             else None,
             returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
+            commands_due=journal.get("phase") not in UNFINISHED_PHASES and bool(journal.get("commands_due")),
             schema=bool(journal.get("schema")),
             unfinished=journal.get("phase") in UNFINISHED_PHASES,
             holds=answers["holds"].ok,

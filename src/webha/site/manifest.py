@@ -14,6 +14,7 @@ from webha_node.site.code_repair import SET_ASIDE_DIR
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
+from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 CRON_SERVICE, CRON_TIMER = "webha-cron.service", "webha-cron.timer"
@@ -42,7 +43,15 @@ APP_SCRIPT_PATHS = tuple(
 )
 SCRIPTS = Component(
     "cron and scripts",
-    files=(TMPFILES, *APP_SCRIPT_PATHS, TWIG_CACHE, RESTORING_MARKER, *LOCK_FILES),
+    files=(
+        TMPFILES,
+        *APP_SCRIPT_PATHS,
+        TWIG_CACHE,
+        RESTORING_MARKER,
+        *LOCK_FILES,
+        str(DATABASE_PASSWORD_PATH),
+        WP_CLI_DIR,
+    ),
     units=(CRON_TIMER,),
     companions=(CRON_SERVICE,),
 )

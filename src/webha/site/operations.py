@@ -1,14 +1,15 @@
 """Operations that unpack, activate, roll back and prune the site's releases."""
 
+import base64
 import json
 from collections.abc import Iterable
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.formats import normalized_tar
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.ownership import RELEASE_MARKER
@@ -21,6 +22,7 @@ from webha.run.remote import (
     build_program_call,
     get_fact_from_hosts,
     needs_action,
+    run_in_parallel,
     run_or_refuse,
 )
 from webha.run.summary import add_final_note
@@ -40,17 +42,16 @@ from webha.site.source import debian_package
 from webha.site.source.archive import (
     Release,
     ReleaseError,
-    build_archive_metadata,
-    find_application_root,
-    find_upload_links,
-    verify_archive,
 )
-from webha.site.source.download import CACHE_DIR, download_release
 from webha.site.source.requested import RequestedRelease
+from webha.site.source.upload import prepare_upload
 from webha.site.state import SiteState
 from webha_node import protocol
+from webha_node.site.application import UpdateCommands
 from webha_node.site.apps import APPS
-from webha_node.site.layout import LOCAL_SUFFIX
+from webha_node.site.file_list import FileList, decode_list
+from webha_node.site.layout import LOCAL_SUFFIX, LayoutError
+from webha_node.site.local_releases import get_list_path
 from webha_node.site.model import Site
 
 RELEASE_CHANGE_TIMEOUT_SECONDS = 7200  # for a release change; database updates can take very long
@@ -60,9 +61,11 @@ RELEASE_CHANGE_TIMEOUT_SECONDS = 7200  # for a release change; database updates 
 def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = False) -> Commands:
     """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
-    A release for the nodes' local disks is unpacked on this node's disk and stored on the volume as a single file for
-    the other nodes. The archive's content and checksum are verified on the control machine before anything reaches a
-    node. A release that contains only core gets a copy of the active release's modules, themes and libraries.
+    A release for the nodes' local disks is unpacked on this node's disk and stored on the volume for the other nodes.
+    Only its difference from the active release is sent. The archive's content and checksum are verified on the control
+    machine before anything reaches a node.
+
+    A release that contains only core gets a copy of the active release's modules, themes and libraries.
 
     Does nothing if the release is already unpacked or active. Unless ``first`` is set, refuses a volume without a
     managed site.
@@ -102,34 +105,36 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
         yield debian_package.build_pack_command(wanted.release, remote_path)
         yield _build_unpack_command(wanted.name, remote_path, debian_package.build_package_metadata(wanted.release))
         return
+    base = volume.running if wanted.is_local and volume.running in volume.placed else ""
+    all_nodes = NodeRunner() if base else None
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
-        archive = download_release(wanted.release)
-        checksum = verify_archive(archive, wanted.release.checksum, wanted.release.app)
-        contents = find_application_root(archive, wanted.release.app)
-        upload_links = find_upload_links(contents, wanted.release.app)
-        archive_to_send = normalized_tar.normalize_archive(contents, CACHE_DIR, f"{wanted.name}.tar", upload_links)
+        upload = prepare_upload(wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {})
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
-    if upload_links:
-        add_final_note(
-            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: "
-            "import them by --data files=ARCHIVE"
-        )
-    unpacked_bytes = normalized_tar.compute_unpacked_size(contents)
-    packed_bytes = archive_to_send.stat().st_size
-    disk_bytes, volume_bytes = (unpacked_bytes, packed_bytes) if wanted.is_local else (0, unpacked_bytes)
     yield require_free_space(
-        {SCRATCH_DIR: packed_bytes + disk_bytes, "/var/lib": disk_bytes, where.root: volume_bytes}, "the release"
+        {SCRATCH_DIR: upload.size + upload.disk_bytes, "/var/lib": upload.disk_bytes, where.root: upload.volume_bytes},
+        "the release",
     )
-    yield build_upload_command(archive_to_send, remote_path)
-    if archive_to_send != archive:
-        archive_to_send.unlink(missing_ok=True)
-    yield _build_unpack_command(wanted.name, remote_path, build_archive_metadata(archive, checksum, wanted.release.app))
+    yield build_upload_command(upload.path, remote_path)
+    if upload.is_temporary:
+        upload.path.unlink(missing_ok=True)
+    yield _build_unpack_command(wanted.name, remote_path, upload.metadata, upload.base)
+
+
+def _fetch_file_list(root: str, release: str, all_nodes: NodeRunner) -> FileList:
+    """Return the files of a release on the volume. There are none if it has no readable list."""
+    command = shell.build_script('[ ! -e "$1" ] || base64 -w 65536 "$1"', str(get_list_path(Path(root), release)))
+    try:
+        return decode_list(base64.b64decode(all_nodes.run(host.name, command, RELEASE_CHANGE_TIMEOUT_SECONDS)))
+    except (LayoutError, PyinfraError):
+        return {}
 
 
 @operation()
-def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site) -> Commands:
+def activate_release(
+    wanted: RequestedRelease, nodes: Iterable[str], where: Site, commands: UpdateCommands | None = None
+) -> Commands:
     """Make an unpacked release the active one on all nodes. Run this on one node only.
 
     The work is done on the active node, see :mod:`webha_node.site.change`. A failed change is rolled back
@@ -139,6 +144,7 @@ def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site
     + wanted: the release to activate
     + nodes: names of all nodes in the cluster
     + where: location of the site
+    + commands: the owner's commands; only those that change the database run here
 
     Example::
 
@@ -153,7 +159,10 @@ def activate_release(wanted: RequestedRelease, nodes: Iterable[str], where: Site
     verdict = decide_activation(volumes, site, wanted.name, wanted.checksum)
     previous_name = build_release_name(site.version, site.release or "") if site is not None else ""
     yield from _apply_release_change(
-        verdict, volumes, protocol.ActivateRelease(release=wanted.name, before=previous_name), wanted.name
+        verdict,
+        volumes,
+        protocol.ActivateRelease(release=wanted.name, before=previous_name, **(vars(commands) if commands else {})),
+        wanted.name,
     )
 
 
@@ -311,10 +320,13 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
     all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
     if to_remove_here:
         yield build_program_call(protocol.RemoveReleases(releases=to_remove_here))
-    for name, stale_releases in stale_by_node.items():
-        if stale_releases:
-            request = protocol.RemoveReleases(releases=list(stale_releases))
-            yield from run_or_refuse(partial(all_nodes.call_program, name, request))
+    removals = {
+        name: partial(all_nodes.call_program, name, protocol.RemoveLocalCopies(stale_releases))
+        for name, stale_releases in stale_by_node.items()
+        if stale_releases
+    }
+    if removals:
+        yield from run_or_refuse(partial(run_in_parallel, removals))
 
 
 @operation()
@@ -343,8 +355,10 @@ def read_site_state(where: Site) -> SiteState | None:
     return site
 
 
-def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any]) -> Any:
-    return build_program_call(protocol.AddRelease(release=name, archive=archive, what={**metadata, "id": name}))
+def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any], base: str = "") -> Any:
+    return build_program_call(
+        protocol.AddRelease(release=name, archive=archive, what={**metadata, "id": name}, base=base)
+    )
 
 
 def _apply_release_change(

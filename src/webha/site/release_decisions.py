@@ -169,6 +169,10 @@ def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[st
         messages.append(
             "an update of the site was interrupted: run tasks/site.py or tasks/rollback.py, which undo it first"
         )
+    if any(volume is not None and volume.commands_due for volume in volumes.values()):
+        messages.append(
+            "the commands in site_after_commands did not all succeed after the last update: run tasks/site.py"
+        )
     return messages
 
 

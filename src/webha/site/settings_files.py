@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webha.ground import render
-from webha.ground.manifest import UNIT_DIR
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR
 from webha.machine.operations import File
 from webha.site.manifest import (
     CRON_SERVICE,
@@ -19,6 +19,7 @@ from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.site.tools import DATABASE_PASSWORD_PATH
 
 GATE_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 _SETTINGS_TEMPLATES = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "wordpress/wp-config.php.j2"}
@@ -27,11 +28,6 @@ _SETTINGS_TEMPLATES = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "w
 def render_update_script(app: App) -> list[File]:
     """Return the script that updates the database to match the code, if the application has one."""
     return [File(app.program, render.render(f"{app.family}/update.php.j2", core=app.core_dir))] if app.program else []
-
-
-def build_site_url(server_name: str, https: str) -> str:
-    """Return the site's public URL, which uses https only if visitors can trust the certificate."""
-    return f"{'https' if https in ('acme', 'files') else 'http'}://{server_name}/"
 
 
 def render_app_scripts(app: App, root: str, vip: str, minutes: int, url: str) -> list[File]:
@@ -63,6 +59,11 @@ def render_app_scripts(app: App, root: str, vip: str, minutes: int, url: str) ->
     )
     timer = render.render("drupal/webha-cron.timer.j2", minutes=minutes, title=app.title)
     return [*files, File(f"{UNIT_DIR}/{CRON_SERVICE}", service), File(f"{UNIT_DIR}/{CRON_TIMER}", timer)]
+
+
+def build_password_file(password: str) -> File:
+    """Return the file from which ``webha sql`` reads the password of the site's database account."""
+    return File(str(DATABASE_PASSWORD_PATH), f"# {MANAGED_HEADER} (tasks/drupal.py).\n{password}\n", mode="600")
 
 
 def render_site_settings(app: App, root: str, variables: Mapping[str, Any], closed: bool = False) -> File:

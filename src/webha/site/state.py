@@ -41,6 +41,7 @@ class SiteState(JsonSerializable):
     version: str | None = None  # application version, if the release marker records one
     importing: bool = False  # a dump import is running or was interrupted
     app: str | None = None  # application that the settings file belongs to
+    commit: str | None = None  # the git commit that the release was built from
 
     @property
     def is_installed(self) -> bool:
@@ -105,6 +106,7 @@ class ReleaseState(JsonSerializable):
     here: tuple[str, ...] = ()  # complete releases on this node's local disk
     imported: tuple[str, ...] = ()  # checksums of the imported dump and uploads archive
     returned: bool = False  # the last change was a rollback that the user requested
+    commands_due: bool = False  # the commands after the last update have not all succeeded
 
     @property
     def is_local_copy_missing(self) -> bool:

@@ -44,8 +44,10 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     if uncompared := [name for name, status in statuses.items() if status.site.drupal and not status.site.table_copies]:
         notes.append(f"the tables of {', '.join(uncompared)} could not be compared in time")
     volumes = {name: seen.site.releases for name, seen in statuses.items()}
+    commits = sorted({seen.site.drupal.commit or "" for seen in statuses.values() if seen.site.drupal} - {""})
     return LayerStatus(
-        release_decisions.format_active_releases(volumes.values()),
+        release_decisions.format_active_releases(volumes.values())
+        + "".join(f", commit {commit}" for commit in commits),
         (*node_problems, *dict.fromkeys(site_problems), *release_decisions.find_release_problems(volumes)),
         tuple(dict.fromkeys(filter(None, notes))),
     )

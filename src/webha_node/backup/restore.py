@@ -22,6 +22,7 @@ from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, STAG
 from webha_node.protocol import Restore
 from webha_node.site import apps
 from webha_node.site.application import block_pages_during_restore
+from webha_node.site.layout import RELEASES_DIR
 from webha_node.sql import database
 from webha_node.system.sql import build_client_command
 
@@ -197,6 +198,9 @@ def _restore_directory(source: Path, target: Path) -> None:
     names = sorted(
         str(path.relative_to(source)) for path in source.rglob("*") if path.is_file() and not path.is_symlink()
     )
+
+    # Releases share archives through hard links, so writing one in place could change another.
+    names = [name for name in names if not (name.startswith(f"{RELEASES_DIR}/") and name.endswith(".tar.gz"))]
 
     def copy_batch(batch_index: int) -> None:
         if batch := os.fsencode("\0".join(names[batch_index::PARALLEL_WRITERS])):

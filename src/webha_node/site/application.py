@@ -3,14 +3,18 @@
 import http.client
 import json
 import os
+import shlex
+import signal
+import subprocess
+import tempfile
 import time
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from webha_node.site import apps, drush_runner, layout, web_server
+from webha_node.site import apps, drush_runner, layout, tools, web_server
 from webha_node.site.model import Site
 from webha_node.sql import database
 from webha_node.system import files
@@ -51,6 +55,16 @@ class DatabaseCheck:
 
 
 @dataclass(frozen=True)
+class UpdateCommands:
+    """The owner's commands for an update, and what they need: see :class:`webha_node.protocol.ActivateRelease`."""
+
+    database_commands: Sequence[str] = ()
+    after_commands: Sequence[str] = ()
+    url: str = ""
+    wp_cli: str = ""
+
+
+@dataclass(frozen=True)
 class Application:
     """The site's application on this node.
 
@@ -85,6 +99,31 @@ class Application:
         result = self._run_update_script(release, "update")
         if result["wrong"]:
             raise ChangeError("; ".join(result["wrong"]))
+
+    def run_command(self, release: str, line: str, commands: UpdateCommands) -> None:
+        """Run one of the owner's ``commands`` with a release's code. Nobody could answer drush's questions."""
+        program, *arguments = shlex.split(line)
+        words = [program, *(["--yes"] if program == "drush" else []), *arguments]
+        command = tools.build_command(self.site, release, words, commands.url, commands.wp_cli)
+        with tempfile.TemporaryFile("w+", errors="replace") as output:  # a process left behind would keep a pipe open
+            process = subprocess.Popen(
+                command.argv,
+                cwd=command.cwd,
+                env=command.env,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                start_new_session=True,
+            )
+            try:
+                status = process.wait(UPDATE_TIMEOUT_SECONDS)
+            finally:  # nothing that it started may write while the database is restored
+                with suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+            if status:
+                output.seek(0)
+                end = " ".join(output.read().split())[-drush_runner.MAX_ERROR_CHARS :]
+                raise ChangeError(f"`{line}` exited with status {status}: {end}")
 
     def rebuild_caches(self, release: str) -> None:
         """Discard all of the application's caches."""

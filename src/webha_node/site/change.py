@@ -2,7 +2,7 @@
 
 Without database updates, the code is switched and Apache is reloaded. With updates, the site is first closed (Drupal's
 maintenance mode) and the database is then dumped, so that the dump has every acknowledged row. Only then is the code
-switched and the updates are run.
+switched and the updates are run. The owner's database commands count as updates.
 
 A change that fails, or is interrupted because the run or the node dies, is rolled back: the old code is restored, and
 so is the dump if the updates had begun. Once the site is being reopened to visitors, a rollback happens only on
@@ -15,7 +15,7 @@ from pathlib import Path
 from subprocess import SubprocessError
 
 from webha_node.site import journal, layout
-from webha_node.site.application import Application
+from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
@@ -23,6 +23,7 @@ from webha_node.system.refusal import ChangeError, ChangeRefusedError
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
 REASON_INTERRUPTED = "the run that changed it was interrupted"
 REASON_REQUESTED = "asked for"
+NO_COMMANDS = UpdateCommands()
 
 
 def get_dump_path(root: Path, release: str) -> Path:
@@ -31,7 +32,13 @@ def get_dump_path(root: Path, release: str) -> Path:
 
 
 def change_release(
-    application: Application, new: str, before: str, report: Callable[[str], None], why: str = ""
+    application: Application,
+    new: str,
+    before: str,
+    report: Callable[[str], None],
+    why: str = "",
+    *,
+    commands: UpdateCommands = NO_COMMANDS,
 ) -> Journal:
     """Switch the site to the unpacked release ``new``, and return the final journal entry.
 
@@ -49,8 +56,17 @@ def change_release(
     old = layout.get_current_release(root)
     if old is None:
         raise ChangeError("there is no code on the volume to run the site from: run tasks/site.py")
-    changes_schema = bool(check.updates)
-    entry = Journal(old, new, "begun", changes_schema, closed=changes_schema and not check.closed, why=why)
+    previous = journal.read_entry(root)
+    changes_schema = bool(check.updates or commands.database_commands)
+    entry = Journal(
+        old,
+        new,
+        "begun",
+        changes_schema,
+        closed=changes_schema and not check.closed,
+        why=why,
+        commands_due=previous is not None and previous.commands_due,  # still due if this change is reverted
+    )
     journal.write_entry(root, entry)
     try:
         if entry.closed:
@@ -61,16 +77,19 @@ def change_release(
         layout.switch_release(root, new)
         application.reload_web_server()
         if changes_schema:
-            report(f"{len(check.updates)} updates of the database")
             entry = _record_phase(root, entry, "updating")
+        if check.updates:
+            report(f"{len(check.updates)} updates of the database")
             application.run_database_updates(new)
         application.rebuild_caches(new)
+        for line in commands.database_commands:
+            application.run_command(new, line, commands)
         application.wait_for_front_page(changes_schema or check.closed)
     except CHANGE_ERRORS as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
         return revert_change(application, entry)
-    return finish_change(application, entry)
+    return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
 
 
 def finish_change(application: Application, entry: Journal) -> Journal:
@@ -82,6 +101,15 @@ def finish_change(application: Application, entry: Journal) -> Journal:
         entry = _record_phase(application.root, entry, "opening")
         application.set_maintenance_mode(entry.new, False)
     return _record_phase(application.root, entry, "done")
+
+
+def run_due_commands(application: Application, commands: UpdateCommands) -> None:
+    """Run the commands that follow the latest change, unless they have all succeeded before. Raises ChangeError."""
+    entry = journal.read_entry(application.root)
+    if entry is not None and entry.commands_due and not entry.is_unfinished:
+        for line in commands.after_commands:
+            application.run_command(layout.get_current_release(application.root) or entry.new, line, commands)
+        journal.write_entry(application.root, replace(entry, commands_due=False))
 
 
 def convert_flat_layout(root: Path, entry: Journal) -> None:

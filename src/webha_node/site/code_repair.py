@@ -7,10 +7,11 @@ import subprocess
 import tarfile
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from shlex import quote
 
-from webha_node.site import layout, local_releases, web_server
+from webha_node.site import file_list, hard_links, layout, local_releases, web_server, writable
 from webha_node.site.webroot import LINK_DIRS_NAME
 
 SET_ASIDE_DIR = Path("/var/lib/webha/changed-code")
@@ -46,7 +47,19 @@ def repair_current_release(root: Path) -> Path | None:
         script = build_changed_files_script(str(root))
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
         changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}
-        in_release = {path for path in changed if path.is_relative_to(layout.LOCAL_RELEASES_DIR / release)}
+        release_dir, entries = (
+            layout.LOCAL_RELEASES_DIR / release,
+            file_list.read_list(hard_links.get_local_list_path(release)),
+        )
+        for folder, original in writable.locate_originals(release_dir).items() if entries else ():
+            entries |= {
+                original + path.removeprefix(folder): entries[path] for path in entries if path.startswith(folder)
+            }
+        suspects = {path for path in changed if path.is_relative_to(release_dir)}
+        in_release = {
+            path for path in suspects if not file_list.is_intact(path, entries.get(str(path.relative_to(release_dir))))
+        }
+        changed -= suspects - in_release
         known = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
         for path in changed - known:
             shutil.move(path, _prepare_set_aside_path(path, set_aside_dir))
@@ -54,7 +67,7 @@ def repair_current_release(root: Path) -> Path | None:
                 if folder in known or any(folder.iterdir()):
                     break
                 folder.rmdir()
-        if release and in_release:
+        if release and suspects:
             (layout.LOCAL_RELEASES_DIR / f"{release}.json").touch()
     web_server.reload_with_current_release(root)
     return set_aside_dir if set_aside_dir.exists() else None
@@ -62,24 +75,35 @@ def repair_current_release(root: Path) -> Path | None:
 
 def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Path) -> set[Path]:
     """Replace ``paths`` and any missing file from the release's archive, and return all paths of the archive."""
-    archive_path, known = local_releases.get_archive_path(root, release), set()
-    if not archive_path.exists():
-        raise layout.LayoutError(f"{archive_path} is missing, so the code cannot be repaired: run tasks/site.py")
-    with tarfile.open(archive_path, "r:gz") as archive:
-        for member in archive:
-            path = layout.LOCAL_RELEASES_DIR / member.name
-            known.add(path)
-            if path not in paths and not _is_missing(path):
-                continue
-            if member.isdir() and not path.exists():
-                path.mkdir()
-                path.chmod(member.mode)
-            elif (member.isfile() or member.islnk()) and (content := archive.extractfile(member)):
-                original = content.read()
-                if path.exists() and path.read_bytes() != original:
-                    shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
-                _replace_file(path, original, member)
+    known = set()
+    for path, member, archive in _iter_stored_members(root, release):
+        known.add(path)
+        if path not in paths and not _is_missing(path):
+            continue
+        if member.isdir() and not path.exists():
+            path.mkdir()
+            path.chmod(member.mode)
+        elif (member.isfile() or member.islnk()) and (content := archive.extractfile(member)):
+            original = content.read()
+            if path.exists() and path.read_bytes() != original:
+                shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
+            _replace_file(path, original, member)
     return known
+
+
+def _iter_stored_members(root: Path, release: str) -> Iterator[tuple[Path, tarfile.TarInfo, tarfile.TarFile]]:
+    """Yield the local path of each of the release's entries, with the member and the archive that store it."""
+    *changes, full_archive = local_releases.list_archives(root, release)
+    if not full_archive.exists():
+        raise layout.LayoutError(f"{full_archive} is missing, so the code cannot be repaired: run tasks/site.py")
+    entries = file_list.read_list(local_releases.get_list_path(root, release)) if changes else {}
+    for archive_path in (full_archive, *changes):
+        with tarfile.open(archive_path, "r:gz") as archive:
+            for member in archive:
+                path = member.name.partition("/")[2]
+                is_current = path in entries and entries[path].is_in_base == (archive_path == full_archive)
+                if is_current or not changes or not path:
+                    yield layout.LOCAL_RELEASES_DIR / release / path, member, archive
 
 
 def _is_missing(path: Path) -> bool:

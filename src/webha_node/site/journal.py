@@ -34,6 +34,7 @@ class Journal:
     schema: bool  # true if the change updates the database
     closed: bool  # true if this change put the site into maintenance mode
     why: str = ""  # reason for reverting the change
+    commands_due: bool = False  # the commands that follow the change have not all succeeded yet
 
     @property
     def is_unfinished(self) -> bool:
@@ -54,4 +55,6 @@ def read_entry(root: Path) -> Journal | None:
 
 def write_entry(root: Path, entry: Journal) -> None:
     """Write the journal entry, replacing the previous one."""
-    write_atomically(root / RELEASES_DIR / FILE_NAME, json.dumps(asdict(entry)))
+    # Earlier versions reject unknown keys.
+    fields = {key: value for key, value in asdict(entry).items() if value or key != "commands_due"}
+    write_atomically(root / RELEASES_DIR / FILE_NAME, json.dumps(fields))

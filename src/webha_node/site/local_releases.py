@@ -1,35 +1,57 @@
 """Releases stored on each node's local disk.
 
-The volume holds such a release as a single archive, which every node unpacks for itself. A node that was down or has a
-new disk therefore gets the current release without the control machine, and all nodes have identical files.
+The volume holds such a release in archives, which every node unpacks for itself. A node that was down or has a new disk
+therefore gets the current release without the control machine, and all nodes have identical files.
+
+- ``ID.tar.gz`` has all files. This is the only archive in storage format 2.
+- ``ID.files.gz`` lists the files with their checksums (:mod:`webha_node.site.file_list`).
+- ``ID.changes.tar.gz`` exists if the release is stored as a difference. ``ID.tar.gz`` is then a hard link to an earlier
+  release's archive, and this one has everything that differs from it. No release depends on another one's files.
 """
 
 import fcntl
 import hashlib
 import json
 import os
+import re
 import shutil
+import stat
 import subprocess
 import tempfile
 import threading
-from contextlib import suppress
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import IO, cast
 
-from webha_node.site import layout, progress
+from webha_node.site import file_list, hard_links, layout, progress
+from webha_node.site.file_list import FileList
 from webha_node.site.layout import LOCAL_SUFFIX, RELEASES_DIR, LayoutError
 from webha_node.system import files
 
 PACK_COMMAND = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
 PROGRESS_FILE = Path("/run/webha/release.percent")  # exists while a release is being unpacked here
 _CHUNK_BYTES = 1 << 20
-CHECKSUM_KEY = "tar"  # JSON key of the archive's checksum, in the metadata on the volume and on the local disk
+CHANGES_SUFFIX = ".changes.tar.gz"
+_MAX_CHANGED_SHARE = 0.2  # of the full archive's size; beyond it, a release gets a full archive of its own
+CHECKSUM_KEY = "tar"  # in the metadata on the volume and the disk: the checksum of the archive, or a difference's list
 
 
 def get_archive_path(root: Path, release: str) -> Path:
     """Return the path of a release's archive on the volume."""
     return root / RELEASES_DIR / f"{release}.tar.gz"
+
+
+def list_archives(root: Path, release: str) -> list[Path]:
+    """Return the release's archive of changes if it has one, and then its full archive."""
+    changes = root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}"
+    return [*([changes] if changes.exists() else []), get_archive_path(root, release)]
+
+
+def get_list_path(root: Path, release: str) -> Path:
+    """Return the path of a release's list of files on the volume."""
+    return root / RELEASES_DIR / f"{release}{file_list.SUFFIX}"
 
 
 def is_on_local_disk(root: Path, release: str) -> bool:
@@ -44,25 +66,59 @@ def is_on_local_disk(root: Path, release: str) -> bool:
         return True
 
 
-def publish_to_volume(root: Path, release: str) -> str:
-    """Pack a release from the local disk onto the volume, and return the archive's checksum.
+def publish_to_volume(root: Path, release: str, known: FileList, base: str = "") -> str:
+    """Store a release from the local disk on the volume, and return the checksum that identifies it.
 
-    The local copy is marked as complete.
+    It is stored as a difference if it is similar to the release ``base``. ``known`` has checksums that need not be
+    computed again. The local copy is marked as complete.
     """
-    archive = get_archive_path(root, release)
-    partial_path = archive.with_name(f".{release}.part")
-    partial_path.unlink(missing_ok=True)
-    partial_path.touch(mode=0o600)
-    try:
-        threading.Thread(target=os.sync).start()  # flush the release's files early, to shorten the sync below
-        _run_checked(*PACK_COMMAND, str(partial_path), "-C", str(layout.LOCAL_RELEASES_DIR), release)
-        digest = files.compute_sha256(partial_path)
-        partial_path.rename(archive)
-    finally:
-        partial_path.unlink(missing_ok=True)
+    release_dir, archive = layout.LOCAL_RELEASES_DIR / release, get_archive_path(root, release)
+    threading.Thread(target=os.sync).start()  # flush the release's files early, to shorten the sync below
+    entries = file_list.scan_directory(release_dir, known)
+    base_entries = file_list.read_list(hard_links.get_local_list_path(base)) if base else {}
+    changed = {
+        path: entry._replace(is_in_base=False)
+        for path, entry in entries.items()
+        if not (entry.matches(base_entries.get(path)) and base_entries[path].is_in_base)
+    }
+    is_difference = bool(base_entries) and (
+        sum((release_dir / path).lstat().st_size for path, entry in changed.items() if stat.S_ISREG(entry.mode))
+        <= _MAX_CHANGED_SHARE * get_archive_path(root, base).stat().st_size
+    )
+    for leftover in list_archives(root, release):
+        leftover.unlink(missing_ok=True)
+    if is_difference:
+        entries |= changed
+        _pack(root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}", [release, *(f"{release}/{path}" for path in changed)])
+        archive.hardlink_to(get_archive_path(root, base))
+    else:
+        if base and shutil.disk_usage(root).free < 2 * get_archive_path(root, base).stat().st_size:
+            raise LayoutError(
+                f"{root} has too little free space for a new archive of the release: free some, and run this again"
+            )
+        _pack(archive, [release, *(f"{release}/{path}" for path in entries)])
+    encoded = file_list.encode_list(entries)
+    for path in (get_list_path(root, release), hard_links.get_local_list_path(release)):
+        path.touch(mode=0o600)
+        path.write_bytes(encoded)
+    digest = hashlib.sha256(encoded).hexdigest() if is_difference else files.compute_sha256(archive)
     os.sync()
     _mark_complete(release, digest)
     return digest
+
+
+def _pack(archive: Path, paths: list[str]) -> None:
+    partial_path = archive.with_name(f".{archive.name}.part")
+    partial_path.unlink(missing_ok=True)
+    partial_path.touch(mode=0o600)
+    command = (*PACK_COMMAND, partial_path, "-C", layout.LOCAL_RELEASES_DIR, "--no-recursion", "--null", "-T", "-")
+    try:
+        process = subprocess.run(command, input=os.fsencode("\0".join(paths)), capture_output=True, check=False)
+        if process.returncode != 0:
+            raise LayoutError(f"tar of a release failed: {process.stderr.decode(errors='replace').strip()}")
+        partial_path.rename(archive)
+    finally:
+        partial_path.unlink(missing_ok=True)
 
 
 def needs_local_copy(root: Path, release: str | None) -> bool:
@@ -80,32 +136,95 @@ def ensure_local_copy(root: Path, release: str) -> None:
 
     A lock admits one process at a time. Raises LayoutError.
     """
+    with lock_local_disk():
+        if not is_on_local_disk(root, release):
+            _install_from_volume(root, release)
+
+
+@contextmanager
+def lock_local_disk() -> Generator[None]:
+    """Hold the lock for adding a release to the local disk. What this or earlier work leaves incomplete is removed."""
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
     layout.LOCAL_RELEASES_DIR.mkdir(parents=True, exist_ok=True)
     with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not is_on_local_disk(root, release):
-            _install_from_archive(get_archive_path(root, release), release)
+        _remove_incomplete_directories()
+        try:
+            yield
+        finally:
+            _remove_incomplete_directories()
 
 
-def _install_from_archive(archive: Path, release: str) -> None:
+def _remove_incomplete_directories() -> None:
+    served = (layout.LOCAL_RELEASES_DIR / "www").resolve().name
+    unmarked = [
+        path
+        for path in layout.LOCAL_RELEASES_DIR.glob(f"*{LOCAL_SUFFIX}")
+        if path.name != served and not Path(f"{path}.json").exists()
+    ]
+    if leftovers := [*layout.LOCAL_RELEASES_DIR.glob(".*.part"), *unmarked]:
+        with hard_links.preserve_change_detection():
+            for path in leftovers:
+                Path(f"{path}{file_list.SUFFIX}").unlink(missing_ok=True)
+                shutil.rmtree(path, ignore_errors=True)
+
+
+def remove_local_copies(root: Path, releases: Iterable[str]) -> None:
+    """Remove releases from this node's disk, except the current one."""
+    with lock_local_disk():  # which removes their directories in the end
+        for release in set(releases) - {layout.get_current_release(root)}:
+            if release.endswith(LOCAL_SUFFIX):
+                Path(f"{layout.get_release_dir(root, release)}.json").unlink(missing_ok=True)
+
+
+def remove_incomplete_archives(root: Path) -> None:
+    """Remove what an interrupted :func:`publish_to_volume` left. Call it with the cluster-wide lock for releases."""
+    paths = list((root / RELEASES_DIR).glob("*.gz*"))
+    kept = {layout.get_current_release(root), *(path.stem for path in (root / RELEASES_DIR).glob("*.json"))}
+    for path in paths:
+        match = re.fullmatch(rf"\.?(.+{LOCAL_SUFFIX})\.(tar|changes\.tar|files)\.gz(\.part)?", path.name)
+        if match and match[1] not in kept:
+            path.unlink()
+
+
+def _install_from_volume(root: Path, release: str) -> None:
+    *changes, archive = list_archives(root, release)
     if not archive.exists():
         raise LayoutError(
             f"{archive} is missing, and the site's release {release} is not on this node's disk: run tasks/site.py "
             "with its archive"
         )
     partial_dir, release_dir = layout.LOCAL_RELEASES_DIR / f".{release}.part", layout.LOCAL_RELEASES_DIR / release
-    shutil.rmtree(partial_dir, ignore_errors=True)
     partial_dir.mkdir()
-    try:
-        digest = _extract_and_hash(archive, partial_dir)
-        os.sync()  # a power failure must not leave empty files in a release that is marked as complete
-        (layout.LOCAL_RELEASES_DIR / f"{release}.json").unlink(missing_ok=True)
-        shutil.rmtree(release_dir, ignore_errors=True)
-        (partial_dir / release).rename(release_dir)
-    finally:
-        shutil.rmtree(partial_dir, ignore_errors=True)
+    digest = _build_from_difference(root, release, partial_dir) if changes else _extract_and_hash(archive, partial_dir)
+    (layout.LOCAL_RELEASES_DIR / f"{release}.json").unlink(missing_ok=True)
+    hard_links.get_local_list_path(release).unlink(missing_ok=True)
+    if get_list_path(root, release).exists():
+        shutil.copy(get_list_path(root, release), hard_links.get_local_list_path(release))
+    os.sync()  # a power failure must not leave empty files in a release that is marked as complete
+    set_aside(release_dir)
+    (partial_dir / release).rename(release_dir)
+    partial_dir.rmdir()
     _mark_complete(release, digest)
+
+
+def set_aside(release_dir: Path) -> None:
+    """Move an earlier copy of a release out of the way. It is removed at the end of :func:`lock_local_disk`."""
+    with suppress(FileNotFoundError):
+        release_dir.rename(release_dir.with_name(f".{release_dir.name}.old.part"))
+
+
+def _build_from_difference(root: Path, release: str, folder: Path) -> str:
+    """Build the release in ``folder``, with links to the newest one on this disk. Return its list's SHA-256."""
+    encoded = get_list_path(root, release).read_bytes()
+    complete = [path.stem for path in layout.LOCAL_RELEASES_DIR.glob("*.json") if path.with_suffix("").is_dir()]
+    lists = {name: path for name in complete if (path := hard_links.get_local_list_path(name)).exists()}
+    donor = hard_links.Donor(max(lists, key=lambda name: lists[name].stat().st_mtime, default=None))
+    (folder / release).mkdir()
+    entries, archives = file_list.decode_list(encoded), list_archives(root, release)
+    for path, target in hard_links.build_tree(entries, folder / release, donor, archives):
+        path.symlink_to(target)
+    return hashlib.sha256(encoded).hexdigest()
 
 
 def _extract_and_hash(file: Path, folder: Path) -> str:
@@ -128,9 +247,3 @@ def _extract_and_hash(file: Path, folder: Path) -> str:
 
 def _mark_complete(release: str, digest: str) -> None:
     files.write_atomically(layout.LOCAL_RELEASES_DIR / f"{release}.json", json.dumps({CHECKSUM_KEY: digest}))
-
-
-def _run_checked(*command: str) -> None:
-    process = subprocess.run(command, capture_output=True, check=False, text=True, errors="replace")
-    if process.returncode != 0:
-        raise LayoutError(f"{command[0]} failed on a release of the site: {process.stderr.strip()}")

@@ -32,7 +32,7 @@ from webha_node.site import (
     web_server,
     writable,
 )
-from webha_node.site.application import Application
+from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.model import Site
 from webha_node.site.transfer import exporter, importer
@@ -84,27 +84,32 @@ def lock_releases(root: Path) -> Generator[None]:
         yield
 
 
-def add_release(application: Application, release: str, archive: str, what: dict[str, Any]) -> None:
+def add_release(application: Application, release: str, archive: str, what: dict[str, Any], base: str = "") -> None:
     """Unpack a release next to the current one, and delete ``archive`` even if that fails.
 
     ``what`` is the release's metadata.
     """
     try:
-        release_store.add_release(application.root, Path(archive), release, what)
+        release_store.add_release(application.root, Path(archive), release, what, base)
     finally:
         Path(archive).unlink(missing_ok=True)
 
 
-def activate_release(application: Application, release: str, before: str) -> None:
-    """Make an unpacked release the current one.
+def activate_release(application: Application, release: str, before: str, **commands: Any) -> None:
+    """Make an unpacked release the current one. ``commands`` are the fields of ``UpdateCommands``.
 
     ``before`` is the release name to give to code that is still stored directly at the top of the volume.
     """
     recover_interrupted_change(application)
     if layout.get_current_release(application.root) != release:
         writable.create_folders(application.root, release)
-        print_change_result(application, change.change_release(application, release, before, print))
+        entry = change.change_release(application, release, before, print, commands=UpdateCommands(**commands))
+        print_change_result(application, entry)
     web_server.record_served_release(application.root)
+
+
+def run_after_commands(application: Application, **commands: Any) -> None:
+    change.run_due_commands(application, UpdateCommands(**commands))
 
 
 def recover_interrupted_change(application: Application, requested: bool = False) -> None:
@@ -138,6 +143,10 @@ def roll_back_release(application: Application, release: str, restore: bool) -> 
 def remove_releases(application: Application, releases: list[str]) -> None:
     for release in releases:
         release_store.remove_release(application.root, release)
+
+
+def remove_local_copies(application: Application, releases: list[str]) -> None:
+    local_releases.remove_local_copies(application.root, releases)
 
 
 def activate_first_release(application: Application, release: str) -> None:
@@ -238,6 +247,7 @@ def print_change_result(application: Application, entry: Journal, requested: boo
 PER_NODE_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
     protocol.ServeCurrentRelease: serve_current_release,
     protocol.FetchRelease: fetch_local_release,
+    protocol.RemoveLocalCopies: remove_local_copies,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
 }
@@ -245,6 +255,7 @@ LOCKED_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
     protocol.AddRelease: add_release,
     protocol.ActivateFirstRelease: activate_first_release,
     protocol.ActivateRelease: activate_release,
+    protocol.RunAfterCommands: run_after_commands,
     protocol.RecoverChange: partial(recover_interrupted_change, requested=True),
     protocol.RollBackRelease: roll_back_release,
     protocol.RemoveReleases: remove_releases,

@@ -10,9 +10,11 @@ from contextlib import suppress
 from functools import lru_cache, partial
 from io import BytesIO
 from pathlib import Path, PurePosixPath
+from stat import S_ISREG
+from tempfile import TemporaryDirectory
 from typing import IO, Any
 
-from webha_node.site import htaccess, layout, local_releases, native_tar, progress
+from webha_node.site import file_list, hard_links, htaccess, layout, local_releases, native_tar, progress
 from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.system.files import create_files_as
@@ -24,8 +26,10 @@ _MAX_BUFFERED_FILES = 50 * WRITER_THREADS  # files held in memory at a time; tho
 _MAX_BUFFERED_FILE_BYTES = 1 << 18
 
 
-def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any]) -> None:
+def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any], base: str = "") -> None:
     """Unpack ``archive`` as a new release, and copy over the current modules and themes that it lacks.
+
+    With ``base``, the archive has only a list of all files, and those that differ from that release's.
 
     Does nothing if the release exists. A release whose unpacking was interrupted is written again, and one that does
     not fit leaves nothing behind. Raises LayoutError, OSError or tarfile.TarError.
@@ -33,28 +37,48 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     if is_release_on_volume(root, release):
         return
     release_dir = layout.get_release_dir(root, release)
+    if not release.endswith(layout.LOCAL_SUFFIX):
+        _unpack_and_complete(root, archive, release_dir, metadata, "")
+        return
+    local_releases.remove_incomplete_archives(root)
+    if base:
+        local_releases.ensure_local_copy(root, base)
+    with local_releases.lock_local_disk():
+        _unpack_and_complete(root, archive, release_dir, metadata, base)
+
+
+def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata: dict[str, Any], base: str) -> None:
+    release, is_local = release_dir.name, release_dir.name.endswith(layout.LOCAL_SUFFIX)
     partial_dir = release_dir.with_name(f".{release}.part")
     shutil.rmtree(partial_dir, ignore_errors=True)
     partial_dir.mkdir(parents=True)
+    known: file_list.FileList = {}
     try:
-        _unpack_release(archive, partial_dir, on_volume=not release.endswith(layout.LOCAL_SUFFIX))
-    except LayoutError:
-        shutil.rmtree(partial_dir, ignore_errors=True)
-        raise
-    except OSError as error:
-        shutil.rmtree(partial_dir, ignore_errors=True)
+        if base:
+            known = _unpack_difference(root, archive, partial_dir, base)
+        else:
+            _unpack_release(archive, partial_dir, on_volume=not is_local)
+    except (LayoutError, OSError) as error:
+        if not is_local:  # on the local disk, the end of the lock removes it
+            shutil.rmtree(partial_dir, ignore_errors=True)
+        if isinstance(error, LayoutError):
+            raise
         raise LayoutError(
             f"the site's release could not be unpacked in {release_dir.parent}: {error.strerror}"
         ) from error
     if (named_app := APPS.get(metadata.get("app", ""))) is not None and named_app.marker:
         (partial_dir / named_app.marker).touch()
     _move_bundled_shared_files_aside(partial_dir)
+    if is_local:
+        Path(f"{release_dir}.json").unlink(missing_ok=True)
+        local_releases.set_aside(release_dir)
     shutil.rmtree(release_dir, ignore_errors=True)
     partial_dir.rename(release_dir)
     layout.link_shared_paths(root, release)
     copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
-    if release.endswith(layout.LOCAL_SUFFIX):
-        metadata = metadata | {local_releases.CHECKSUM_KEY: local_releases.publish_to_volume(root, release)}
+    if is_local:
+        digest = local_releases.publish_to_volume(root, release, known, base)
+        metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     layout.write_release_metadata(
         root, release, metadata | {htaccess.METADATA_KEY: htaccess.find_ignored_directives(served_dir, app)}
@@ -68,6 +92,21 @@ def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
     for path, target in native_tar.unpack_archive(archive, partial_dir):
         _require_symlink_inside(partial_dir, path, target)
     partial_dir.chmod(0o755)
+
+
+def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) -> file_list.FileList:
+    """Build the release from the uploaded files and those of the release ``base``, and return its list of files."""
+    donor = hard_links.Donor(base)
+    with TemporaryDirectory(".part", ".uploaded-", partial_dir.parent) as uploaded:
+        native_tar.unpack_archive(archive, Path(uploaded))
+        entries = file_list.decode_list(Path(uploaded, file_list.UPLOADED_NAME).read_bytes())
+        # The list leaves out the checksums that the base has.
+        entries |= {
+            path: donor.entries[path] for path, entry in entries.items() if S_ISREG(entry.mode) and not entry.content
+        }
+        sources = [Path(uploaded), *local_releases.list_archives(root, base)]
+        _create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
+    return entries
 
 
 def _move_bundled_shared_files_aside(partial_dir: Path) -> None:
@@ -244,9 +283,11 @@ def remove_release(root: Path, release: str) -> None:
     if release == layout.get_current_release(root):
         raise LayoutError(f"the release {release} runs")
     release_dir = layout.get_release_dir(root, release)
-    for suffix in ("json", "sql.gz", "tar.gz"):
-        (root / RELEASES_DIR / f"{release}.{suffix}").unlink(missing_ok=True)
-    release_dir.with_name(f"{release}.json").unlink(missing_ok=True)
+    for suffix in (".json", ".sql.gz", ".tar.gz", local_releases.CHANGES_SUFFIX, file_list.SUFFIX):
+        (root / RELEASES_DIR / f"{release}{suffix}").unlink(missing_ok=True)
+    if release.endswith(layout.LOCAL_SUFFIX):
+        local_releases.remove_local_copies(root, [release])
+        return
     with ThreadPoolExecutor(WRITER_THREADS) as removers:
         folders = [Path(directory) for directory, _, _ in os.walk(release_dir)]
         _wait_for_futures([removers.submit(_remove_files_in_directory, directory) for directory in folders])

@@ -97,6 +97,15 @@ def list_linked_folders(release_dir: Path) -> Iterator[str]:
     return (unquote(record_dir.name) for record_dir in (release_dir / RECORDS_DIR).glob("*"))
 
 
+def locate_originals(release_dir: Path) -> dict[str, str]:
+    """Return where the release's own content of each linked folder is kept. All paths are relative, and end in /."""
+    _, served_dir = layout.detect_app_and_served_dir(release_dir)
+    return {
+        f"{os.path.relpath(served_dir / folder, release_dir)}/": f"{_get_record_dir(Path(), folder) / _ORIGINAL}/"
+        for folder in list_linked_folders(release_dir)
+    }
+
+
 def _get_record_dir(release_dir: Path, folder: str) -> Path:
     return release_dir / RECORDS_DIR / quote(folder, safe="")
 

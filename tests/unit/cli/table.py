@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 import paramiko
 
-from webha.cli.catalog import SECTIONS, TaskCommand
+from webha.cli.catalog import DRUSH_TASK, SECTIONS, TaskCommand
 from webha.cli.commands import cli
 from webha.cli.tasks import build_pyinfra_arguments
 from webha.settings.folder import InventoryEntry, create_project_folder
@@ -26,7 +26,7 @@ from ..site.archives import DRUPAL, write_tar
 from ..stubs import NAMES
 from .table_nodes import EVENTS_FILE, Fault
 
-COMMANDS = [command for section in SECTIONS.values() for command in section]
+COMMANDS = [command for section in (*SECTIONS.values(), [DRUSH_TASK]) for command in section]
 PROGRAMS = ("webha", "pyinfra")
 FAULTS = {
     "no node reachable": Fault(down=NAMES),
@@ -111,7 +111,8 @@ def run_command(
     if program == "webha":
         arguments = [command.name, *arguments]
     else:
-        arguments = build_pyinfra_arguments(command, cli.commands[command.name].make_context("", arguments).params)
+        values = cli.commands[command.name].make_context("", arguments).params
+        arguments = build_pyinfra_arguments(command, {"run" if key == "words" else key: values[key] for key in values})
         arguments += ["--limit", limit] if limit else []
     events_file = folder / EVENTS_FILE
     events_file.write_text("")

@@ -15,6 +15,8 @@ from pathlib import Path
 
 os.environ["XDG_CACHE_HOME"] = "cache"  # in the cluster's folder; the package reads it when it is imported
 
+from types import SimpleNamespace
+
 from pyinfra.api.inventory import Inventory
 from pyinfra_cli.main import main as run_pyinfra
 
@@ -27,6 +29,7 @@ from tests.unit.stubs import NAMES
 from webha.__main__ import main as run_webha
 from webha.backup import operations as backup
 from webha.cli import runner
+from webha.console import ssh
 from webha.ground import render
 from webha.programs.archive import build_zipapp
 
@@ -42,6 +45,7 @@ def run_command(folder: str, fault: str, program: str, *arguments: str) -> int:
     os.environ.update(SECRETS, HOME=folder, WEBHA_SSH_KEY=str(Path(folder, "key")))
     *fields, runs_program = json.loads(fault)
     Nodes(Fault(*fields), runs_program).install()
+    ssh.shutil = SimpleNamespace(which=lambda _: None)  # only pyinfra reaches these nodes, so drush runs its task
     sys.argv, os.execv = [program, *arguments], run_runner
     try:
         run_webha() if program == "webha" else run_pyinfra()

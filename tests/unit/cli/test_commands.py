@@ -9,15 +9,16 @@ import pytest
 from click.testing import CliRunner
 from pyinfra_cli.util import parse_cli_arg
 
-from webha.cli import catalog, options, tasks
+from webha.cli import catalog, console, options, tasks
 from webha.cli.commands import cli
+from webha.console import tools
 from webha.settings import folder
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import TASK_OPTION_NAMES, VALIDATORS
 
 from ..stubs import ROOT
 
-TASKS = [task for section in catalog.SECTIONS.values() for task in section]
+TASKS = [task for section in (*catalog.SECTIONS.values(), [catalog.DRUSH_TASK]) for task in section]
 KNOWN_KEYS = {*VALIDATORS, *TASK_OPTION_NAMES}
 Translate = Callable[[str], list[str]]
 
@@ -67,17 +68,25 @@ def test_text_value_of_a_webha_option_reaches_the_pyinfra_task_unchanged(transla
     assert parse_data(translate(f"maintenance web2 --reason {shlex.quote(text)}")) == {"node": "web2", "reason": text}
 
 
-def test_webha_drush_passes_options_and_quoted_arguments_through_to_drush(translate: Translate) -> None:
-    words = ["config:set", "system.site", "name", "Ana's shop", "-y", "--help"]
-    assert shlex.split(str(parse_data(translate(f"drush {shlex.join(words)}"))["run"])) == words
-
-
-@pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
-def test_example_in_each_webha_commands_help_is_a_valid_command_line(
-    translate: Translate, task: catalog.TaskCommand
+@pytest.mark.parametrize("tool", ["drush", "wp", "sql"])
+@pytest.mark.parametrize(
+    "words", [["set", "Ana's shop", "-y", "--help", "--data", "--"], ["-Nhe", "SELECT 1"], ["--uri=x"]]
+)
+def test_webha_passes_options_and_quoted_arguments_unchanged_to_the_tool(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: str, words: list[str]
 ) -> None:
-    (example,) = re.findall(r"Example:  webha (.+)", CliRunner().invoke(cli, [task.name, "--help"]).output)
-    assert parse_data(translate(example)).keys() <= KNOWN_KEYS
+    folder.create_project_folder(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    calls = []
+    monkeypatch.setattr(tools, "run_tool", lambda _cluster, words: calls.append(words) or 42)
+    assert CliRunner().invoke(cli, [tool, "--data", "https=off", *words]).exit_code == 42
+    assert calls == [(tool, *words)]
+
+
+def test_webha_drush_runs_its_task_if_the_inventory_logs_in_with_a_password(translate: Translate) -> None:
+    words = ["config:set", "system.site", "name", "Ana's shop", "-y", "--help"]
+    arguments = translate(f"drush --data ssh_password=secret {shlex.join(words)}")
+    assert shlex.split(str(parse_data(arguments)["run"])) == words
 
 
 def test_every_webha_command_line_in_the_documentation_is_valid(translate: Translate) -> None:
@@ -85,8 +94,13 @@ def test_every_webha_command_line_in_the_documentation_is_valid(translate: Trans
     lines = re.findall(r"^(?:\$ )?webha ([^#&|\n]+)", text, re.MULTILINE) + re.findall(r"`webha (\w+ [^`]+)`", text)
     task_lines = {line for line in lines if line.split()[0] not in ("init", "refresh", "settings", "COMMAND")}
     assert len(task_lines) > 20
-    for line in sorted(task_lines):
-        assert line.endswith("--help") or translate(line)
+    for documented_line in sorted(task_lines):
+        line = documented_line.replace("$CI_COMMIT_SHA", "0123abcd")
+        name, *arguments = shlex.split(line)
+        if cli.commands[name] in console.COMMANDS:
+            assert cli.commands[name].make_context(name, arguments).params
+        else:
+            assert line.endswith("--help") or translate(line)
 
 
 def test_every_task_file_is_available_as_a_webha_command_or_a_deploy_step() -> None:

@@ -8,6 +8,7 @@ import zipfile
 import pytest
 
 from webha.formats import archive_listing, normalized_tar
+from webha.formats.archive_reader import iter_members
 from webha.formats.errors import ReleaseError
 from webha.site.source.archive import find_application_root
 from webha.site.source.composer import pack_project
@@ -135,8 +136,8 @@ def test_packing_a_site_keeps_the_node_modules_of_themes_but_omits_those_of_the_
     for name in (*nest("home/site", (*PROJECT, served, *tools)), "home/mail/1"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("a")
-    with tarfile.open(pack_project(tmp_path / "home", tmp_path / "cache")) as archive:
-        packed = {member.name for member in archive if member.isfile()}
+    members = iter_members(pack_project(tmp_path / "home", tmp_path / "cache"))
+    packed = {member.name for member, _ in members if member.kind == "file"}
     assert packed == {name for name in nest("project", (*PROJECT, served)) if "/files/" not in name}
 
 

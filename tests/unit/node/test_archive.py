@@ -263,7 +263,7 @@ def test_helper_program_on_a_node_runs_even_if_it_cannot_write_its_checksum_file
 
 def test_invalid_values_for_the_node_config_file_are_refused_before_anything_is_deployed():
     with (
-        pytest.raises(PyinfraError, match=r"the nodes' values: docroot-keeper\.root is '', expected a text"),
+        pytest.raises(PyinfraError, match=r"the nodes' values: \S+\.root is '', expected a text"),
         patch.object(context, "validate_settings"),
     ):
         prepare("tasks/cluster.py", drupal_root="")

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from webha.formats.archive_reader import iter_members
 from webha.ground import probe
 from webha.site import settings_files as written
 from webha.site.decisions import find_data_conflicts, find_site_problems
@@ -118,8 +119,7 @@ def test_wordpress_folder_is_packed_without_uploads_or_wp_config_and_needs_no_ve
         (tmp_path / "project" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "project" / name).write_text("")
     path = pack_project(tmp_path / "project", tmp_path / "cache", WORDPRESS)
-    with tarfile.open(path) as archive:
-        names = archive.getnames()
+    names = [member.name for member, _ in iter_members(path)]
     assert "project/wp-content/themes/x/style.css" in names
     assert [name for name in names if "uploads" in name or "config" in name] == ["project/wp-config.local.php"]
     with pytest.raises(ReleaseError, match="project is WordPress, but the setting app is 'drupal'"):

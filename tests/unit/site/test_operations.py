@@ -161,7 +161,7 @@ def test_old_site_release_stored_on_local_disks_is_deleted_on_every_node(monkeyp
     volume = replace(ACTIVE, placed=(NEW, OLD, "a", "b-local"), here=("b-local",))
     commands = run_operation(site.prune_releases, build_node_states(volume), 2, NAMES, LOCATION)
     assert json.loads(get_stdin(commands[0])) == {"do": "remove", "releases": ["b-local"]}
-    assert cluster.requests == [(name, {"do": "remove", "releases": ["b-local"]}) for name in NAMES[1:]]
+    assert cluster.requests == [(name, {"do": "remove-local", "releases": ["b-local"]}) for name in NAMES[1:]]
 
 
 def test_site_release_for_local_disks_is_unpacked_on_all_nodes_before_the_update_starts(

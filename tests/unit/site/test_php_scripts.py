@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from webha.settings.schema import Settings
 from webha.site import settings_files as written
 from webha_node.site import drush_runner
 from webha_node.site.apps import DRUPAL, WORDPRESS
@@ -93,7 +94,7 @@ def test_wordpress_cron_sets_doing_cron_before_plugins_load_and_skips_in_mainten
 
 @pytest.mark.parametrize(("https", "url"), [("files", URL), ("self-signed", URL.replace("https", "http"))])
 def test_site_url_uses_https_with_certificate_files_and_http_if_self_signed(https, url):
-    assert written.build_site_url("www.example.org", https) == url
+    assert Settings({"server_name": "www.example.org", "https": https}).site.url == url
 
 
 def test_drush_uri_defaults_to_the_virtual_ip_unless_one_is_given():

@@ -23,12 +23,22 @@ __all__ = ["ReleaseError"]  # other modules import it from here
 
 
 @dataclass(frozen=True)
+class GitOrigin:
+    """The commit from which a release is built, and the command that builds it."""
+
+    repository: str  # its URL, without a user name
+    commit: str
+    build: str
+
+
+@dataclass(frozen=True)
 class Release:
     """The source of a release."""
 
     archive: str  # a URL, a file on the control machine, or ``debian:`` followed by a package version
     checksum: str | None  # ``sha512:…``, or None if not set
     app: App = apps.DRUPAL
+    origin: GitOrigin | None = None
 
     @property
     def is_url(self) -> bool:

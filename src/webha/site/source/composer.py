@@ -1,17 +1,21 @@
-"""Pack a Composer-built project on the control machine into a reproducible release archive."""
+"""Select the files of a project folder on the control machine that belong in a release."""
 
 import io
 import os
 import tarfile
 from collections.abc import Iterator
+from operator import attrgetter
 from pathlib import Path
 
 from webha.formats import unsupported_sites
 from webha.formats.archive_listing import print_selection
+from webha.formats.folder_list import TOP_DIR, write_folder_list
+from webha.formats.member import ArchiveMember
 from webha.formats.normalized_tar import is_escaping_link
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.atomic_file import write_atomically
-from webha.site.source.archive import ReleaseError, compute_file_checksum
+from webha.site.source.archive import ReleaseError
+from webha.site.source.digest_cache import DigestCache
 from webha_node.site.apps import DRUPAL, App, detect_app_in_directory, join_docroot_path
 
 _PLACEHOLDER_PAGE = b"""<!DOCTYPE html>
@@ -22,38 +26,22 @@ EXCLUDED_DIRS = frozenset({".git", ".ddev"})  # directories that no site serves
 
 
 def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
-    """Pack a project directory into an archive in ``cache``, and return the archive's path.
+    """List a project directory in ``cache``, and return the path of the list, which is read like an archive.
 
-    The archive includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
+    The list includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
     built.
     """
     folder = _find_project_folder(folder, app)
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
-        raise ReleaseError(f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first")
-    unnamed_archive = cache / f"project-{os.getpid()}.tar"
-    try:
-        with write_atomically(unnamed_archive) as temporary_path, tarfile.open(temporary_path, "w") as archive:
-            for path in _iter_project_paths(folder, _find_shared_paths(folder, app) | _find_build_tools(folder)):
-                archive.members.clear()  # type: ignore[attr-defined]  # tarfile keeps every member it has written
-                archive.inodes.clear()  # type: ignore[attr-defined]  # store hard links as regular files
-                info = archive.gettarinfo(path, f"project/{path.relative_to(folder)}")
-                info.uid = info.gid = info.mtime = 0
-                info.uname = info.gname = ""
-                if info.isfile():
-                    with path.open("rb") as file:
-                        archive.addfile(info, file)
-                elif info.issym() and is_escaping_link(str(path.relative_to(folder)), info.linkname):
-                    if "node_modules" in path.relative_to(folder).parts:  # npm link, or a package manager's store
-                        continue
-                    raise ReleaseError(
-                        f"{path} is a link that leads out of the site, to {info.linkname}: "
-                        "put a copy of what it leads to in its place"
-                    )
-                elif info.isdir() or info.issym():
-                    archive.addfile(info)
-        return unnamed_archive.rename(
-            cache / f"project-{compute_file_checksum(unnamed_archive).partition(':')[2][:16]}.tar"
+        raise ReleaseError(
+            f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first, or in site_build"
         )
+    excluded = {os.path.relpath(path, folder) for path in _find_shared_paths(folder, app) | _find_build_tools(folder)}
+    try:
+        digests = DigestCache(folder, cache)
+        members = list(_iter_project_members(folder, excluded, digests))
+        digests.save()
+        return write_folder_list(folder, members, cache)
     except OSError as error:
         raise ReleaseError(f"{folder} could not be packed: {error}") from error
 
@@ -109,10 +97,26 @@ def create_placeholder_archive(cache: Path) -> Path:
     return path
 
 
-def _iter_project_paths(folder: Path, excluded: set[Path]) -> Iterator[Path]:
-    for path in sorted(folder.iterdir()):
-        if path.name in EXCLUDED_DIRS or path in excluded:
+def _iter_project_members(
+    folder: Path, excluded: set[str], digests: DigestCache, prefix: str = ""
+) -> Iterator[ArchiveMember]:
+    with os.scandir(folder / prefix) as children:
+        entries = sorted(children, key=attrgetter("name"))
+    for entry in entries:
+        path = prefix + entry.name
+        if entry.name in EXCLUDED_DIRS or path in excluded:
             continue
-        yield path
-        if path.is_dir() and not path.is_symlink():
-            yield from _iter_project_paths(path, excluded)
+        if entry.is_symlink():
+            if not is_escaping_link(path, target := os.readlink(entry)):  # noqa: PTH115 (Path would normalize it)
+                yield ArchiveMember(TOP_DIR + path, "link", target=target)
+            elif "node_modules" not in path.split("/"):  # those are from npm link, or a package manager's store
+                raise ReleaseError(
+                    f"{folder / path} is a link that leads out of the site, to {target}: "
+                    "put a copy of what it leads to in its place"
+                )
+        elif entry.is_dir():
+            yield ArchiveMember(TOP_DIR + path, "folder")
+            yield from _iter_project_members(folder, excluded, digests, f"{path}/")
+        elif entry.is_file():
+            status, digest = entry.stat(), digests.get_digest(entry)
+            yield ArchiveMember(TOP_DIR + path, "file", status.st_size, bool(status.st_mode & 0o100), digest=digest)

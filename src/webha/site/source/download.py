@@ -3,7 +3,6 @@
 A release is downloaded to the control machine once, and is cached only if it passes verification.
 """
 
-import os
 import shutil
 import urllib.request
 from datetime import UTC, datetime
@@ -12,6 +11,7 @@ from http.client import HTTPException
 from pathlib import Path
 
 from webha.ground.atomic_file import write_atomically
+from webha.ground.cache_dir import CACHE_DIR
 from webha.run.summary import add_final_note
 from webha.site.source import composer, feed
 from webha.site.source.archive import (
@@ -22,8 +22,6 @@ from webha.site.source.archive import (
     build_configured_release,
     verify_archive,
 )
-
-CACHE_DIR = Path(os.environ.get("XDG_CACHE_HOME", "~/.cache")).expanduser() / "pyinfra-webha"
 
 FEED_TIMEOUT_SECONDS = 10
 _MAX_FEED_BYTES = 32 << 20  # the feed was 0.7 MB in 2026
@@ -48,14 +46,7 @@ def choose_release(
     Raises ReleaseError for a release that the user may not have intended.
     """
     if request.archive is not None:
-        if request.version is not None:
-            raise ReleaseError(
-                "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release "
-                "of Drupal to install: set only one of them"
-            )
-        folder = Path(request.archive).expanduser()
-        archive = str(composer.pack_project(folder, CACHE_DIR, request.app)) if folder.is_dir() else request.archive
-        return build_configured_release(archive, request.checksum, request.app)
+        return _choose_configured_release(request, request.archive, has_release)
     if has_release:
         return None
     if request.app.package:
@@ -78,6 +69,21 @@ def choose_release(
     for note in notes:
         add_final_note(note)
     return release
+
+
+def _choose_configured_release(request: feed.ReleaseSettings, source: str, has_release: bool | None) -> Release | None:
+    if request.version is not None:
+        raise ReleaseError(
+            "drupal_archive (or WEBHA_DRUPAL_ARCHIVE, or site_source) and drupal_version both say which release "
+            "of Drupal to install: set only one of them"
+        )
+    if not (folder := Path(source).expanduser()).is_dir():
+        return build_configured_release(source, request.checksum, request.app)
+    if has_release:  # a deploy has no use for the folder's content
+        return None
+    return build_configured_release(
+        str(composer.pack_project(folder, CACHE_DIR, request.app)), request.checksum, request.app
+    )
 
 
 def _choose_debian_release(request: feed.ReleaseSettings, packaged: PackageCandidate | None) -> Release:

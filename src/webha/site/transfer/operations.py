@@ -15,6 +15,7 @@ from pyinfra.context import host
 
 from webha.galera.datadir import DATADIR
 from webha.ground import shell
+from webha.ground.cache_dir import CACHE_DIR
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.fact_cache import operation
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -22,7 +23,6 @@ from webha.run.summary import add_final_note, add_program_output
 from webha.site.facts import SiteReleases
 from webha.site.operations import read_site_state
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
-from webha.site.source.download import CACHE_DIR
 from webha.site.state import ReleaseState
 from webha.site.transfer.inputs import ImportFile
 from webha.site.transfer.report import collect_table_warnings, show_import_progress

@@ -113,7 +113,7 @@ def test_unpacking_a_corrupt_site_archive_leaves_no_files_on_the_local_disk(root
 def test_removing_a_site_release_deletes_it_from_both_the_local_disk_and_the_shared_volume(root):
     add_release(root)
     release_store.remove_release(root, LOCAL)
-    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
+    assert [path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
     assert list((root / layout.RELEASES_DIR).iterdir()) == []
 
 

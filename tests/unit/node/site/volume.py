@@ -6,7 +6,7 @@ import tarfile
 from pathlib import Path
 
 from webha_node.site import layout, model
-from webha_node.site.application import DatabaseCheck
+from webha_node.site.application import DatabaseCheck, UpdateCommands
 from webha_node.system.refusal import ChangeError
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
@@ -62,6 +62,7 @@ class FakeSite:
         self.rows = self.acknowledged = 0  # written by visitors outside maintenance mode
         self.rows_by_dump: dict[str, int] = {}  # the dump's file name: its row count
         self.closed_while_updating = True
+        self.commands_run: list[tuple[str, bool]] = []  # each with the maintenance mode at that time
 
     def step(self, name: str) -> None:
         if not self.closed:
@@ -87,6 +88,16 @@ class FakeSite:
         self.step("update")
         self.database = "new"
         self.step("updated")
+
+    def run_command(self, release: str, line: str, commands: UpdateCommands) -> None:
+        assert release == NEW
+        self.commands_run.append((line, self.closed))
+        if line in commands.database_commands:
+            self.database = "half"
+            self.step(line)
+            self.database = "new"
+        else:
+            self.step(line)
 
     def rebuild_caches(self, release: str) -> None:
         self.step(f"rebuild {release}")

@@ -2,7 +2,6 @@
 
 import base64
 import json
-import tarfile
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,6 +12,7 @@ from pyinfra.api.exceptions import PyinfraError
 from tests.unit.site.test_operations import LOCATION
 from tests.unit.site.test_release_decisions import FLAT, SITE, build_node_states
 from tests.unit.stubs import NAMES, execute_operation, get_stdin
+from webha.formats.archive_reader import iter_members
 from webha.machine.operations import SCRATCH_DIR
 from webha.run import remote
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -188,8 +188,7 @@ def test_packing_a_project_folder_is_repeatable_and_omits_git_and_uploads(tmp_pa
     path = pack_project(folder, tmp_path / "cache")
     again = pack_project(folder, tmp_path / "cache")
     assert path == again
-    with tarfile.open(path) as archive:
-        names = set(archive.getnames())
+    names = {member.name for member, _ in iter_members(path)}
     assert "project/web/sites/default/settings.php" in names
     assert not any(".git" in name or "a.png" in name for name in names)
     assert verify_archive(path, None) == compute_file_checksum(path)

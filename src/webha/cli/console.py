@@ -1,0 +1,122 @@
+"""The commands ``wp``, ``drush``, ``sql``, ``ssh`` and ``logs``, which need no pyinfra run."""
+
+import signal
+import sys
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import click
+
+from webha.cli import catalog, exit_codes, hints, options, tasks
+from webha.console import logs, ssh, tools
+from webha.console.cluster import Cluster, load_cluster
+from webha_node.monitor.logs import KINDS
+from webha_node.protocol import ReadLogs
+
+_PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
+_TOOL_HELP = """
+
+The arguments, the streams and the exit code are the program's own. Put --data and --inventory first."""
+
+
+def _run(
+    work: Callable[[Cluster], int], inventory: str, data: tuple[str, ...], fallback: Callable[[], None] | None = None
+) -> None:
+    """Exit with the code that ``work`` returns. ``fallback`` runs instead if the nodes do not support it."""
+    tasks.require_inventory(inventory)
+    interrupt_handler = signal.signal(signal.SIGINT, signal.SIG_DFL)  # end as the local program would
+    try:
+        sys.exit(work(load_cluster(inventory, data)))
+    except ssh.ConsoleError as error:
+        if fallback and isinstance(error, ssh.UnsupportedNodeError):
+            return fallback()
+        kind = tasks.FolderError if isinstance(error, ssh.InvalidSetupError) else click.ClickException
+        raise kind(hints.translate_hints(str(error), inventory=inventory)) from error
+    finally:
+        signal.signal(signal.SIGINT, interrupt_handler)
+
+
+def _run_tool(name: str, words: tuple[str, ...], **values: Any) -> None:
+    _run(partial(tools.run_tool, words=(name, *words)), **values)
+
+
+def _run_drush(words: tuple[str, ...], yes: bool, verbose: int, **values: Any) -> None:
+    """Run Drush. Nodes that only pyinfra can reach, or that an earlier version deployed, get the task instead."""
+    words = (*["--yes"] * yes, *([f"-{'v' * verbose}"] if verbose else []), *words)
+    fallback = partial(tasks.run_task, catalog.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, **values)
+    _run(partial(tools.run_tool, words=("drush", *words)), fallback=fallback, **values)
+
+
+def _run_shell(words: tuple[str, ...], **values: Any) -> None:
+    _run(partial(tools.run_shell, words=words), **values)
+
+
+def _show_logs(kinds: tuple[str, ...], since: str | None, follow: bool, node: tuple[str, ...], **values: Any) -> None:
+    try:
+        start = logs.parse_since(since or ("1m" if follow else "1h"), time.time())
+    except (ValueError, OverflowError):
+        raise click.BadParameter(
+            'expected an age such as 30m, 2h or 7d, or a time such as "2026-11-25 12:00"', param_hint="--since"
+        ) from None
+
+    def print_logs(cluster: Cluster) -> int:
+        logins = [cluster.get_login(name) for name in dict.fromkeys(node)] or cluster.logins
+        return exit_codes.SUCCESS if logs.print_logs(logins, ReadLogs(kinds, start, follow)) else exit_codes.FAILED
+
+    _run(print_logs, **values)
+
+
+def _build_command(
+    name: str, callback: Callable[..., None], description: str, example: str, *parameters: click.Parameter
+) -> click.Command:
+    passes_arguments = name != "logs"
+    words = [click.Argument(["words"], metavar="[ARGUMENT]...", nargs=-1, type=click.UNPROCESSED)] * passes_arguments
+    return click.Command(
+        name,
+        callback=callback,
+        params=[*words, *parameters, options.build_data_option(), options.build_inventory_option()],
+        help=description,
+        short_help=description.partition("\n")[0],
+        epilog=f"\b\nExample:  webha {name} {example}",
+        context_settings=_PASS_ARGUMENTS if passes_arguments else {},
+    )
+
+
+COMMANDS = (
+    _build_command(
+        "drush",
+        _run_drush,
+        f"Run the site's Drush on the active node.{_TOOL_HELP}",
+        "cache:rebuild",
+        click.Option(["-y", "--yes"], is_flag=True, hidden=True),
+        click.Option(["-v", "--verbose"], count=True, hidden=True),
+    ),
+    _build_command("wp", partial(_run_tool, "wp"), f"Run wp-cli on the active node.{_TOOL_HELP}", "plugin list"),
+    _build_command(
+        "sql",
+        partial(_run_tool, "sql"),
+        f"Run the mariadb client on the site's database.{_TOOL_HELP}",
+        '-e "SHOW TABLES"',
+    ),
+    _build_command(
+        "ssh",
+        _run_shell,
+        "Open a root shell on a node, or run a command there.\n\n"
+        "The first argument may name the node; the default is the active one. The exit code is the command's.",
+        "web2 df -h",
+    ),
+    _build_command(
+        "logs",
+        _show_logs,
+        "Show the logs of all nodes, merged by time.\n\nTimes are in this machine's time zone.",
+        "php --since 2h",
+        click.Argument(["kinds"], type=click.Choice(KINDS), nargs=-1, required=True),
+        click.Option(
+            ["--since"], metavar="TIME", help="An age such as 2h, or a time. The default is 1h, or 1m with --follow."
+        ),
+        click.Option(["-f", "--follow"], is_flag=True, help="Keep showing new entries."),
+        click.Option(["--node"], multiple=True, metavar="NAME", help="Show only this node's logs."),
+    ),
+)

@@ -1,0 +1,1 @@
+"""Commands that work on the nodes through OpenSSH, without a pyinfra run: they change no configuration."""

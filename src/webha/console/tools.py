@@ -1,0 +1,61 @@
+"""Run wp-cli, Drush, the database client or a shell on the active node."""
+
+import base64
+import os
+import secrets
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+
+from webha.console import ssh
+from webha.console.cluster import Cluster
+from webha.formats.errors import ReleaseError
+from webha.ground.manifest import RUNTIME_DIR, build_program_command
+from webha_node.protocol import RunTool
+
+
+def run_tool(cluster: Cluster, words: Sequence[str]) -> int:
+    """Run ``wp``, ``drush`` or ``sql`` with its arguments, and return its exit code. Raises ConsoleError."""
+    from webha.site import wp_cli  # noqa: PLC0415 (its imports would slow down every other command)
+
+    settings, site = cluster.settings, cluster.settings.site
+    tests = {"program": ssh.build_program_test(RunTool.program)}
+    if words[0] == "wp":
+        if site.app.family != "wordpress":
+            raise ssh.InvalidSetupError(f"wp-cli is for WordPress, but this site is {site.app.title}")
+        tests["wp"] = wp_cli.build_presence_test(site.root, settings.wp_cli_checksum)
+    # The request travels in a file, because sudo logs command lines and the arguments may hold a password.
+    path = f"{RUNTIME_DIR}/console-{secrets.token_hex(8)}.json"
+    prompts = os.isatty(0) and not ssh.has_terminal()
+    request = RunTool(words, site.url, wp_cli.get_node_path(settings.wp_cli_checksum), prompts)
+    tests["request"] = f"{tests['program']} && (umask 077; cat > {path})"
+    node, passed = ssh.find_active_node(cluster.logins, settings.active_address, tests, request.encode().encode())
+    if "program" not in passed:
+        raise ssh.UnsupportedNodeError(f"{node.name} has the programs of an earlier version: run deploy.py")
+    if "request" not in passed:
+        raise ssh.ConsoleError(f"{node.name} cannot write to {RUNTIME_DIR}: check df /run there")
+    if passed != tests.keys():
+        try:
+            phar = wp_cli.fetch_phar(settings.wp_cli_phar, settings.wp_cli_checksum)
+        except ReleaseError as error:
+            raise ssh.ConsoleError(str(error)) from error
+        _send_wp_cli(node, wp_cli.build_install_script(settings.wp_cli_checksum), phar)
+    return ssh.run_attached(node, f"{RunTool.VARIABLE}={path} exec {build_program_command(RunTool.program)}")
+
+
+def _send_wp_cli(node: ssh.Login, script: str, phar: Path) -> None:
+    process = ssh.start(node, script, base64.encodebytes(phar.read_bytes()))
+    errors = process.communicate()[1].decode(errors="replace")
+    if process.returncode:
+        raise ssh.ConsoleError(f"wp-cli could not be installed on {node.name}: {ssh.get_last_line(errors)}")
+
+
+def run_shell(cluster: Cluster, words: Sequence[str]) -> int:
+    """Open a root shell, or run a command as ssh does. The first word may name the node. Raises ConsoleError."""
+    if words and words[0] in (login.name for login in cluster.logins):
+        node, words = cluster.get_login(words[0]), words[1:]
+    else:
+        node, _ = ssh.find_active_node(cluster.logins, cluster.settings.active_address, {})
+    words = words[1:] if words[:1] == ("--",) else words
+    # One word is a command line for the node's shell. Several words are a program and its unchanged arguments.
+    return ssh.run_attached(node, None if not words else words[0] if len(words) == 1 else shlex.join(words))

@@ -1,0 +1,130 @@
+"""Fetch and build a commit of the site's git repository, on the control machine and with the user's own credentials."""
+
+import fcntl
+import os
+import re
+import subprocess
+import sys
+from functools import cache
+from hashlib import sha256
+from pathlib import Path
+
+from webha.formats.errors import ReleaseError
+from webha.site.source.archive import GitOrigin
+
+_DEFAULT_BRANCH = "refs/webha/default"
+# A git hook that starts a deploy has these, and they would redirect every command to the hook's repository.
+_REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_QUARANTINE_PATH")
+_SUBMODULE_ADVICE = (
+    "check .gitmodules. A folder that was committed with its own .git has no files in the repository: "
+    "git rm --cached it, delete its .git, and add it again"
+)
+
+
+class Checkout:
+    """This package's own clone of a repository. Its methods raise ReleaseError."""
+
+    def __init__(self, url: str, cache_dir: Path) -> None:
+        folder = Path(os.path.expanduser(url))  # noqa: PTH111 (Path raises an error for an unknown user)
+        self.url = str(folder.resolve()) if folder.is_dir() else url
+        self.shown_url = _hide_user_name(self.url)
+        self.path = cache_dir / "git" / sha256(os.fsencode(self.url)).hexdigest()[:16]
+
+    def fetch(self, reference: str | None, build_command: str | None) -> GitOrigin:
+        """Update the clone, and return the commit that ``reference`` or the default branch names."""
+        try:
+            _lock_until_exit(self.path)
+        except OSError as error:
+            raise ReleaseError(f"{self.path} cannot be written: {error.strerror}") from error
+        self._run_git("init", "--quiet")
+        self._run_git("config", "remote.origin.url", self.url)  # relative URLs of submodules start from it
+        refspecs = ["+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"]
+        refspecs += [] if reference else [f"+HEAD:{_DEFAULT_BRANCH}"]
+        self._run_git(
+            *("fetch", "--quiet", "--prune", "--no-recurse-submodules", "origin", *refspecs),
+            advice="check site_source and site_ref, and that git clone works on this machine",
+        )
+        return GitOrigin(self.shown_url, self._resolve(reference), build_command or "")
+
+    def build(self, origin: GitOrigin) -> Path:
+        """Check out the commit without any other file, run the build command, and return the directory."""
+        self._run_git("checkout", "--quiet", "--force", "--detach", origin.commit)
+        self._run_git("clean", "--quiet", "-ffdx")
+        if "160000" in self._run_git("ls-files", "--stage").split():  # the mode of a submodule
+            self._run_git("submodule", "--quiet", "sync", "--recursive")
+            self._run_git(
+                "submodule", "--quiet", "update", "--init", "--recursive", "--force", advice=_SUBMODULE_ADVICE
+            )
+            self._run_git("submodule", "--quiet", "foreach", "--recursive", "git clean --quiet -ffdx")
+        if origin.build:
+            print(f"    building {origin.commit[:10]}: {origin.build}", file=sys.stderr, flush=True)
+            status = subprocess.call(  # noqa: S603 (the owner's own command)
+                ["/bin/sh", "-ec", origin.build],
+                cwd=self.path,
+                env=_build_environment(),
+                stdin=subprocess.DEVNULL,
+                stdout=2,
+            )
+            if status:
+                raise ReleaseError(
+                    f"site_build failed with status {status} for the commit {origin.commit[:10]}, so the site is "
+                    f"unchanged. Its output is above, and its files are in {self.path}"
+                )
+        return self.path
+
+    def _resolve(self, reference: str | None) -> str:
+        names = [f"refs/remotes/origin/{reference}", f"refs/tags/{reference}"] if reference else [_DEFAULT_BRANCH]
+        commits = set(filter(None, map(self._find_commit, names)))
+        if not commits and reference and re.fullmatch(r"[0-9a-fA-F]{7,64}", reference):
+            commits = set(filter(None, [self._find_commit(reference)]))
+        if len(commits) > 1:
+            raise ReleaseError(f"{reference} is both a branch and a tag in {self.shown_url}: set site_ref to a commit")
+        if not commits:
+            raise ReleaseError(
+                f"{self.shown_url} has no branch, tag or commit {reference}: push it, or correct site_ref. "
+                "git ls-remote lists the branches and tags"
+            )
+        return commits.pop()
+
+    def _find_commit(self, name: str) -> str:
+        return self._run_git("rev-list", "--max-count=1", "--ignore-missing", f"{name}^{{commit}}", "--")
+
+    def _run_git(self, *arguments: str, advice: str = "") -> str:
+        command = ["git", "-C", str(self.path), "-c", "core.autocrlf=false", "-c", "gc.autoDetach=false", *arguments]
+        try:
+            process = subprocess.run(  # noqa: S603 (no shell, and the settings refuse values that look like options)
+                command, env=_build_environment(), stdin=subprocess.DEVNULL, capture_output=True, check=False
+            )
+        except OSError as error:
+            raise ReleaseError("site_source is a git repository, but git is not installed on this machine") from error
+        if process.returncode:
+            reason = _hide_user_name(" ".join(process.stderr.decode(errors="replace").split()))
+            advice = advice or f"free some space, or remove {self.path} to start with a new clone"
+            raise ReleaseError(f"git {arguments[0]} failed for {self.shown_url} ({reason[:400]}): {advice}")
+        return process.stdout.decode(errors="replace").strip()
+
+
+def _hide_user_name(text: str) -> str:
+    """Remove the user names from the HTTP URLs in ``text``, because they may be access tokens."""
+    return re.sub(r"(https?://)[^/@\s]*@", r"\1", text)
+
+
+def _build_environment() -> dict[str, str]:
+    """Return this process's environment without the cluster's secrets."""
+    return {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith("WEBHA_") and name not in _REPOSITORY_VARIABLES
+    }
+
+
+@cache
+def _lock_until_exit(path: Path) -> None:
+    """Keep other runs out of the checkout, whose files are read until the release has been sent."""
+    path.mkdir(mode=0o700, parents=True, exist_ok=True)
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        os.close(descriptor)
+        raise ReleaseError(f"another run on this machine is using {path}: wait until it has ended") from None

@@ -1,0 +1,103 @@
+"""The owner's commands in an update. Those that change the database are part of ``activate_release``."""
+
+import shlex
+from collections.abc import Iterable
+from pathlib import Path
+
+from pyinfra.context import host
+
+from webha.ground import shell
+from webha.ground.base64_stream import Base64Lines
+from webha.machine.facts import Files
+from webha.machine.operations import Commands
+from webha.run.fact_cache import operation
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.settings.schema import Settings
+from webha.site import wp_cli
+from webha.site.facts import SiteReleases
+from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS
+from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
+from webha_node import protocol
+from webha_node.site.application import UpdateCommands
+from webha_node.site.layout import get_release_dir
+from webha_node.site.model import Site
+from webha_node.site.tools import OWN_WP_CLI
+
+
+def read_update_commands(data: Settings) -> UpdateCommands:
+    site = data.site
+    return UpdateCommands(
+        tuple(site.database_commands), tuple(site.after_commands), site.url, wp_cli.get_node_path(data.wp_cli_checksum)
+    )
+
+
+def needs_wp_cli(commands: UpdateCommands) -> bool:
+    return any(shlex.split(line)[0] == "wp" for line in (*commands.database_commands, *commands.after_commands))
+
+
+@operation()
+def supply_wp_cli(source: str, checksum: str, release: str, nodes: Iterable[str], where: Site) -> Commands:
+    """Send wp-cli to the nodes that lack it, unless the release has its own. Run this on one node only.
+
+    + source: URL or path of the phar
+    + checksum: its checksum
+    + release: name of the release, which must be unpacked on this node
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        supply_wp_cli(
+            source="wp-cli.phar",
+            checksum="sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c",
+            release="7.0.4-0a1b2c3d-local",
+            nodes=["web1", "web2", "web3"],
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
+    """
+    own, phar = str(get_release_dir(Path(where.root), release) / OWN_WP_CLI), wp_cli.get_node_path(checksum)
+    files = get_fact_from_hosts(Files, nodes, paths=(own, phar))
+    lacking = [name for name, found in files.items() if found is None or not found[phar].exists]
+    if not lacking or any(found is not None and found[own].exists for found in files.values()):
+        host.noop("wp-cli is there")
+        return
+    all_nodes = NodeRunner()
+
+    def send_phar() -> None:
+        content = Base64Lines(wp_cli.fetch_phar(source, checksum))
+        all_nodes.run_on_all(lacking, shell.build_script(wp_cli.build_install_script(checksum), stdin=content), 600)
+
+    yield from run_or_refuse(send_phar)
+
+
+@operation()
+def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Site) -> Commands:
+    """Run the commands that follow an update on the active node, unless they have succeeded since that update.
+
+    Run this on one node only. If a command fails, the new release stays active.
+
+    + commands: the owner's commands
+    + nodes: names of all nodes in the cluster
+    + where: location of the site
+
+    Example::
+
+        run_after_commands(
+            commands=UpdateCommands(after_commands=["drush cache:warm"], url="https://www.example.org/"),
+            nodes=["web1", "web2", "web3"],
+            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
+        )
+    """
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    active = [name for name, volume in volumes.items() if volume is not None and volume.holds]
+    if len(active) != 1:
+        raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
+    if not volumes[active[0]].commands_due:
+        host.noop("no command is due")
+        return
+    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
+    request = protocol.RunAfterCommands(commands.after_commands, commands.url, commands.wp_cli)
+    yield from run_or_refuse(
+        lambda: all_nodes.call_program(active[0], request),
+        "{}. The new release stays active. To repeat site_after_commands, run tasks/site.py".format,
+    )

@@ -1,0 +1,67 @@
+"""wp-cli for a site that has none of its own. It is fetched on the control machine, and sent to a node on first use."""
+
+import shutil
+import urllib.request
+from http.client import HTTPException
+from pathlib import Path
+from shlex import quote
+
+from webha.formats.errors import ReleaseError
+from webha.ground.atomic_file import write_atomically
+from webha.ground.cache_dir import CACHE_DIR
+from webha.site.source.archive import compute_file_checksum
+from webha_node.site.layout import CURRENT_LINK
+from webha_node.site.tools import OWN_WP_CLI, WP_CLI_DIR
+
+
+def get_node_path(checksum: str) -> str:
+    """Return where the nodes keep the phar with this checksum."""
+    return f"{WP_CLI_DIR}/{checksum.partition(':')[2][:16].lower()}.phar"
+
+
+def build_presence_test(root: str, checksum: str) -> str:
+    """Return a shell command that succeeds if the current release has wp-cli, or the node has the phar."""
+    paths = (get_node_path(checksum), *(f"{root}/{CURRENT_LINK}/{up}{OWN_WP_CLI}" for up in ("", "../")))
+    return " || ".join(f"[ -f {quote(path)} ]" for path in paths)
+
+
+def build_install_script(checksum: str) -> str:
+    """Return a shell script that installs the phar from the base64 on its standard input, if it arrives complete."""
+    algorithm, _, digest = checksum.lower().partition(":")
+    return (
+        f"set -e; install -d -m 755 {WP_CLI_DIR}; file=$(mktemp -p {WP_CLI_DIR}); trap 'rm -f \"$file\"' EXIT; "
+        f'base64 -d > "$file"; echo "{digest}  $file" | {algorithm}sum -c --quiet; '
+        f'chmod 644 "$file"; sync "$file"; mv "$file" {get_node_path(checksum)}'
+    )
+
+
+def fetch_phar(source: str, checksum: str) -> Path:
+    """Return the verified phar on the control machine, downloading it once if it is a URL. Raises ReleaseError."""
+    if not source.startswith(("https://", "http://")):
+        return _verify(Path(source).expanduser(), source, checksum)
+    path = CACHE_DIR / f"wp-cli-{Path(get_node_path(checksum)).name}"
+    if not path.exists():
+        try:
+            with write_atomically(path) as temporary_path:
+                with urllib.request.urlopen(source, timeout=20) as response, temporary_path.open("wb") as file:  # noqa: S310 (http or https)
+                    shutil.copyfileobj(response, file)
+                _verify(temporary_path, source, checksum)
+        except (OSError, HTTPException) as error:
+            raise ReleaseError(
+                f"wp-cli cannot be downloaded from {source} ({getattr(error, 'reason', error)}). Download it "
+                'elsewhere, copy it here, and put wp_cli_phar = "FILE" into group_data/all.py'
+            ) from error
+    return path
+
+
+def _verify(path: Path, source: str, checksum: str) -> Path:
+    try:
+        actual = compute_file_checksum(path, checksum.partition(":")[0])
+    except OSError as error:
+        raise ReleaseError(f"wp_cli_phar is {source}, which cannot be read ({error.strerror}): correct it") from error
+    if actual != checksum.lower():
+        raise ReleaseError(
+            f"{source} has the checksum {actual}, but wp_cli_checksum is {checksum}: fetch the file again, or set "
+            "wp_cli_checksum to the one that its makers publish"
+        )
+    return path

@@ -1,0 +1,67 @@
+"""The command lines of the programs that work on the site, such as wp-cli. They run as the web server's user."""
+
+import os
+import pwd
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from webha_node.site import drush_runner, layout
+from webha_node.site.model import Site
+from webha_node.system.refusal import ChangeRefusedError
+from webha_node.system.sql import SOCKET_PATH
+from webha_node.web.account import RUN_AS_WEB_SERVER, WEB_SERVER_USER
+
+OWN_WP_CLI = "vendor/wp-cli/wp-cli/php/boot-fs.php"  # vendor/bin/wp is a shell script that runs it
+WP_CLI_DIR = "/var/cache/webha-wp-cli"
+DATABASE_PASSWORD_PATH = Path("/etc/webha/site-database-password")  # a comment, and then the password
+
+
+@dataclass(frozen=True)
+class Command:
+    """A command line with its working directory and whole environment."""
+
+    argv: tuple[str, ...]
+    cwd: Path
+    env: dict[str, str] = field(repr=False)
+
+
+def build_command(site: Site, release: str | None, words: Sequence[str], url: str, wp_cli: str) -> Command:
+    """Return the command for ``words`` in a release's directory. drush, wp and sql are set up for the site.
+
+    ``wp_cli`` is used if the release has none of its own. Raises ChangeRefusedError if the program is missing.
+    """
+    (program, *arguments), release_dir = words, layout.get_code_dir(Path(site.root), release)
+    app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    environment = {name: value for name, value in os.environ.items() if name in ("PATH", "TERM")}
+    environment |= {"HOME": pwd.getpwnam(WEB_SERVER_USER).pw_dir, "USER": WEB_SERVER_USER, "LANG": "C.UTF-8"}
+    argv = (*RUN_AS_WEB_SERVER, *words)
+    if program == "drush":
+        if (drush := drush_runner.find_drush(release_dir)) is None:
+            raise ChangeRefusedError(drush_runner.DRUSH_MISSING_MESSAGE)
+        argv = drush_runner.build_drush_command(drush, served_dir, site.vip, [f"--uri={url}", *arguments])
+    elif program == "wp":
+        script = str(release_dir / OWN_WP_CLI) if (release_dir / OWN_WP_CLI).is_file() else wp_cli
+        if not Path(script).is_file():
+            raise ChangeRefusedError("wp-cli is neither in the site's code nor on this node: run tasks/site.py")
+        argv = (
+            *RUN_AS_WEB_SERVER,
+            "php",
+            "-d",
+            "memory_limit=512M",
+            script,
+            f"--path={served_dir / app.core_dir}",
+            *arguments,
+        )
+    elif program == "sql":
+        login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
+        argv = (*RUN_AS_WEB_SERVER, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)
+        environment["MYSQL_PWD"] = _read_database_password()
+    return Command(argv, release_dir, environment)
+
+
+def _read_database_password() -> str:
+    try:
+        return DATABASE_PASSWORD_PATH.read_text(encoding="utf-8").partition("\n")[2].removesuffix("\n")
+    except FileNotFoundError:
+        raise ChangeRefusedError(f"{DATABASE_PASSWORD_PATH} is missing: run deploy.py") from None
