@@ -28,7 +28,7 @@ from tests.lab.nodes import (
 from tests.lab.restorepoints import (
     CONFIRM,
     DRUPAL_SQL,
-    WITH,
+    TARGET_OPTIONS,
     hash_site_files,
     keep_only_backup_password,
     prepare_backup_target,
@@ -90,35 +90,35 @@ def test_cluster_is_upgraded_from_debian_12_to_13_while_serving_the_site() -> No
 @pytest.mark.usefixtures("debian_12_cluster")
 def test_upgrade_to_debian_13_resumes_after_a_power_cut_and_after_a_killed_run() -> None:
     prepare_backup_target()
-    converge("tasks/backups.py", *WITH)
-    run = start(*UPGRADE_TO_13, "-y", *WITH)
+    converge("tasks/backups.py", *TARGET_OPTIONS)
+    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS)
     victim = wait_for_upgrading_node([*ADDRESSES])
     lab("cut", victim)
     output = run.communicate(timeout=UPGRADE_TIMEOUT)
     assert run.returncode != 0, output
     lab("boot", victim)
-    run = start(*UPGRADE_TO_13, "-y", *WITH, "--data", "takeover=True")
+    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS, "--data", "takeover=True")
     wait_for_upgrading_node([name for name in ADDRESSES if name != victim])
     assert on(victim, READ_DEBIAN_VERSION) == "13"
     os.killpg(run.pid, signal.SIGKILL)
     run.communicate()
-    assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *WITH).text
-    converge("tasks/backup.py", *WITH, "--data", "takeover=True")
-    run_upgrade(*WITH)
-    assert_upgrade_is_complete(*WITH)
+    assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *TARGET_OPTIONS).text
+    converge("tasks/backup.py", *TARGET_OPTIONS, "--data", "takeover=True")
+    run_upgrade(*TARGET_OPTIONS)
+    assert_upgrade_is_complete(*TARGET_OPTIONS)
 
 
 @pytest.mark.usefixtures("debian_12_cluster")
 def test_half_upgraded_cluster_survives_a_power_cut_of_a_debian_12_or_a_debian_13_node() -> None:
     prepare_backup_target()
-    converge("tasks/backups.py", *WITH)
+    converge("tasks/backups.py", *TARGET_OPTIONS)
     old_nodes = [*ADDRESSES]
     while len(old_nodes) > 1:
         upgraded_node = upgrade_one_node(old_nodes)
         old_nodes.remove(upgraded_node)
-        assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *WITH).text
-        converge("tasks/backup.py", *WITH)
-        converge("tasks/restore.py", *WITH, *CONFIRM)
+        assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *TARGET_OPTIONS).text
+        converge("tasks/backup.py", *TARGET_OPTIONS)
+        converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM)
         for victim in (upgraded_node, old_nodes[0]):
             with under_client_load(1, scale_timeout(60)):  # an unplanned outage, so requests may fail
                 lab("cut", victim)
@@ -132,13 +132,13 @@ def test_half_upgraded_cluster_survives_a_power_cut_of_a_debian_12_or_a_debian_1
                         300,
                         "its database is back",
                     )
-    run_upgrade(*WITH)
-    assert_upgrade_is_complete(*WITH)
+    run_upgrade(*TARGET_OPTIONS)
+    assert_upgrade_is_complete(*TARGET_OPTIONS)
 
 
 def upgrade_one_node(old_nodes: list[str]) -> str:
     """Upgrade one more node and return it. The run then fails, because the other nodes' mirror is made unreachable."""
-    run = start(*UPGRADE_TO_13, "-y", *WITH)
+    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS)
     upgraded_node = wait_for_upgrading_node(old_nodes)
     remaining = [name for name in old_nodes if name != upgraded_node]
     for name in remaining:
@@ -175,16 +175,16 @@ def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
     prepare_backup_target()
     on("nodoha", f"{DRUPAL_SQL} 'CREATE TABLE kept (word TEXT); INSERT INTO kept VALUES (\"acknowledged\")'")
     title = page().split("served by")[0]
-    converge("tasks/backup.py", *WITH)
+    converge("tasks/backup.py", *TARGET_OPTIONS)
     before = hash_site_files()
     boot_packaged_nodes("trixie")
     keep_only_backup_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
-    assert "is back" in converge("tasks/restore.py", *WITH).text
+    assert "is back" in converge("tasks/restore.py", *TARGET_OPTIONS).text
     wait_for_healthy_cluster()
     assert set(everywhere(READ_DEBIAN_VERSION).values()) == {"13"}
     assert page().split("served by")[0] == title
     assert hash_site_files() == before
     assert set(everywhere(f"{DRUPAL_SQL} 'SELECT word FROM kept'").values()) == {"acknowledged"}
-    rerun = converge("deploy.py", *WITH)
+    rerun = converge("deploy.py", *TARGET_OPTIONS)
     assert rerun.converged, rerun.changed
