@@ -63,10 +63,10 @@ def repair_current_release(root: Path) -> Path | None:
         known = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
         for path in changed - known:
             shutil.move(path, _prepare_set_aside_path(path, set_aside_dir))
-            for folder in path.parents if path in in_release else ():
-                if folder in known or any(folder.iterdir()):
+            for parent in path.parents if path in in_release else ():
+                if parent in known or any(parent.iterdir()):
                     break
-                folder.rmdir()
+                parent.rmdir()
         if release and suspects:
             (layout.LOCAL_RELEASES_DIR / f"{release}.json").touch()
     web_server.reload_with_current_release(root)

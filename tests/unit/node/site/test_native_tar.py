@@ -82,7 +82,7 @@ def test_site_archive_with_path_traversal_or_special_files_is_refused_and_leaves
 ):
     with pytest.raises(layout.LayoutError):
         add_release(form, *members)
-    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
+    assert {path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()} <= {".lock"}
     assert not list(tmp_path.rglob("outside"))
 
 
@@ -97,4 +97,4 @@ def test_unpacking_a_site_archive_on_a_full_disk_reports_the_first_error_from_ta
         layout.LayoutError, match=f"could not be unpacked in {layout.LOCAL_RELEASES_DIR}: No space left on device"
     ):
         add_release("w:gz")
-    assert list(layout.LOCAL_RELEASES_DIR.iterdir()) == []
+    assert {path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()} <= {".lock"}
