@@ -75,6 +75,8 @@ def test_update_deploys_a_git_commit_as_a_difference_and_a_failed_database_comma
     repository: Repository,
 ) -> None:
     source = ("--data", f"site_source={repository.path.as_uri()}")
+    push(repository, "base")
+    converge("tasks/site.py", *source)  # it differs so much from the small stand-in that it is stored in full
     commit = push(repository, "first")
     converge("tasks/site.py", *source, *build_mark_option("1"))
     assert f"commit {commit}" in nodes.pyinfra("tasks/status.py").text

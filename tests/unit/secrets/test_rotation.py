@@ -89,7 +89,9 @@ def test_each_finished_ca_rotation_stage_updates_the_secrets_folder_and_leaves_n
 
 
 @pytest.mark.parametrize("committed", [1, 2])
-def test_interrupted_ca_rotation_resumes_with_a_ca_that_the_nodes_already_trust(folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int) -> None:
+def test_interrupted_ca_rotation_resumes_with_a_ca_that_the_nodes_already_trust(
+    folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int
+) -> None:
     stages = rotation.prepare_stages("ca", NODES, SETTINGS)
     for stage in stages[:committed]:
         rotation.move_stage_files(stage.folder, folder)
