@@ -35,6 +35,7 @@ def load_cluster(inventory_file: str, assignments: Sequence[str]) -> Cluster:
         raise InvalidSetupError("; ".join(mistakes))
     inventory, overrides = load_inventory(inventory_file, texts)
     group = next((host.data.get("nodes_group") for host in inventory), None) or schema.Settings.nodes_group
+    # pyinfra's host data has no type annotations.
     logins = [Login(host.name, host.data.dict()) for host in inventory.get_group(group, [])]  # type: ignore[no-untyped-call]
     if not logins:
         raise InvalidSetupError(f"{inventory_file} has no group {group!r} with the cluster's machines: add it")

@@ -129,7 +129,8 @@ def find_active_node(
 def start(login: Login, script: str, stdin: bytes = b"") -> "subprocess.Popen[bytes]":
     """Start a script on a node, with pipes for its output."""
     pipe = subprocess.PIPE
-    process = subprocess.Popen(login.build_command(script), stdin=pipe, stdout=pipe, stderr=pipe)  # noqa: S603
+    command = login.build_command(script)
+    process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe)  # noqa: S603 (every word is quoted)
     with suppress(BrokenPipeError), cast("IO[bytes]", process.stdin) as file:  # its exit code tells of a failure
         file.write(stdin)
     process.stdin = None

@@ -1,4 +1,4 @@
-"""What the site's tasks decide before their first operation: the release to deploy, and the installer's input."""
+"""The plan of a site deploy: the release and the installer's input, chosen before the first operation."""
 
 import json
 from collections.abc import Collection, Iterable

@@ -6,7 +6,7 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Site:
-    """Where a site is stored and served. Its fields are the ``site`` section of node.json."""
+    """A site's folder, address and database. Its fields are the ``site`` section of node.json."""
 
     root: str  # the site's folder on the volume
     vip: str  # the address at which the active node serves the site
