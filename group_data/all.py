@@ -581,6 +581,17 @@ drupal_trusted_hosts = []
 # applications, while an existing site keeps its value.
 drupal_cron_minutes = None
 
+# --- Several sites ------------------------------------------------------------------------------------------------
+
+# More sites, each with settings like those of the first site, which is called "main". For example: {"shop":
+# {"app": "wordpress", "server_name": "shop.example.org"}, "test": {"staging_of": "shop", "server_name":
+# "test.example.org"}}. See docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
+further_sites = None
+
+# With further_sites: the ID of the site's Unix user and group. None: one from 50000 to 59999 that follows from the
+# site's name.
+site_uid = None
+
 # --- Restore points (tasks/backup.py, tasks/restore.py, tasks/drill.py) -------------------------------------------
 
 # The location of the restore points: a directory that all nodes share at this path (NFS, for example), another

@@ -1,6 +1,7 @@
 """Install and configure Apache and PHP (§2.2 of the how-to).
 
 Sets up the site's virtual host, and a second one on the loopback interface for health checks. Pacemaker starts Apache.
+With further_sites, each site gets its own virtual host, Unix account and PHP-FPM.
 """
 
 from pyinfra.context import host
@@ -25,6 +26,7 @@ from webha.run import context, summary, survey
 from webha.secrets.certificates import parse_pem_certificates
 from webha.secrets.decisions import describe_missing_issuer
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
+from webha.several_sites import steps as site_steps
 from webha.site import preflight, writable_folders
 from webha.upkeep import operations as upkeep
 from webha.upkeep.decisions import find_active_nodes, find_out_of_service_nodes, sort_nodes_for_update
@@ -35,7 +37,8 @@ if context.is_cluster_node():
     data = context.get_settings()
     debian = context.get_debian_release()
 
-    preflight.require_same_application(data)
+    for settings in context.iterate_sites():
+        preflight.require_same_application(settings)
 
     tier = read_web_tier(data)
     if tier.is_upgrade and context.is_first_node():
@@ -66,27 +69,30 @@ if context.is_cluster_node():
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
     )
 
-    fpm.create_state_folders(
-        name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
-    )
+    if not data.has_site_accounts:
+        fpm.create_state_folders(
+            name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
+        )
 
-    machine.managed_files(
-        name="Apache: PHP settings, health page, resource agent",
-        files=[
-            *render_mail_files(mail),
-            web_php_ini,
-            cli_php_ini,
-            php.render_prepend_script(data, tier, sizes),
-            *files.render_failover_files(data),
-        ],
-    )
+    if data.has_site_accounts:
+        machine.managed_files(name="Apache: PHP settings", files=[web_php_ini, cli_php_ini])
+    else:
+        machine.managed_files(
+            name="Apache: PHP settings, health page, resource agent",
+            files=[
+                *render_mail_files(mail),
+                web_php_ini,
+                cli_php_ini,
+                php.render_prepend_script(data, tier, sizes),
+                *files.render_failover_files(data),
+            ],
+        )
 
     if not data.site_mail_user:
         machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
 
     if tier.is_fpm:
         pools, drop_in = php.render_fpm_files(data, debian, sizes)
-
         validation.validate_config(
             name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian)
         )
@@ -95,6 +101,10 @@ if context.is_cluster_node():
 
         machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
 
+    # With site accounts, Debian's PHP-FPM goes on serving the first site until Apache has turned to that site's own.
+    if data.has_site_accounts:
+        site_steps.start_site_services(data, tier, sizes, debian)
+    elif tier.is_fpm:
         fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
     if certificate:
@@ -109,11 +119,15 @@ if context.is_cluster_node():
     if status_password:
         machine.managed_files(name="Apache: status page's password", files=[status_password])
 
-    apache.webroot(name="Apache: web root", docroot=data.site.root)
+    for settings in context.iterate_sites():
+        site = settings.site
+        apache.webroot(name=f"{site.name_step('Apache')}: web root", docroot=site.root)
 
-    writable_folders.unlink_removed_folders(
-        name="Apache: removed writable folders unlinked", folders=data.site.writable_folders, root=data.site.root
-    )
+        writable_folders.unlink_removed_folders(
+            name=f"{site.name_step('Apache')}: removed writable folders unlinked",
+            folders=site.writable_folders,
+            root=site.root,
+        )
 
     configuration = virtual_hosts.build_sites_arguments(
         data, nodes, tier, sizes, debian=debian, custom_chain=custom_chain
@@ -154,9 +168,13 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
+    if data.has_site_accounts:
+        site_steps.finish_site_services(data, debian)
+
     # The nodes link these folders only now that Apache protects them.
     machine.managed_files(
-        name="Apache: list of writable folders", files=[writable_folders.render_folder_list(data.site.writable_folders)]
+        name="Apache: list of writable folders",
+        files=[writable_folders.render_folder_list(site.writable_folders, site.root) for site in data.sites],
     )
 
     if data.https == "acme":

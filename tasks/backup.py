@@ -1,6 +1,9 @@
 """Create a restore point of the database and the files now.
 
 It needs the setting backup_target in group_data/all.py, and also works while one node is down. See docs/backup.md.
+
+Options:
+    --data site=NAME    the site; by default all
 """
 
 from pyinfra import local
@@ -16,10 +19,12 @@ local.include("tasks/backups.py")
 if context.is_cluster_node():
     data = context.get_settings()
 
-    operations.create_backup(
-        name="Backup: new restore point",
-        target=data.backup_target,
-        nodes=[node.name for node in context.get_run_hosts()],
-        where=data.site,
-        _if=context.is_first_node,
-    )
+    for settings in context.iterate_sites(context.get_site_option()):
+        operations.create_backup(
+            name=f"{settings.site.name_step('Backup')}: new restore point",
+            target=data.backup_target,
+            nodes=[node.name for node in context.get_run_hosts()],
+            where=settings.site,
+            further_databases=[site.database for site in data.sites[1:]],
+            _if=context.is_first_node,
+        )

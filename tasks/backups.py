@@ -19,7 +19,9 @@ if context.is_cluster_node():
 
     if data.backup_target is None:
         operations.disable_backups(
-            name="Backup: disabled", parts=manifest.PARTS, why=operations.BACKUPS_DISABLED_MESSAGE
+            name="Backup: disabled",
+            parts=(*(manifest.build_site_part(site.name) for site in data.sites[1:]), *manifest.PARTS),
+            why=operations.BACKUPS_DISABLED_MESSAGE,
         )
     else:
         machine.packages(name="Backup: restic", names=get_packages_by_layer(data)["backup"])
@@ -35,13 +37,27 @@ if context.is_cluster_node():
                 credentials,
                 *files.build_ssh_files(data.backup_target, data.backup_host_key),
                 *files.build_gate_files(),
-                *files.build_unit_files(data, get_program_rights("backup")),
+                *(
+                    file
+                    for settings in data.by_site.values()
+                    for file in files.build_unit_files(settings, get_program_rights("backup"))
+                ),
             ],
         )
 
-        machine.unit(name="Backup: daily timer", unit=manifest.BACKUP_TIMER, starts=(manifest.BACKUP_SERVICE,))
+        for settings in context.iterate_sites():
+            step, get_unit = settings.site.name_step("Backup"), settings.site.get_path
+            machine.unit(
+                name=f"{step}: daily timer",
+                unit=get_unit(manifest.BACKUP_TIMER),
+                starts=(get_unit(manifest.BACKUP_SERVICE),),
+            )
 
-        machine.unit(name="Backup: weekly drill timer", unit=manifest.DRILL_TIMER, starts=(manifest.DRILL_SERVICE,))
+            machine.unit(
+                name=f"{step}: weekly drill timer",
+                unit=get_unit(manifest.DRILL_TIMER),
+                starts=(get_unit(manifest.DRILL_SERVICE),),
+            )
 
         if data.galera_binlog:
             machine.unit(name="Backup: binary log timer", unit=manifest.LOGS_TIMER, starts=(manifest.LOGS_SERVICE,))

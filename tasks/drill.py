@@ -1,6 +1,9 @@
 """Test the newest restore point by restoring it into a scratch database and directory.
 
 The result is compared with the restore point's own record of its contents.
+
+Options:
+    --data site=NAME    the site; by default all
 """
 
 from webha.backup import operations
@@ -14,10 +17,11 @@ if context.is_cluster_node():
 
     machine.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
 
-    operations.run_restore_drill(
-        name="Drill: try the newest restore point",
-        target=data.backup_target,
-        nodes=[member.name for member in nodes],
-        where=data.site,
-        _if=context.is_first_node,
-    )
+    for settings in context.iterate_sites(context.get_site_option()):
+        operations.run_restore_drill(
+            name=f"{settings.site.name_step('Drill')}: try the newest restore point",
+            target=data.backup_target,
+            nodes=[member.name for member in nodes],
+            where=settings.site,
+            _if=context.is_first_node,
+        )

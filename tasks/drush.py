@@ -1,6 +1,7 @@
-"""Run the site's own drush on the active node, as the web server's user.
+"""Run the site's own drush on the active node, as the site's user.
 
 Options:
+    --data site=NAME      the site, if there are several
     --data run=COMMAND    the drush command and its arguments, in quotes
 
 See docs/sites.md.
@@ -13,7 +14,7 @@ from webha.site.transfer import operations
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    data = context.get_settings()
+    data = context.get_site_settings()
 
     machine.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
 

@@ -1,6 +1,7 @@
 """Export the site's code, database and uploads to the control machine.
 
 Options:
+    --data site=NAME    the site, if there are several
     --data to=FOLDER    the directory to write to (required)
 
 See docs/sites.md.
@@ -13,7 +14,7 @@ from webha.site.transfer import operations
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    data = context.get_settings()
+    data = context.get_site_settings()
 
     machine.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
 

@@ -32,7 +32,7 @@ if context.is_cluster_node():
             WebConfiguration(): {},
             NodeResources(): {"configuration": GALERA_CONF_PATH},
             Gluster(): {"brick": data.gluster_brick, "root": data.volume_mount},
-            SiteInstallation(): data.site.storage,
+            **{SiteInstallation(): site.storage for site in data.sites},
         }
     )
 

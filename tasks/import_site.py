@@ -4,6 +4,7 @@ First set site_source to the site's code, and deploy with --data drupal_install=
 provider's backup, may be given for several options.
 
 Options:
+    --data site=NAME          the site, if there are several
     --data database=DUMP      the SQL dump to import
     --data files=ARCHIVE      the uploads to import
     --data private=ARCHIVE    Drupal's private files
@@ -27,7 +28,7 @@ from webha.site.transfer.uploads import read_uploads_archive
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    data = context.get_settings()
+    data = context.get_site_settings()
     location = data.site
     dump_path, uploads_path, private_path = context.call_or_abort(
         inputs.parse_import_paths, data.database, data.files, data.private
@@ -46,7 +47,7 @@ if context.is_cluster_node():
 
     machine.managed_files(
         name="Site: programs on the nodes",
-        files=[*programs.build_program_files(nodes), *render_update_script(data.site.app)],
+        files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
     operations.import_data(

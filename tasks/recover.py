@@ -112,9 +112,11 @@ if context.is_cluster_node():
         )
 
     if data.backup_target:
-        create_backup(
-            name="Recover: new restore point",
-            target=data.backup_target,
-            nodes=[host.name],
-            where=data.site,
-        )
+        for settings in context.iterate_sites():
+            create_backup(
+                name=f"{settings.site.name_step('Recover')}: new restore point",
+                target=data.backup_target,
+                nodes=[host.name],
+                where=settings.site,
+                further_databases=[site.database for site in data.sites[1:]],
+            )

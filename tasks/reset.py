@@ -14,6 +14,7 @@ from functools import partial
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
+from webha.apache.tier import list_site_accounts
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import build_desired_cloud
 from webha.hosts import operations as hosts
@@ -61,8 +62,9 @@ if context.is_cluster_node():
         **data.site.storage,
     )
 
+    site_names = list_site_accounts()
     for layer in host.loop(plan.layers):  # type: ignore[no-untyped-call]
-        Teardown(layer, plan.layers, [node.name for node in nodes], data).run()
+        Teardown(layer, plan.layers, [node.name for node in nodes], data, site_names).run()
 
     # Remove all packages in one call, because apt examines every installed package each time it runs.
     layers_with_packages = [layer for layer in plan.layers if layer in packages_by_layer]

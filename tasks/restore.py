@@ -3,6 +3,7 @@
 If a site exists and the confirmation is missing, it only lists the restore points.
 
 Options:
+    --data site=NAME                       the site, if there are several; or all
     --data confirm=CLUSTER                 the cluster's name, to confirm that the current data is replaced
     --data point=ID                        the restore point; by default the newest
     --data part=database|files|settings    restore only this part
@@ -14,6 +15,7 @@ Options:
 A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """
 
+from webha.apache.site_files import render_site_description
 from webha.backup import operations
 from webha.layers.lists import list_steps
 from webha.machine import operations as machine
@@ -22,7 +24,7 @@ from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
-from webha.site import installation
+from webha.site import fences, installation, preflight
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
@@ -37,34 +39,48 @@ if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in context.get_run_hosts()]
     context.get_run_plan().restores_site = True
+    context.get_run_plan().restored_site = requested_site = context.get_site_option()
+    if data.has_site_accounts:
+        preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
 
     machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
-    if is_full_restore:
-        installation.database(
-            name="Restore: database and user",
-            **data.site.storage,
-            password=context.call_or_abort(get_or_create_secret, "drupal_db_password"),
+    for settings in context.iterate_sites(requested_site):
+        site, step = settings.site, settings.site.name_step("Restore")
+        if is_full_restore and site.further_name:
+            fences.further_site_folder(name=f"{step}: folder on the volume", root=site.root, _if=context.is_first_node)
+
+            machine.managed_files(name=f"{step}: known to the programs", files=[render_site_description(settings)])
+
+        if is_full_restore:
+            installation.database(
+                name=f"{step}: database and user",
+                **site.storage,
+                password=context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_db_password")),
+                _if=context.is_first_node,
+            )
+
+        operations.restore_backup(
+            name=f"{step}: data from the repository",
+            wish=selection,
+            target=data.backup_target,
+            nodes=names,
+            where=site,
+            confirmed=data.confirm == data.cluster_name,
+            before=data.before,
+            cluster=data.cluster_name,
+            binlog=data.galera_binlog,
             _if=context.is_first_node,
         )
-
-    operations.restore_backup(
-        name="Restore: data from the repository",
-        wish=selection,
-        target=data.backup_target,
-        nodes=names,
-        where=data.site,
-        confirmed=data.confirm == data.cluster_name,
-        before=data.before,
-        cluster=data.cluster_name,
-        binlog=data.galera_binlog,
-        _if=context.is_first_node,
-    )
 
 if is_full_restore:
     include_steps(list_steps(needs_site=True))
 
 if context.is_cluster_node():
-    operations.clear_site_caches(
-        name="Restore: clear the site's caches", nodes=names, where=data.site, _if=context.is_first_node
-    )
+    for settings in context.iterate_sites(requested_site):
+        operations.clear_site_caches(
+            name=f"{settings.site.name_step('Restore')}: clear the site's caches",
+            nodes=names,
+            where=settings.site,
+            _if=context.is_first_node,
+        )

@@ -3,6 +3,7 @@
 If the update changed the database, the database is rolled back too. It also works while one node is down.
 
 Options:
+    --data site=NAME          the site, if there are several
     --data release=NAME       the release to activate; by default the previous one
     --data confirm=CLUSTER    the cluster's name, to confirm that the database is rolled back
 
@@ -21,12 +22,13 @@ tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    data = context.get_settings()
+    data = context.get_site_settings()
 
     preflight.require_same_application(data)
 
     machine.managed_files(
-        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(data.site.app)]
+        name="Site: programs on the nodes",
+        files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
     operations.rollback(

@@ -2,6 +2,9 @@
 
 The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. A git branch is
 fetched first. If the update fails, code and database are rolled back. See docs/sites.md.
+
+Options:
+    --data site=NAME    the site, if there are several
 """
 
 from webha.machine import operations as machine
@@ -14,14 +17,15 @@ from webha.site.settings_files import render_update_script
 
 if context.is_cluster_node():
     nodes = context.start_run()
-    data = context.get_settings()
+    data = context.get_site_settings()
     names = [node.name for node in nodes]
     site = data.site
 
     preflight.require_same_application(data)
 
     machine.managed_files(
-        name="Site: programs on the nodes", files=[*build_program_files(nodes), *render_update_script(site.app)]
+        name="Site: programs on the nodes",
+        files=[*build_program_files(nodes), *render_update_script(site.app, site.root)],
     )
 
     if context.is_first_node():
@@ -63,7 +67,7 @@ if context.is_cluster_node():
             name="Site: scripts and settings among the code",
             app=site.app.name,
             root=site.root,
-            brick=data.gluster_brick,
+            brick=data.site_brick,
             _if=context.is_first_node,
         )
 

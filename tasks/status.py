@@ -22,6 +22,8 @@ from webha.status.state import ExpectedStack
 from webha_node.monitor.page.markup import render_status_page
 
 data = context.get_settings()
+if data.has_site_accounts:
+    context.validate_settings()
 require_writable_files(data.report, data.html)
 nodes = context.load_inventory_nodes()
 node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0
@@ -44,6 +46,7 @@ node_states = survey.collect_from_nodes(
     acme=data.https == "acme",
     folders=list_served_writable_folders(data),
     peers=True,
+    further=tuple((further.site, list_served_writable_folders(further)) for further in list(data.by_site.values())[1:]),
 )
 
 if node_states is not None:

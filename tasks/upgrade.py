@@ -60,13 +60,15 @@ if context.is_cluster_node():
 
         if not data.dry:
             if data.backup_target is not None and is_new_upgrade(names, target_version):
-                backup.create_backup(
-                    name="Upgrade: restore point from before",
-                    target=data.backup_target,
-                    nodes=names,
-                    where=location,
-                    _if=context.is_first_node,
-                )
+                for settings in context.iterate_sites():
+                    backup.create_backup(
+                        name=f"{settings.site.name_step('Upgrade')}: restore point from before",
+                        target=data.backup_target,
+                        nodes=names,
+                        where=settings.site,
+                        further_databases=[site.database for site in data.sites[1:]],
+                        _if=context.is_first_node,
+                    )
 
             machine.managed_files(
                 name=f"Upgrade: PHP settings for Debian {target_version}",

@@ -12,6 +12,7 @@ PROGRAMS = {
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
     "console": "webha_node.site.console",
+    "copy": "webha_node.site_copy.program",
     "logs": "webha_node.monitor.logs",
     "join-check": "webha_node.failover.join_check",
     "departure": "webha_node.failover.departure",

@@ -8,7 +8,7 @@ and a job may outlive the run that started it. Each program has a table that map
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
-from typing import Any, ClassVar, dataclass_transform
+from typing import Any, ClassVar, TypeVar, dataclass_transform
 
 from webha_node.system.refusal import ChangeRefusedError
 
@@ -35,7 +35,10 @@ class Request:
         return json.dumps({"do": self.verb, **arguments} if self.verb else arguments)
 
 
-def decode_request(text: str, kinds: Iterable[type[Request]]) -> Request:
+AnyRequest = TypeVar("AnyRequest", bound=Request)
+
+
+def decode_request(text: str, kinds: Iterable[type[AnyRequest]]) -> AnyRequest:
     """Return the request that ``text`` encodes. Raises RequestError unless it is one of ``kinds``."""
     arguments = json.loads(text)
     verb = arguments.pop("do", "")
@@ -60,7 +63,18 @@ class RenewCertificate(Request):
     fingerprint: str = ""
 
 
-class RunTool(Request):
+class OneSiteRequest(Request):
+    """A request that concerns one site."""
+
+    site: str = field(default="", kw_only=True)  # the name of a further site; empty for the first site
+
+    @property
+    def arguments(self) -> dict[str, Any]:
+        """The fields other than the site, which are the arguments of the request's handler."""
+        return {name: value for name, value in vars(self).items() if name != "site"}
+
+
+class RunTool(OneSiteRequest):
     """Run wp, drush or sql. Standard input is the tool's, so the request is in the file that ``VARIABLE`` names."""
 
     VARIABLE: ClassVar = "WEBHA_REQUEST"
@@ -78,9 +92,10 @@ class ReadLogs(Request):
     kinds: Sequence[str]
     since: float
     follow: bool
+    site: str = ""  # empty for all sites
 
 
-class SiteRequest(Request):
+class SiteRequest(OneSiteRequest):
     """A request to :mod:`webha_node.site.program`."""
 
     program = "site"
@@ -184,7 +199,31 @@ class RunDrush(SiteRequest, verb="drush"):
     words: Sequence[str]
 
 
-class BackupRequest(Request):
+class CheckFrontPage(SiteRequest, verb="check-page"):
+    """Print why this node does not serve the site's front page, or nothing if it does."""
+
+
+class CopyRequest(OneSiteRequest):
+    """A request to :mod:`webha_node.site_copy.program`. Its site is the one that receives the copy."""
+
+    program = "copy"
+    source: str  # the name of the site that is copied
+    release: str  # the release that the source runs
+    new_release: str  # the name of its copy
+
+
+class CopyRelease(CopyRequest, verb="release"):
+    """Store another site's release next to the current one."""
+
+
+class CopyData(CopyRequest, verb="data"):
+    """Replace the database and the uploads by another site's, and switch to the copy of its release."""
+
+    url: str
+    wp_cli: str
+
+
+class BackupRequest(OneSiteRequest):
     """A request to :mod:`webha_node.backup.program`."""
 
     program = "backup"

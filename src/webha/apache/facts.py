@@ -7,6 +7,8 @@ from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import CONFIG_DIR, FIRST_SITE
+from webha_node.web.account import Account
 
 APACHE_PID_FILE = "/run/apache2/apache2.pid"
 APACHE_RUNNING_CONDITION = f"[ -e {APACHE_PID_FILE} ] && [ -d /proc/$(cat {APACHE_PID_FILE}) ]"
@@ -21,6 +23,11 @@ _STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
   v=${pid#/run/php/php}; v=${v%-fpm.pid}
   [ -z "$(find "/etc/php/$v/fpm" "/etc/php/$v/mods-available" -newer "$pid" 2>/dev/null)" ] || echo "$v"
 done"""
+
+_LIST_SITES_SCRIPT = (
+    f"! getent passwd {Account(FIRST_SITE).user} >/dev/null || echo {FIRST_SITE}; "
+    f"[ ! -d {CONFIG_DIR} ] || ls {CONFIG_DIR}"
+)
 
 
 class WebConfiguration(Probe[WebNode]):
@@ -43,6 +50,7 @@ class WebConfiguration(Probe[WebNode]):
                 "apache runs": APACHE_RUNNING_CONDITION,
                 "switching": f"[ -e {SWITCH_MARKER} ]",
                 "stale fpm": _STALE_FPM_SCRIPT,
+                "sites": _LIST_SITES_SCRIPT,
             }
         )
 
@@ -56,11 +64,14 @@ class WebConfiguration(Probe[WebNode]):
             is_switching=answers["switching"].ok,
             stale_fpm=tuple(answers["stale fpm"].lines),
             htaccess=choices.get("htaccess"),
+            sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
         )
 
 
 class Webroot(Probe[str]):
     """The target of the DocumentRoot symlink, or an empty string if the symlink does not exist.
+
+    + root: the folder of a further site; by default the first site is meant
 
     Example::
 
@@ -68,8 +79,9 @@ class Webroot(Probe[str]):
         # "/var/www/html/drupal"
     """
 
-    def command(self) -> str:
-        return probe.build_script({"link": f"[ ! -L {get_document_root()} ] || readlink {get_document_root()}"})
+    def command(self, root: str = "") -> str:
+        link = get_document_root(root)
+        return probe.build_script({"link": f"[ ! -L {link} ] || readlink {link}"})
 
     def answer(self, answers: probe.Answers) -> str:
         return answers["link"].text.strip()

@@ -10,12 +10,14 @@ from webha.machine.operations import File
 from webha.run.context import call_or_abort
 from webha.secrets import keys, status_page
 from webha.settings.schema import Settings
+from webha_node.system.sites import add_label
+from webha_node.web import fpm
 
 
 def load_site_certificate(data: Settings) -> str | None:
     """Return the site's key and certificates as PEM, or None if HTTPS is off. Stops the run if they are unusable."""
     return call_or_abort(
-        partial(keys.build_site_pem, aliases=data.dns_names),
+        partial(keys.build_site_pem, aliases=data.all_dns_names),
         data.https,
         data.cluster_name,
         data.certificate_names,
@@ -32,9 +34,13 @@ def render_status_password(data: Settings) -> File:
 
 def render_failover_files(data: Settings) -> list[File]:
     """Return the resource agent, the health pages, and the drop-in with which systemd leaves Apache to Pacemaker."""
+    site_socket = add_label(fpm.SOCKET, data.site.account.label) if data.has_site_accounts else None
     return [
         File(RESOURCE_AGENT_PATH, render.render("apache/agent.sh.j2"), mode="755"),
-        File(f"{manifest.HEALTH_DIR}/index.php", render.render("apache/health.php.j2", drupal_root=data.volume_mount)),
+        File(
+            f"{manifest.HEALTH_DIR}/index.php",
+            render.render("apache/health.php.j2", drupal_root=data.volume_mount, site_socket=site_socket),
+        ),
         *(
             [File(manifest.ACTIVE_PAGE_PATH, render.render("apache/active.php.j2", address=data.active_address))]
             if data.active_url_port
@@ -48,6 +54,7 @@ def list_unused_files(data: Settings, debian: int, *, is_fpm: bool) -> tuple[str
     """Return the paths that belong to the other PHP handler or to features that are off."""
     return (
         *((manifest.get_php_ini_path(debian),) if is_fpm else manifest.list_fpm_files(debian)),
+        *((manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH) if data.has_site_accounts else ()),
         *((manifest.SITE_CERTIFICATE_PATH,) if data.https == "off" else ()),
         *(() if data.status_page else (manifest.STATUS_HTPASSWD_PATH,)),
         *(() if data.active_url_port else (manifest.ACTIVE_PAGE_PATH,)),

@@ -11,9 +11,9 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
 from webha_node.site.layout import RELEASES_DIR
-from webha_node.web.fpm import SOCKET
+from webha_node.web.fpm import HEALTH_SOCKET
 
-# A reload with an invalid configuration terminates the master process. A master without the site's socket was also
+# A reload with an invalid configuration terminates the master process. A master without this project's sockets was also
 # started without the drop-in, so it is restarted.
 _RELOAD_SCRIPT = """
 output=$("/usr/sbin/php-fpm$1" -t 2>&1) || { printf '%s\\n' "$output" >&2; exit 1; }
@@ -41,7 +41,7 @@ def reload_fpm(debian: int) -> Commands:
         host.noop("PHP-FPM runs the configuration on disk")
         return
     pid_file = f"/run/php/php{version}-fpm.pid"
-    yield shell.build_script(_RELOAD_SCRIPT, version, unit, SOCKET)
+    yield shell.build_script(_RELOAD_SCRIPT, version, unit, HEALTH_SOCKET)
     yield shell.build_wait_command(
         (
             f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer '
@@ -93,12 +93,13 @@ def handler_switch_marker(*, present: bool) -> Commands:
 
 
 @operation()
-def create_state_folders(root: str) -> Commands:
+def create_state_folders(root: str, owner: str = "www-data") -> Commands:
     """Create the directories for PHP sessions and temporary files on the volume.
 
     Does nothing while the volume holds no site.
 
-    + root: mount point of the volume
+    + root: the site's folder on the volume
+    + owner: the user and group that the site runs as
 
     Example::
 
@@ -112,6 +113,6 @@ def create_state_folders(root: str) -> Commands:
     if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")
     elif missing := [path for path in folders if states[path] is None]:
-        yield shell.build_script('umask 022; install -d -m 700 -o www-data -g www-data "$@"', *missing)
+        yield shell.build_script('owner=$1; shift; install -d -m 700 -o "$owner" -g "$owner" "$@"', owner, *missing)
     else:
         host.noop("the folders exist")

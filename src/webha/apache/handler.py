@@ -26,6 +26,7 @@ class WebNode(JsonSerializable):
     is_switching: bool = False  # a handler switch began on this node and has not finished
     stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
     htaccess: str | None = None  # None if 0.4.0 or an earlier release has configured Apache
+    sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
 
 
 @dataclass(frozen=True)
@@ -41,6 +42,7 @@ class WebTier:
     to_switch: tuple[str, ...] = ()
     htaccess: str = "all"
     is_upgrade: bool = False
+    removed_sites: tuple[str, ...] = ()  # set up on a node, but no longer in the settings
 
     @property
     def is_fpm(self) -> bool:
@@ -89,7 +91,23 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     )
     htaccess = data.htaccess or ("all" if applies_all else "access")
     is_upgrade = any(node.htaccess is None for node in deployed.values())
-    return WebTier(handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade)
+    deployed_sites = {site for node in nodes.values() if node is not None for site in node.sites}
+    _validate_site_accounts(data, deployed_sites, has_fpm=handler == FPM and not to_switch)
+    removed_sites = tuple(sorted(deployed_sites - data.by_site.keys()))
+    return WebTier(handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade, removed_sites)
+
+
+def _validate_site_accounts(data: Settings, deployed_sites: set[str], *, has_fpm: bool) -> None:
+    if deployed_sites and not data.has_site_accounts:
+        raise ValueError(
+            f"further_sites is None, but the sites on this cluster ({', '.join(sorted(deployed_sites))}) have accounts "
+            "of their own: put the setting back, or set further_sites = {} to serve only the first site"
+        )
+    if data.has_site_accounts and not has_fpm:
+        raise ValueError(
+            'further_sites needs PHP-FPM, but this cluster uses mod_php: deploy with php_handler = "fpm" and without '
+            "further_sites first"
+        )
 
 
 def _find_fpm_obstacle(data: Settings, rules: str) -> str:

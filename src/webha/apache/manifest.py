@@ -12,6 +12,7 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.acme.report import REPORT_PATH
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import writable
+from webha_node.web.account import Account
 
 ACME_UNIT = "webha-acme.service"
 ACME_PART = Component(
@@ -28,6 +29,8 @@ TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND_SCRIPT_PATH = f"{PROGRAM_DIR}/prepend.php"
 SENDMAIL_PATH = f"{PROGRAM_DIR}/sendmail"
 MAIL_PASSWORD_PATH = "/etc/php/webha-mail-password"
+SITE_PID_FILE = "/run/php/webha.pid"  # labelled with a site's name, like the socket
+STAGING_HTPASSWD_PATH = "/etc/apache2/webha-staging.htpasswd"  # labelled too
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
 # /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {
@@ -36,6 +39,11 @@ TMPFILES_DIRS = {
 }
 
 PHP_HANDLER_PACKAGES = {"fpm": "php-fpm", "mod_php": "libapache2-mod-php"}
+
+
+def get_site_file(path: str, account: Account) -> str:
+    """Return where a site keeps a file that is at ``path`` if there is only one site."""
+    return f"{account.config_dir}/{path.rpartition('/')[2]}" if account.label else path
 
 
 def get_php_ini_path(debian: int, *, fpm: bool = False) -> str:
@@ -114,7 +122,9 @@ def build_apache_manifest(debian: int) -> Component:
 def list_packages(data: Settings) -> tuple[str, ...]:
     """Return the Debian packages of this layer, with those of both PHP handlers."""
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
-    app_packages = ("php-imagick",) if data.site.app.family == "wordpress" else ()  # Site Health asks for it
+    has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
+    app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
+    app_packages += ("nftables",) * any(site.staging_of for site in data.sites)
     return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
 
 

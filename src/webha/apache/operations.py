@@ -36,11 +36,12 @@ def webroot(docroot: str) -> Commands:
 
         webroot(docroot="/var/www/html/drupal")
     """
-    target = read_or_refuse(Webroot, f"cannot read {get_document_root()}: check it with 'ls -ld' on this node")
+    link = get_document_root(docroot)
+    target = read_or_refuse(Webroot, f"cannot read {link}: check it with 'ls -ld' on this node", root=docroot)
     if target:
         host.noop(f"it leads to {target}")
     else:
-        yield shell.build_script('umask 022; mkdir -p "${1%/*}"; ln -sn "$2" "$1"', str(get_document_root()), docroot)
+        yield shell.build_script('umask 022; mkdir -p "${1%/*}"; ln -sn "$2" "$1"', str(link), docroot)
 
 
 @operation()

@@ -1,5 +1,8 @@
 """Render PHP's settings, the PHP-FPM pools and the script that runs before each request."""
 
+from collections.abc import Mapping
+from typing import Any
+
 from webha.apache import limits, manifest, page_cache
 from webha.apache.handler import WebTier
 from webha.ground import render
@@ -9,10 +12,12 @@ from webha.machine.operations import File
 from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
 from webha_node.failover import stall_probe
-from webha_node.monitor.watch.checks import OVERLOAD_MARKER
+from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
 from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import add_label
 from webha_node.web import fpm
+from webha_node.web.account import APACHE_ACCOUNT, Account
 
 # Limits for web requests that would break the installer, updates and drush.
 _WEB_ONLY_SETTINGS = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")
@@ -22,35 +27,58 @@ _FPM_WAIT_SECONDS, _MOD_PHP_WAIT_SECONDS = 5, 3
 
 
 def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
-    """Return the php.ini additions for web requests and for the command line."""
+    """Return the node's php.ini additions for web requests and for the command line.
+
+    They hold the site's settings, unless each site has an account and such files of its own.
+    """
+    web, cli = _render_ini_texts({} if data.has_site_accounts else _collect_ini_values(data))
+    return File(manifest.get_php_ini_path(debian, fpm=is_fpm), web), File(manifest.get_cli_ini_path(debian), cli)
+
+
+def render_site_php_settings(data: Settings) -> tuple[File, File]:
+    """Return the php.ini additions of a site with its own account, for web requests and for the command line."""
+    # Debian's phpsessionclean does not read these files, so PHP removes expired sessions itself.
+    web, cli = _render_ini_texts({"session.gc_probability": 1, **_collect_ini_values(data)})
+    folder, owner = data.site.account.config_dir, f"root:{data.site.account.user}"
+    return File(f"{folder}/web/webha.ini", web, "640", owner), File(f"{folder}/cli/webha.ini", cli, "640", owner)
+
+
+def _collect_ini_values(data: Settings) -> dict[str, Any]:
+    site = data.site
+    # Symfony Mailer refuses a command without -t.
+    sendmail = {"sendmail_path": f"{manifest.get_site_file(manifest.SENDMAIL_PATH, site.account)} -t"}
     values = {
-        # Symfony Mailer refuses a command without -t.
-        **({"sendmail_path": f"{manifest.SENDMAIL_PATH} -t"} if data.site_mail_relay else {}),
-        "session.save_path": f"{data.site.root}/{state_folders.SESSIONS_DIR}",
+        **(sendmail if data.site_mail_relay else {}),
+        "session.save_path": f"{site.root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,
+        **(sendmail if site.staging_of else {}),
     }
     if values.get("open_basedir"):
         required_paths = (
-            manifest.PREPEND_SCRIPT_PATH,
-            manifest.PHP_RUNTIME_DIR,
-            f"{data.site.root}/{state_folders.STATE_DIR}",
+            manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, site.account),
+            add_label(manifest.PHP_RUNTIME_DIR, site.account.label),
+            f"{site.root}/{state_folders.STATE_DIR}",
         )
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
+    return values
+
+
+def _render_ini_texts(values: Mapping[str, Any]) -> tuple[str, str]:
     cli_values = {name: value for name, value in values.items() if name not in _WEB_ONLY_SETTINGS}
-    return (
-        File(manifest.get_php_ini_path(debian, fpm=is_fpm), render.render("apache/php.ini.j2", settings=values)),
-        File(manifest.get_cli_ini_path(debian), render.render("apache/commands.ini.j2", settings=cli_values)),
+    return render.render("apache/php.ini.j2", settings=values), render.render(
+        "apache/commands.ini.j2", settings=cli_values
     )
 
 
 def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
     """Return the script that limits the wait for a PHP worker and labels 503 responses."""
+    account = data.site.account
     text = render.render(
         "apache/prepend.php.j2",
-        runtime=manifest.PHP_RUNTIME_DIR,
-        overload_marker=str(OVERLOAD_MARKER),
-        socket=fpm.SOCKET,
+        runtime=add_label(manifest.PHP_RUNTIME_DIR, account.label),
+        overload_marker=str(get_overload_marker(account.label)),
+        socket=add_label(fpm.SOCKET, account.label),
         queue=max(sizes.php_connections * 9 // 10, sizes.php_workers + 32) if tier.is_fpm else 0,
         workers=sizes.php_workers,
         wait_seconds=_FPM_WAIT_SECONDS if tier.is_fpm else _MOD_PHP_WAIT_SECONDS,
@@ -62,21 +90,29 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         is_fpm=tier.is_fpm,
         long_headers=limits.LONG_HEADERS,
         header_joint=limits.HEADER_JOINT,
-        shared=f"{get_document_root()}/{data.site.app.shared}",
+        shared=f"{get_document_root(data.site.root)}/{data.site.app.shared}",
     )
-    return File(manifest.PREPEND_SCRIPT_PATH, text)
+    return File(manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, account), text)
+
+
+def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:
+    """Return the pools of the master for ``account``. With site accounts, Debian's master runs no site."""
+    return render.render(
+        "apache/fpm-pools.conf.j2",
+        account=account,
+        has_site=account == data.site.account,
+        socket=add_label(fpm.SOCKET, account.label),
+        health_socket=add_label(fpm.HEALTH_SOCKET, account.label),
+        pid_file=add_label(manifest.SITE_PID_FILE, account.label),
+        sizes=sizes,
+        request_timeout=limits.choose_request_timeout(data.php_settings),
+        prepend=manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, account),
+    )
 
 
 def render_fpm_files(data: Settings, debian: int, sizes: Sizes) -> tuple[File, File]:
-    """Return PHP-FPM's pools and its systemd drop-in."""
-    pools = render.render(
-        "apache/fpm-pools.conf.j2",
-        socket=fpm.SOCKET,
-        health_socket=fpm.HEALTH_SOCKET,
-        sizes=sizes,
-        request_timeout=limits.choose_request_timeout(data.php_settings),
-        prepend=manifest.PREPEND_SCRIPT_PATH,
-    )
+    """Return the pools of Debian's PHP-FPM, and its systemd drop-in."""
+    pools = render_pools(data, sizes, APACHE_ACCOUNT)
     unit = render.render("apache/fpm.service.conf.j2", create_folders=build_tmpfiles_command(manifest.TMPFILES))
     return File(manifest.get_fpm_pools_path(debian), pools), File(get_drop_in_path(manifest.get_fpm_unit(debian)), unit)
 

@@ -5,6 +5,7 @@ from pyinfra.context import host
 
 from webha.apache.facts import WebConfiguration
 from webha.apache.handler import WebTier, choose_web_tier
+from webha.apache.site_services import SiteServices
 from webha.apache.state import read_owner_rules
 from webha.apache.upgrade_notes import describe_upgrade
 from webha.run import context, survey
@@ -27,3 +28,12 @@ def announce_upgrade(data: Settings, tier: WebTier) -> None:
     files = host.get_fact(SiteFiles, root=data.site.root, brick=data.gluster_brick, folders=folders, seconds=120)
     for note in describe_upgrade(data, tier, files):
         logger.warning(note)
+
+
+def list_site_accounts() -> list[str]:
+    """Return the sites that have a Unix account on any node, including those removed from the settings."""
+    nodes = survey.query_all_nodes(WebConfiguration()).values()
+    if not any(node is not None and node.sites for node in nodes):
+        return []
+    states = survey.query_all_nodes(SiteServices()).values()
+    return sorted({name for state in states if state is not None for name in state.site_accounts})

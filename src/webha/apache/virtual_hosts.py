@@ -22,6 +22,7 @@ from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site import htaccess, writable
 from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import add_label
 from webha_node.web import fpm
 
 _AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
@@ -41,16 +42,21 @@ def build_sites_arguments(
     ``custom_chain`` holds the certificates of ``https = "files"``. Stops the run before any change if apache_rules
     cannot be read or https_hsts does not fit ``https``.
     """
-    return {
-        "contents": render_sites(
-            data,
+    contents: dict[str, str] = {}
+    protections: dict[str, str] = {}
+    for settings in data.by_site.values():
+        contents |= render_sites(
+            settings,
             nodes,
             tier,
-            rules=call_or_abort(state.read_owner_rules, data.apache_rules),
+            rules=call_or_abort(state.read_owner_rules, settings.apache_rules),
             redirected=custom_chain[0].host_name_patterns if custom_chain else (),
             hsts=call_or_abort(keys.validate_hsts, data.https, data.https_hsts),
-        ),
-        "protections": render_server_configuration(data, tier, sizes),
+        )
+        protections |= render_server_configuration(settings, tier, sizes)
+    return {
+        "contents": contents,
+        "protections": protections,
         "modules": state.list_required_modules(
             data.apache_modules,
             debian,
@@ -66,20 +72,31 @@ def build_sites_arguments(
 def render_sites(
     data: Settings, nodes: Sequence[Node], tier: WebTier, *, rules: str, redirected: Sequence[str], hsts: int | None
 ) -> dict[str, str]:
-    """Return the site's and the health check's virtual hosts by name.
+    """Return a site's virtual hosts by name. The first site's include those of the health check.
 
     + rules: the text of apache_rules
     + redirected: patterns of the host names that are redirected from port 80 to 443, for your own certificate
     + hsts: the max-age of Strict-Transport-Security, or None
     """
-    app = data.site.app
+    app, label, webroot = data.site.app, data.site.account.label, get_document_root(data.site.root)
+    is_first_site = not data.site.further_name
     own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
     has_directory_rules = re.search(r"(?im)^\s*(<Directory|Include)", rules)  # they would not apply to the brick
     site = render.render(
         "apache/webha.conf.j2",
         server_name=data.server_name,
         aliases=data.list_site_hosts(nodes),
-        webroot=get_document_root(),
+        webroot=webroot,
+        is_first_site=is_first_site,
+        label=label,
+        suffix=label and f"-{label}",
+        error_log=data.site.get_path("error.log"),
+        access_log=data.site.get_path("access.log"),
+        writable_dirs=[
+            *(f"{webroot}/{folder}" for folder in _list_writable_folders(data)),
+            *([f"{data.site_brick}/sites/*/files"] if app.family == "drupal" else []),
+        ],
+        staging_users=add_label(manifest.STAGING_HTPASSWD_PATH, label) if data.site.staging_of else None,
         volume=data.volume_mount,
         app=data.site.app.name,
         title=app.title,
@@ -92,16 +109,16 @@ def render_sites(
         redirected=list(map(re.escape, data.dns_names)) if data.https == "acme" else redirected,
         trusted_proxies=format_networks(data.http_proxies),
         direct_networks=list_direct_networks(data.trusted_proxies, own_addresses) if data.proxy_protocol else (),
-        rules=add_auth_merging(translate_cache_exclusions(rules), str(get_document_root()), app.uploads_url),
+        rules=add_auth_merging(translate_cache_exclusions(rules), str(webroot), app.uploads_url),
         has_own_index="directoryindex" in rules.lower(),
         hsts=hsts,
-        status_page=live.STATUS_PAGE_PATH if data.status_page else None,
+        status_page=live.STATUS_PAGE_PATH if data.status_page and is_first_site else None,
         status_users=manifest.STATUS_HTPASSWD_PATH,
         body_limit=limits.choose_body_limit(data.php_settings),
         request_timeout=limits.choose_request_timeout(data.php_settings),
         is_fpm=tier.is_fpm,
         connections=CONNECTIONS_PER_PROCESS,
-        socket=fpm.SOCKET,
+        socket=add_label(fpm.SOCKET, label),
         prepend=manifest.PREPEND_SCRIPT_PATH,
         runtime=manifest.PHP_RUNTIME_DIR,
         cache_seconds=tier.cache_seconds,
@@ -121,10 +138,12 @@ def render_sites(
         harmless_pattern=folder_guards.HARMLESS_PATTERN,
         stall_marker=stall_probe.MARKER_PATH,
         aggregate_pattern=_AGGREGATE_PATTERN if app.family == "drupal" and not has_directory_rules else None,
-        brick=data.gluster_brick,
+        brick=data.site_brick,
         complete_marker=COMPLETE_MARKER_PATH,
         redirects_only_header=htaccess.REDIRECTS_ONLY_HEADER,
     )
+    if not is_first_site:
+        return {data.site.get_path("webha"): site}
     health = render.render(
         "apache/webha-health.conf.j2",
         health_port=data.health_port,
@@ -151,19 +170,20 @@ def _list_redirected_aliases(data: Settings) -> list[str]:
 
 
 def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> dict[str, str]:
-    """Return the server-wide configuration files by name."""
+    """Return the server-wide configuration files by name. A further site has only its protection."""
     server = render.render(
         "apache/webha-server.conf.j2",
         tier=tier,
         sizes=sizes,
         connections=CONNECTIONS_PER_PROCESS,
         threads_per_process=THREADS_PER_PROCESS,
-        socket=fpm.SOCKET,
+        has_site_accounts=data.has_site_accounts,
+        socket=add_label(fpm.SOCKET, data.site.account.label),
         request_timeout=limits.choose_request_timeout(data.php_settings),
     )
     protection = render.render(
         "apache/webha-protection.conf.j2",
-        docroots=(get_document_root(), data.site.root),
+        docroots=(get_document_root(data.site.root), data.site.root),
         app=data.site.app.family,
         core=data.site.app.core_dir,
         applies_htaccess=tier.htaccess == "all",
@@ -176,6 +196,8 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         ),
         installed=data.site.is_installer_closed,
     )
+    if data.site.further_name:
+        return {data.site.get_path(manifest.PROTECTION_CONF): protection}
     return {SERVER_CONF: server, manifest.PROTECTION_CONF: protection}
 
 

@@ -10,8 +10,10 @@ from webha.backup.target import is_remote_target
 from webha.ground import probe
 from webha.ground.fact import Probe
 from webha.ground.manifest import UNIT_DIR
+from webha.ground.volume import build_enter_script
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import STATE_FILE_NAME
+from webha_node.system.sites import get_site_path
 
 
 class RestorePoints(Probe[BackupState]):
@@ -32,11 +34,7 @@ class RestorePoints(Probe[BackupState]):
     statuses: ClassVar = {"writable": (1,), "installed": (1,)}
 
     def command(self, root: str, target: str) -> str:
-        quoted_root, quoted_target = quote(root), quote(target)
-        enter_volume = (
-            f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . "
-            ">/dev/null || exit 1"
-        )
+        quoted_target, enter_volume = quote(target), build_enter_script(root)
         classify_target = (
             f"timeout 5 test -d {quoted_target}; there=$?; [ $there -le 1 ] || exit 1; if [ $there = 1 ]; then echo "
             f'absent; elif timeout 5 test -e {quoted_target}/config; then echo repository; elif [ -z "$(timeout 5 ls '
@@ -45,7 +43,7 @@ class RestorePoints(Probe[BackupState]):
         state = (
             f"{enter_volume}; [ ! -e {CONTROL_DIR_NAME}/{STATE_FILE_NAME} ] || cat {CONTROL_DIR_NAME}/{STATE_FILE_NAME}"
         )
-        installed = f"[ -e {UNIT_DIR}/{BACKUP_TIMER} ]"
+        installed = f"[ -e {UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)} ]"
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
             return probe.build_script(
                 {"state": state, "target": "echo remote", "full": "true", "writable": "true", "installed": installed}

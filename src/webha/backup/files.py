@@ -36,28 +36,34 @@ def build_gate_files() -> list[File]:
 
 
 def build_unit_files(data: Settings, rights: object) -> list[File]:
-    """Return the services, which run with ``rights``, and the timers for backups, drills and binary logs."""
+    """Return the services, which run with ``rights``, and the timers for backups, drills and binary logs.
+
+    Each site has its own, except for the binary logs.
+    """
 
     def build_service(unit: str, description: str, request: type[protocol.BackupRequest]) -> File:
         text = render(
             "backup/points.service.j2",
             description=description,
             action=request.verb,
+            site=data.site.further_name,
             program=build_program_command(request.program),
             rights=rights,
             docroot=data.volume_mount,
         )
-        return File(f"{UNIT_DIR}/{unit}", text)
+        return File(f"{UNIT_DIR}/{data.site.get_path(unit)}", text)
 
     files = [
         build_service(manifest.BACKUP_SERVICE, "A restore point of database and files", protocol.RunScheduledBackup),
         build_service(
             manifest.DRILL_SERVICE, "The newest restore point is restored to try it", protocol.RunScheduledDrill
         ),
-        _build_timer(manifest.BACKUP_TIMER, "A restore point every day", f"*-*-* {data.backup_at}"),
-        _build_timer(manifest.DRILL_TIMER, "A restore point is tried every week", data.backup_drill_at),
+        _build_timer(data.site.get_path(manifest.BACKUP_TIMER), "A restore point every day", f"*-*-* {data.backup_at}"),
+        _build_timer(
+            data.site.get_path(manifest.DRILL_TIMER), "A restore point is tried every week", data.backup_drill_at
+        ),
     ]
-    if data.galera_binlog:
+    if data.galera_binlog and not data.site.further_name:
         schedule = f"*:0/{data.backup_log_minutes}"
         files += [
             build_service(manifest.LOGS_SERVICE, "The binary logs are saved", protocol.SaveBinlogs),

@@ -8,7 +8,8 @@ from webha.ground.manifest import Component
 from webha_node.backup.binlog import BINLOG_BASENAME, BINLOG_STAGING_DIR
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.backup.repository import ENVIRONMENT_FILE as _ENVIRONMENT
-from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.backup.staging import BACKUP_WORK_DIR, CHECKSUM_CACHE_FILE, STAGING_DIR
+from webha_node.system.sites import add_label
 
 ENVIRONMENT_PATH = str(_ENVIRONMENT)
 SSH_KEY_PATH, KNOWN_HOSTS_PATH = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
@@ -37,3 +38,15 @@ BINLOGS_PART = Component(
     stop=f"systemctl stop {LOGS_SERVICE} 2>/dev/null || :; {_REMOVE_UNUSED_BINLOGS_SCRIPT}",
 )
 PARTS = (BINLOGS_PART, RESTORE_POINTS_PART)
+
+
+def build_site_part(name: str) -> Component:
+    """Return the timers of a further site's restore points, and their staged copy."""
+    services = (add_label(BACKUP_SERVICE, name), add_label(DRILL_SERVICE, name))
+    return Component(
+        f"backup timers of the site {name}",
+        files=tuple(str(add_label(path, name)) for path in (STAGING_DIR, CHECKSUM_CACHE_FILE)),
+        units=(add_label(BACKUP_TIMER, name), add_label(DRILL_TIMER, name)),
+        companions=services,
+        stop=f"systemctl stop {' '.join(services)} 2>/dev/null || :",
+    )

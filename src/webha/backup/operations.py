@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 from typing import Any
 
@@ -22,7 +22,14 @@ from webha.ground.verdict import Action
 from webha.machine.facts import Files
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
-from webha.run.remote import NodeRunner, get_fact_from_hosts, run_in_parallel, run_or_none, run_or_refuse
+from webha.run.remote import (
+    NodeRunner,
+    build_program_call,
+    get_fact_from_hosts,
+    run_in_parallel,
+    run_or_none,
+    run_or_refuse,
+)
 from webha.run.summary import add_final_note
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState
@@ -31,6 +38,7 @@ from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
 from webha_node.backup.repository import BEFORE_RESTORE_TAG
 from webha_node.site.model import Site
+from webha_node.system.sites import get_site_path
 
 BACKUP_TIMEOUT_SECONDS = 24 * 3600
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.
@@ -143,7 +151,9 @@ def _find_nodes_without_repository(target: str, others: Iterable[str], all_nodes
 
 
 @operation()
-def create_backup(target: str | None, nodes: Iterable[str], where: Site) -> Commands:
+def create_backup(
+    target: str | None, nodes: Iterable[str], where: Site, further_databases: Collection[str] = ()
+) -> Commands:
     """Create a restore point now, on whichever node is best suited.
 
     Run this on one node only.
@@ -151,6 +161,7 @@ def create_backup(target: str | None, nodes: Iterable[str], where: Site) -> Comm
     + target: the location of the repository (``backup_target``); the operation fails if it is None
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
+    + further_databases: the databases that have restore points of their own
 
     Example::
 
@@ -171,13 +182,14 @@ def create_backup(target: str | None, nodes: Iterable[str], where: Site) -> Comm
         backup_state = _start_backup_and_wait(names, where, all_nodes)
         last = backup_state["last"]
         add_final_note(
-            f"restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: {last['files']} "
-            f"files, {last['rows']} rows, {last['size'] / 1e6:.0f} MB, of which {(last['added'] or 0) / 1e6:.1f} MB "
-            f"were new in {target}"
+            f"{_name_site(where)}restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: "
+            f"{last['files']} files, {last['rows']} rows, {last['size'] / 1e6:.0f} MB, of which "
+            f"{(last['added'] or 0) / 1e6:.1f} MB were new in {target}"
         )
         if last["why"]:
             add_final_note(f"its database and files are from different moments: {last['why']}")
-        if note := decisions.describe_other_databases(member.databases if member else (), where.database):
+        databases = member.databases if member and not where.further_name else ()
+        if note := decisions.describe_other_databases(set(databases) - set(further_databases), where.database):
             add_final_note(note)
 
     yield from run_or_refuse(back_up_and_report)
@@ -185,10 +197,8 @@ def create_backup(target: str | None, nodes: Iterable[str], where: Site) -> Comm
 
 def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) -> dict[str, Any]:
     """Start the backup service on all nodes and return the backup state once one of them has finished."""
-    folder = f"{where.root}/{CONTROL_DIR_NAME}"
-    start_script = (
-        f"systemctl reset-failed {BACKUP_SERVICE} 2>/dev/null || :; systemctl start --no-block {BACKUP_SERVICE}"
-    )
+    folder, service = f"{where.root}/{CONTROL_DIR_NAME}", get_site_path(BACKUP_SERVICE, where.root)
+    start_script = f"systemctl reset-failed {service} 2>/dev/null || :; systemctl start --no-block {service}"
     # An unverified brick may have the file without its content.
     read_state_script = f'grep -s . "$1"/{STATE_FILE_NAME} || echo "{{}}"'
     request_script = (
@@ -200,7 +210,7 @@ def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner)
     )
     request_time, previous_point = float(time_text), json.loads(state_json).get("last", {}).get("point")
     all_nodes.run_on_all(names, shell.build_script(start_script))
-    poll_command = shell.build_script(f"systemctl is-active {BACKUP_SERVICE} || :; {read_state_script}", folder)
+    poll_command = shell.build_script(f"systemctl is-active {service} || :; {read_state_script}", folder)
     deadline, idle_polls, responding_nodes = time.monotonic() + BACKUP_TIMEOUT_SECONDS, 0, names
     while time.monotonic() < deadline:
         gevent.sleep(_POLL_SECONDS)
@@ -224,10 +234,10 @@ def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner)
             else idle_polls + 1
         )
         if idle_polls > _MAX_IDLE_POLLS + 1:
-            raise PyinfraError(f"no node made a restore point: journalctl -u {BACKUP_SERVICE} on the nodes shows why")
+            raise PyinfraError(f"no node made a restore point: journalctl -u {service} on the nodes shows why")
     raise PyinfraError(
         f"no restore point was made within {BACKUP_TIMEOUT_SECONDS / 3600:.0f} hours: see journalctl -u "
-        f"{BACKUP_SERVICE} on the nodes"
+        f"{service} on the nodes"
     )
 
 
@@ -283,7 +293,7 @@ def restore_backup(
         target,
         host.get_fact(RestorePoints, root=where.root, target=target),
     )
-    all_nodes = NodeRunner()
+    all_nodes = NodeRunner(root=where.root)
     if verdict.action == Action.REFUSE:
         yield from run_or_refuse(lambda: _report_restore_points(all_nodes))
         raise shell.RefusedError(verdict.reason)
@@ -302,7 +312,7 @@ def restore_backup(
             ).split()
             add_final_note(f"the previous state is saved as the restore point {output_words[-1]}")
         for line in all_nodes.call_program(active_node, protocol.Restore(**wish)).splitlines():
-            add_final_note(line)
+            add_final_note(_name_site(where) + line)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
 
     yield from run_or_refuse(save_and_restore)
@@ -326,7 +336,7 @@ def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     active_node = _find_active_node(volumes)
-    all_nodes = NodeRunner()
+    all_nodes = NodeRunner(root=where.root)
     yield from run_or_refuse(lambda: all_nodes.call_program(active_node, protocol.RebuildCaches()))
 
 
@@ -354,11 +364,11 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     passive_nodes = [
         name for name, volume in volumes.items() if volume is not None and volume.mounted and not volume.holds
     ]
-    all_nodes = NodeRunner()
+    all_nodes = NodeRunner(root=where.root)
 
     def run_drill_and_report() -> None:
         for line in all_nodes.call_program(next(iter(passive_nodes), host.name), protocol.RunDrill()).splitlines():
-            add_final_note(line)
+            add_final_note(_name_site(where) + line)
 
     yield from run_or_refuse(run_drill_and_report)
 
@@ -369,7 +379,7 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
     A failure is not fatal, because the logs that were saved earlier may be enough.
     """
     try:
-        return all_nodes.call_program(node, protocol.SaveBinlogs()) and ""
+        return all_nodes.run(node, build_program_call(protocol.SaveBinlogs()), BACKUP_TIMEOUT_SECONDS) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
 
@@ -380,6 +390,10 @@ def _report_restore_points(all_nodes: NodeRunner) -> None:
         add_final_note(decisions.describe_restore_point(point, time.time()))
     if not points:
         add_final_note("the repository has no restore points of this cluster yet")
+
+
+def _name_site(where: Site) -> str:
+    return f"site {where.name}: " if where.further_name else ""
 
 
 def _get_site_fact(where: Site) -> Any:

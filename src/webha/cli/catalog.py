@@ -12,13 +12,13 @@ class TaskCommand:
     summary: str
     example: str
     settings: tuple[str, ...] = ()  # offered as options, in addition to the task's own
-    argument: str | None = None  # the task option that is given without its name
+    arguments: tuple[str, ...] = ()  # the task options that are given without their names
     asks: bool = True  # False if the command runs without showing its changes and asking first
 
 
 # For nodes on which webha.cli.console cannot run Drush, and for hints.
 DRUSH_TASK = TaskCommand(
-    "drush", "tasks/drush.py", "Run the site's drush.", "cache:rebuild", argument="run", asks=False
+    "drush", "tasks/drush.py", "Run the site's drush.", "cache:rebuild", arguments=("run",), asks=False
 )
 SECTIONS = {
     "Deploy": (
@@ -45,6 +45,21 @@ SECTIONS = {
             "export", "tasks/export_site.py", "Download the code, database and uploads.", "--to export", asks=False
         ),
     ),
+    "Several sites": (
+        TaskCommand(
+            "copy", "tasks/copy_site.py", "Make one site a copy of another.", "shop staging", arguments=("origin", "to")
+        ),
+        TaskCommand(
+            "promote",
+            "tasks/promote.py",
+            "Update a site to another site's release.",
+            "staging shop",
+            arguments=("origin", "to"),
+        ),
+        TaskCommand(
+            "erase", "tasks/erase_site.py", "Erase the data of a removed site.", "--site blog --confirm hacloud"
+        ),
+    ),
     "Backups": (
         TaskCommand("backup", "tasks/backup.py", "Create a restore point now.", ""),
         TaskCommand(
@@ -63,12 +78,14 @@ SECTIONS = {
             "tasks/maintenance.py",
             "Take a node out of service.",
             'web2 --reason "new disk"',
-            argument="node",
+            arguments=("node",),
         ),
-        TaskCommand("evict", "tasks/evict.py", "Shut a slow node out of the cluster.", "web2", argument="node"),
-        TaskCommand("back", "tasks/back.py", "Return a node to service.", "web2", argument="node"),
+        TaskCommand("evict", "tasks/evict.py", "Shut a slow node out of the cluster.", "web2", arguments=("node",)),
+        TaskCommand("back", "tasks/back.py", "Return a node to service.", "web2", arguments=("node",)),
         TaskCommand("nodes", "tasks/nodes.py", "Add and remove nodes to match inventory.py.", ""),
-        TaskCommand("replace", "tasks/replace.py", "Replace a lost node with a new machine.", "web2", argument="node"),
+        TaskCommand(
+            "replace", "tasks/replace.py", "Replace a lost node with a new machine.", "web2", arguments=("node",)
+        ),
         TaskCommand(
             "recover",
             "tasks/recover.py",

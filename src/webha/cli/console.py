@@ -18,7 +18,7 @@ from webha_node.protocol import ReadLogs
 _PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
 _TOOL_HELP = """
 
-The arguments, the streams and the exit code are the program's own. Put --data and --inventory first."""
+The arguments, the streams and the exit code are the program's own. Put --site, --data and --inventory first."""
 
 
 def _run(
@@ -38,22 +38,26 @@ def _run(
         signal.signal(signal.SIGINT, interrupt_handler)
 
 
-def _run_tool(name: str, words: tuple[str, ...], **values: Any) -> None:
-    _run(partial(tools.run_tool, words=(name, *words)), **values)
+def _run_tool(name: str, words: tuple[str, ...], site: str | None, **values: Any) -> None:
+    _run(partial(tools.run_tool, words=(name, *words), site_name=site), **values)
 
 
-def _run_drush(words: tuple[str, ...], yes: bool, verbose: int, **values: Any) -> None:
+def _run_drush(words: tuple[str, ...], yes: bool, verbose: int, site: str | None, **values: Any) -> None:
     """Run Drush. Nodes that only pyinfra can reach, or that an earlier version deployed, get the task instead."""
     words = (*["--yes"] * yes, *([f"-{'v' * verbose}"] if verbose else []), *words)
-    fallback = partial(tasks.run_task, catalog.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, **values)
-    _run(partial(tools.run_tool, words=("drush", *words)), fallback=fallback, **values)
+    fallback = partial(
+        tasks.run_task, catalog.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, site=site, **values
+    )
+    _run(partial(tools.run_tool, words=("drush", *words), site_name=site), fallback=fallback, **values)
 
 
 def _run_shell(words: tuple[str, ...], **values: Any) -> None:
     _run(partial(tools.run_shell, words=words), **values)
 
 
-def _show_logs(kinds: tuple[str, ...], since: str | None, follow: bool, node: tuple[str, ...], **values: Any) -> None:
+def _show_logs(
+    kinds: tuple[str, ...], since: str | None, follow: bool, node: tuple[str, ...], site: str | None, **values: Any
+) -> None:
     try:
         start = logs.parse_since(since or ("1m" if follow else "1h"), time.time())
     except (ValueError, OverflowError):
@@ -63,7 +67,8 @@ def _show_logs(kinds: tuple[str, ...], since: str | None, follow: bool, node: tu
 
     def print_logs(cluster: Cluster) -> int:
         logins = [cluster.get_login(name) for name in dict.fromkeys(node)] or cluster.logins
-        return exit_codes.SUCCESS if logs.print_logs(logins, ReadLogs(kinds, start, follow)) else exit_codes.FAILED
+        request = ReadLogs(kinds, start, follow, cluster.select_site(site).site_name if site else "")
+        return exit_codes.SUCCESS if logs.print_logs(logins, request) else exit_codes.FAILED
 
     _run(print_logs, **values)
 
@@ -73,10 +78,14 @@ def _build_command(
 ) -> click.Command:
     passes_arguments = name != "logs"
     words = [click.Argument(["words"], metavar="[ARGUMENT]...", nargs=-1, type=click.UNPROCESSED)] * passes_arguments
+    site_help = (
+        "The site, if there are several." if passes_arguments else "Show only this site's web, php and cron logs."
+    )
+    site = [click.Option(["--site"], metavar="NAME", help=site_help)] * (name != "ssh")
     return click.Command(
         name,
         callback=callback,
-        params=[*words, *parameters, options.build_data_option(), options.build_inventory_option()],
+        params=[*words, *site, *parameters, options.build_data_option(), options.build_inventory_option()],
         help=description,
         short_help=description.partition("\n")[0],
         epilog=f"\b\nExample:  webha {name} {example}",

@@ -40,7 +40,7 @@ def translate_hints(text: str, current_file: str = "", inventory: str = options.
         else:
             return hint[0]
         words = [_translate_assignment(command, assignment) for assignment in re.finditer(_ASSIGNMENT, hint[0])]
-        if file == current_file and hint["key"] not in (None, command.argument):
+        if file == current_file and hint["key"] not in (None, *command.arguments):
             return words[0]  # an option to add to the same command line
         return " ".join(filter(None, ["webha", command.name, *inventory_option, *step_option, *words]))
 
@@ -56,7 +56,7 @@ def _find_task_for_option(key: str, current_file: str) -> str:
 def _translate_assignment(command: TaskCommand, assignment: re.Match[str]) -> str:
     key, value = assignment["key"], assignment["value"] or ""
     placeholder = "VALUE" if key in command.settings else _read_placeholders(command.file).get(key)
-    if key == command.argument:
+    if key in command.arguments:
         return value
     if placeholder in options.FLAG_PLACEHOLDERS:
         return options.format_switch(key, placeholder) if value == placeholder else assignment[0]

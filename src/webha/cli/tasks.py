@@ -32,7 +32,9 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
     """Return the click command for a task. ``translate`` rewrites the hints in the descriptions of its settings."""
     description, task_options = options.read_task_usage(task.file)
     parameters: list[click.Parameter] = [
-        click.Argument([option.key]) if option.key == task.argument else options.build_task_option(option)
+        click.Argument([option.key], metavar=option.placeholder if option.is_required and task.arguments[1:] else None)
+        if option.key in task.arguments
+        else options.build_task_option(option)
         for option in task_options
     ]
     parameters += (

@@ -17,6 +17,13 @@ class Cluster:
     settings: schema.Settings
     logins: Sequence[Login]
 
+    def select_site(self, name: str | None) -> schema.Settings:
+        """Return the settings of the site that ``--site`` names."""
+        try:
+            return self.settings.select_sites(name)[0]
+        except ValueError as error:
+            raise InvalidSetupError(str(error).replace("--data site=", "--site ")) from error
+
     def get_login(self, name: str) -> Login:
         if found := next((login for login in self.logins if login.name == name), None):
             return found

@@ -14,11 +14,12 @@ from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha_node.protocol import RunTool
 
 
-def run_tool(cluster: Cluster, words: Sequence[str]) -> int:
+def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = None) -> int:
     """Run ``wp``, ``drush`` or ``sql`` with its arguments, and return its exit code. Raises ConsoleError."""
     from webha.site import wp_cli  # noqa: PLC0415 (its imports would slow down every other command)
 
-    settings, site = cluster.settings, cluster.settings.site
+    settings = cluster.select_site(site_name)
+    site = settings.site
     tests = {"program": ssh.build_program_test(RunTool.program)}
     if words[0] == "wp":
         if site.app.family != "wordpress":
@@ -27,7 +28,7 @@ def run_tool(cluster: Cluster, words: Sequence[str]) -> int:
     # The request travels in a file, because sudo logs command lines and the arguments may hold a password.
     path = f"{RUNTIME_DIR}/console-{secrets.token_hex(8)}.json"
     prompts = os.isatty(0) and not ssh.has_terminal()
-    request = RunTool(words, site.url, wp_cli.get_node_path(settings.wp_cli_checksum), prompts)
+    request = RunTool(words, site.url, wp_cli.get_node_path(settings.wp_cli_checksum), prompts, site=site.further_name)
     tests["request"] = f"{tests['program']} && (umask 077; cat > {path})"
     node, passed = ssh.find_active_node(cluster.logins, settings.active_address, tests, request.encode().encode())
     if "program" not in passed:

@@ -3,11 +3,16 @@
 from collections.abc import Iterable
 
 from webha.apache.manifest import PHP_HANDLER_PACKAGES
+from webha.apache.site_files import build_site_part
+from webha.apache.staging import build_staging_part
+from webha.backup import manifest as backup
 from webha.galera.manifest import RECORD_PURGE_SCRIPT
 from webha.ground.manifest import Component
 from webha.ground.ports import Port
 from webha.layers.table import LAYERS, TABLE
 from webha.settings.schema import Settings
+from webha.site import manifest as site
+from webha_node.system.sites import FIRST_SITE
 
 
 def list_steps(*, needs_site: bool) -> list[str]:
@@ -65,3 +70,14 @@ def build_package_cleanup_part(debian: int, layers: Iterable[str]) -> Component:
     """Return a part with the directories to remove, if empty, after purging these layers' packages."""
     folders = (folder for name in layers for part in LAYERS[name].parts(debian) for folder in part.folders)
     return Component("packages", stop=RECORD_PURGE_SCRIPT, folders=tuple(folders))
+
+
+def list_site_parts(name: str) -> list[tuple[str, Component]]:
+    """Return what each layer installs for a site with its own account, in the order of removal."""
+    further_parts = [
+        ("backup", backup.build_site_part(name)),
+        ("drupal", site.build_cron_part(name)),
+        ("drupal", site.build_scripts_part(name)),
+    ]
+    own_parts = [("apache", build_staging_part(name)), ("apache", build_site_part(name))]
+    return own_parts if name == FIRST_SITE else [*further_parts, *own_parts]

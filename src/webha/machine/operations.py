@@ -317,7 +317,8 @@ def remove_obsolete_programs(known: Iterable[str]) -> Commands:
         )
     """
     installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}: run 'ls -l' on both there")
-    current_paths = set(to_tuple(known))
+    # The files of single sites are removed with their site.
+    current_paths = {*to_tuple(known), *(path for path in installed if "@" in path)}
     units = [
         path.rpartition("/")[2] for path in installed if path.startswith(f"{UNIT_DIR}/") and path not in current_paths
     ]

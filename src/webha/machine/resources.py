@@ -6,6 +6,7 @@ from pyinfra.context import host
 from webha.ground import probe
 from webha.ground.fact import Probe
 from webha.machine.sizing import Resources, Sizes, choose_sizes
+from webha.run.context import call_or_abort
 from webha.settings.schema import Settings
 
 
@@ -51,4 +52,4 @@ def read_sizes(data: Settings, configuration: str) -> Sizes:
     resources = host.get_fact(NodeResources, configuration=configuration)
     if resources is None:
         raise PyinfraError(f"{host.name}: cannot read its memory and cores; run tasks/status.py")
-    return choose_sizes(resources, data)
+    return call_or_abort(choose_sizes, resources, data)

@@ -3,7 +3,8 @@
 See docs/decisions/0029-web-tier.md.
 """
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from math import ceil
 
 from webha.ground.conversions import JsonSerializable
@@ -15,6 +16,8 @@ THREADS_PER_PROCESS = 256
 CONNECTIONS_PER_PROCESS = 96
 _BASE_MB = 1000  # an idle node with the smallest buffer pool, plus opcache and the page cache
 _WORKER_MB = 64
+_SITE_MB = 192  # a further site's opcache and page cache
+_MIN_SITE_WORKERS, _MAX_WORKERS = 2, 200
 _MIN_WORKERS, _WORKERS_PER_CORE = 4, 16
 _POOL_STEP_MB = 128  # InnoDB's chunk size, and the smallest pool
 _DEFAULT_CONNECTIONS = 151  # MariaDB's default
@@ -39,6 +42,12 @@ class Sizes:
     max_connections: int | None  # None: MariaDB's default
     php_workers: int
     apache_threads: int
+    site_workers: Mapping[str, int] = field(
+        default_factory=dict
+    )  # each site's part of php_workers, if there are several
+
+    def for_site(self, name: str) -> "Sizes":
+        return replace(self, php_workers=self.site_workers.get(name, self.php_workers))
 
     @property
     def apache_processes(self) -> int:
@@ -59,30 +68,57 @@ class Sizes:
 def choose_sizes(node: Resources, data: Settings) -> Sizes:
     """Return the configured sizes, deriving those that are unset from the node's resources.
 
-    An existing database keeps its sizes unless they are set to "auto".
+    An existing database keeps its sizes unless they are set to "auto". Raises ValueError if the sites do not fit.
     """
     has_database = node.buffer_pool is not None
     pool = data.innodb_buffer_pool_size or node.buffer_pool or AUTO
     if pool == AUTO:
         pool = f"{_POOL_STEP_MB * (1 + max(0, node.ram_mb - 1536) // 4 // _POOL_STEP_MB)}M"
     free_mb = node.ram_mb - _BASE_MB - max(0, _parse_megabytes(str(pool)) - _POOL_STEP_MB)
-    workers = data.php_workers or max(_MIN_WORKERS, min(free_mb // _WORKER_MB, _WORKERS_PER_CORE * node.cores, 200))
+    workers = data.php_workers or max(
+        _MIN_WORKERS, min(free_mb // _WORKER_MB, _WORKERS_PER_CORE * node.cores, _MAX_WORKERS)
+    )
+    has_several_sites = len(data.by_site) > 1
+    if has_several_sites:
+        capacity = (free_mb - _SITE_MB * (len(data.by_site) - 1)) // _WORKER_MB
+        shortage = f"a node with {node.ram_mb} MB of memory"
+        workers = sum(_share_workers(data, capacity, _WORKERS_PER_CORE * node.cores, shortage, "add memory").values())
 
     configured = data.galera_max_connections or (node.max_connections if has_database else AUTO)
     connections = max(_DEFAULT_CONNECTIONS, workers + 50) if isinstance(configured, str) else configured
-    if data.php_workers is None:
-        workers = min(workers, max(_MIN_WORKERS, (connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS))
+    free_connections, shares = (connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS, {}
+    if has_several_sites:
+        shortage, remedy = "MariaDB's limit on connections", "raise galera_max_connections"
+        shares = _share_workers(data, min(workers, free_connections), _WORKERS_PER_CORE * node.cores, shortage, remedy)
+        workers = sum(shares.values())
+    elif data.php_workers is None:
+        workers = min(workers, max(_MIN_WORKERS, free_connections))
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
-    return Sizes(str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS)
+    return Sizes(str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS, shares)
+
+
+def _share_workers(data: Settings, capacity: int, most: int, shortage: str, remedy: str) -> dict[str, int]:
+    """Give each site its php_workers, and the others equal parts of the remaining ``capacity``, up to ``most`` each."""
+    configured = {name: settings.php_workers for name, settings in data.by_site.items()}
+    needed = sum(workers or _MIN_SITE_WORKERS for workers in configured.values())
+    if needed > capacity:
+        raise ValueError(
+            f"{len(configured)} sites need at least {needed} PHP workers, but {shortage} leaves room for "
+            f"{max(capacity, 0)} beside them: {remedy}, remove a site from further_sites, or lower php_workers"
+        )
+    free = min(capacity, max(_MAX_WORKERS, needed)) - sum(filter(None, configured.values()))
+    share = min(most, free // max(1, list(configured.values()).count(None)))
+    return {name: workers or share for name, workers in configured.items()}
 
 
 def describe_sizes(sizes: Sizes, *, is_fpm: bool) -> str:
     """Return the sizes as a phrase for the operator."""
     apache = f"{sizes.apache_threads} Apache threads" if is_fpm else f"{sizes.prefork_processes} Apache processes"
+    shares = ", ".join(f"{name} {workers}" for name, workers in sizes.site_workers.items())
     return (
-        f"{sizes.php_workers} PHP workers, {apache}, {sizes.max_connections or _DEFAULT_CONNECTIONS} database "
-        f"connections, buffer pool {sizes.buffer_pool}"
+        f"{sizes.php_workers} PHP workers{shares and f' ({shares})'}, {apache}, "
+        f"{sizes.max_connections or _DEFAULT_CONNECTIONS} database connections, buffer pool {sizes.buffer_pool}"
     )
 
 

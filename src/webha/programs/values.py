@@ -29,6 +29,7 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     settings = context.get_settings()
     has_acme = settings.https == "acme"
     is_enabled = {"backup": settings.backup_target is not None, "acme": has_acme, "acme-renewal": has_acme}
+    is_enabled["copy"] = settings.has_site_accounts
     for program, module in PROGRAMS.items():
         if is_enabled.get(program, True):
             values_class = import_module(module).Values
@@ -57,7 +58,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "peers": addresses,
         "cluster": settings.cluster_name,
         "vip": settings.active_address,
-        "site vip": settings.vip or settings.server_name,  # the site program uses it only as a host name
+        "site vip": settings.site_address,  # the site program uses it only as a host name
         "vip6": settings.vip6,
         "interface": settings.vip_interface,
         "gateway": settings.vip_gateway,
@@ -65,7 +66,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "grace": 0 if settings.vip else settings.balancer_grace_seconds,
         "acme": int(settings.https == "acme"),
         "fencing": int(settings.is_fencing_enabled),
-        "names": " ".join(settings.dns_names),
+        "names": " ".join(settings.all_dns_names),
         "addresses": " ".join(filter(None, (settings.active_address, settings.vip6, settings.floating_ip))),
         "directory": settings.acme_directory,
         "volume": settings.gluster_volume,

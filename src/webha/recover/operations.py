@@ -18,6 +18,7 @@ from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import UNVERIFIED_FILE_NAME
 from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
+from webha_node.system.sites import FURTHER_SITES_DIR
 
 _VOLUME_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
 wait_for_glusterd() {{
@@ -27,6 +28,10 @@ wait_for_mount() {{ {shell.build_wait_loop('systemctl start "$1"', 120, "the vol
 {load_script("recover/start_volume", KEEPER_TIMER=KEEPER_TIMER, KEEPER_SERVICE=KEEPER_SERVICE)}"""
 # $1 is a directory in which the next backup looks for the flag.
 _FLAG_UNVERIFIED_SCRIPT = f'mkdir -p -m 700 "$1"; touch "$1/{UNVERIFIED_FILE_NAME}"; sync'
+_FLAG_FURTHER_SITES_SCRIPT = (
+    f'for site in "$1"/*/; do [ -d "$site" ] || continue; set -- "${{site}}{CONTROL_DIR_NAME}"; '
+    f"{_FLAG_UNVERIFIED_SCRIPT}; done"
+)
 _QUORUM_SCRIPT = "disable_fencing() {{ {}; }}\n{}".format(
     shell.build_wait_loop(
         "timeout 20 crm_attribute --type crm_config --name stonith-enabled --update false", 180, "Pacemaker to answer"
@@ -76,6 +81,7 @@ def start_volume_alone(volume: str, unit: str, root: str, is_unverified: bool = 
     yield _build_exclusive_script(_VOLUME_SCRIPT, volume, unit, root)
     if is_unverified:  # in case another node makes the next backup
         yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, f"{root}/{CONTROL_DIR_NAME}")
+        yield shell.build_script(_FLAG_FURTHER_SITES_SCRIPT, f"{root}/{FURTHER_SITES_DIR}")
         yield shell.build_command("rm", "-f", UNFILLED_MARKER_PATH)
 
 

@@ -3,16 +3,18 @@
 A layer's parts are removed one after the other. The layers in ``_TEARDOWNS`` need more than that.
 """
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from pyinfra.context import host
 
+from webha.apache.site_services import remove_site_accounts
 from webha.firewall.operations import remove_firewall
 from webha.galera.manifest import TRANSFER_ACCOUNT
 from webha.gluster.state import get_mount_unit_name
 from webha.ground.manifest import Component
+from webha.layers.lists import list_site_parts
 from webha.layers.table import LAYERS
 from webha.metrics.manifest import EXPORTER_ACCOUNT
 from webha.reset import operations
@@ -21,6 +23,7 @@ from webha.settings.schema import Settings
 from webha.site.manifest import HEALTH_ACCOUNT
 from webha.vip.manifest import CIB_OBJECT_IDS
 from webha.vip.operations import remove_address
+from webha_node.system.sites import FIRST_SITE
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,7 @@ class Teardown:
     all_layers: Collection[str]
     nodes: list[str]
     data: Settings
+    site_names: Sequence[str] = ()  # the sites that have an account of their own on any node
 
     @property
     def parts(self) -> tuple[Component, ...]:
@@ -38,6 +42,9 @@ class Teardown:
 
     def run(self) -> None:
         """Add the layer's operations to the run."""
+        self.remove_parts(
+            part for name in self.site_names for layer, part in list_site_parts(name) if layer == self.layer
+        )
         _TEARDOWNS.get(self.layer, Teardown.remove_parts)(self)
 
     def remove_parts(self, parts: Iterable[Component] | None = None) -> None:
@@ -68,6 +75,14 @@ def _remove_metrics(reset: Teardown) -> None:
 def _remove_site(reset: Teardown) -> None:
     reset.remove_parts()
     reset.remove_account("health page's database account", HEALTH_ACCOUNT)
+    for name in host.loop([name for name in reset.site_names if name != FIRST_SITE]):  # type: ignore[no-untyped-call]
+        operations.erase_site(
+            name=f"Reset drupal: database of the site {name}",
+            nodes=reset.nodes,
+            code=False,
+            **reset.data.locate_further_site(name).storage,
+            _if=context.is_first_node,
+        )
     operations.erase_site(
         name="Reset drupal: database and volume",
         nodes=reset.nodes,
@@ -88,6 +103,12 @@ def _remove_gluster(reset: Teardown) -> None:
     reset.remove_parts(daemons)
 
 
+def _remove_apache(reset: Teardown) -> None:
+    reset.remove_parts()
+    if reset.site_names and "drupal" in reset.all_layers:  # otherwise their files are still there
+        remove_site_accounts(name="Reset apache: the sites' Unix accounts")
+
+
 def _remove_galera(reset: Teardown) -> None:
     reset.remove_account("state transfer account", TRANSFER_ACCOUNT)
     reset.remove_parts()
@@ -103,6 +124,7 @@ _TEARDOWNS: dict[str, Callable[[Teardown], None]] = {
     "metrics": _remove_metrics,
     "drupal": _remove_site,
     "gluster": _remove_gluster,
+    "apache": _remove_apache,
     "galera": _remove_galera,
     "firewall": _remove_firewall,
 }

@@ -13,7 +13,7 @@ from pyinfra.context import host, inventory, state
 from webha.ground.inventory import Node, find_inventory_problems
 from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
-from webha.settings import conflicts, failover, schema
+from webha.settings import conflicts, failover, further_sites, schema
 
 T = TypeVar("T")
 SUPPORTED_DEBIAN_RELEASES = (12, 13)
@@ -25,8 +25,45 @@ def get_settings() -> schema.Settings:
     """Return the current host's settings; invalid ones are rejected by :func:`start_run`."""
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if host.name not in _settings_by_host or _settings_by_host[host.name][0] != data:
-        _settings_by_host[host.name] = data, schema.Settings(data, command_line.get_raw_cli_data())
+        _settings_by_host[host.name] = data, schema.Settings(_route_overrides(data), command_line.get_raw_cli_data())
     return _settings_by_host[host.name][1]
+
+
+def _route_overrides(data: dict[str, Any]) -> dict[str, Any]:
+    """Return the host's data, with the command line's settings applied to the site that it names."""
+    if get_site_option() is None:
+        return data
+    raw_values = command_line.get_raw_cli_data()
+    overrides = {
+        key: schema.restore_raw_text(key, value, raw_values) if key in schema.VALIDATORS else value
+        for key, value in inventory.get_override_data().items()  # type: ignore[no-untyped-call]
+    }
+    return further_sites.route_overrides(data, overrides, _read_inventory_data())
+
+
+def _read_inventory_data() -> dict[str, Any]:
+    """Return the host's data from the inventory and group_data. pyinfra has no types for these."""
+    return {
+        **inventory.get_data(),  # type: ignore[no-untyped-call]
+        **inventory.get_groups_data(host.groups),  # type: ignore[no-untyped-call]
+        **inventory.get_host_data(host.name),
+    }
+
+
+def get_site_option() -> object:
+    """Return the value of ``--data site=``, or None."""
+    return inventory.get_override_data().get("site")  # type: ignore[no-untyped-call]
+
+
+def get_site_settings() -> schema.Settings:
+    """Return the settings of the site that the run names; stop the run if there are several and it names none."""
+    return call_or_abort(get_settings().select_sites, get_site_option())[0]
+
+
+def iterate_sites(requested: object = None) -> Iterator[schema.Settings]:
+    """Yield the settings of the ``requested`` site, or else of each site, for a loop that adds operations."""
+    select = partial(get_settings().select_sites, allow_all=True)
+    yield from host.loop(call_or_abort(select, further_sites.ALL_SITES if requested is None else requested))  # type: ignore[no-untyped-call]
 
 
 def get_failover_timers() -> failover.Timers:
@@ -154,6 +191,7 @@ class RunPlan:
     """The tasks of this run that other tasks adapt to. Each sets its flag while the run is prepared."""
 
     restores_site: bool = False  # tasks/restore.py brings the site and its code
+    restored_site: object = None  # the option site of that task
     includes_cluster_step: bool = False
     includes_vip_step: bool = False
     absent_nodes: tuple[str, ...] = ()  # the nodes that are down, in a task that works without them
@@ -212,16 +250,12 @@ def validate_settings() -> None:
     # pyinfra has no types for these.
     host_data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]
     override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
-    inventory_data: dict[str, Any] = {
-        **inventory.get_data(),  # type: ignore[no-untyped-call]
-        **inventory.get_groups_data(host.groups),  # type: ignore[no-untyped-call]
-        **inventory.get_host_data(host.name),
-    }
+    inventory_data = _read_inventory_data()
     inputs = (sys.argv, host_data, override_data, inventory_data)
     if _validated_inputs.get(host.name) == inputs:  # every task calls this, so skip inputs that already passed
         return
     errors = schema.find_unknown_key_problems(override_data, inventory_data) + schema.find_invalid_value_problems(
-        host_data, command_line.get_raw_cli_data()
+        _route_overrides(host_data), command_line.get_raw_cli_data()
     )
     errors = errors or conflicts.find_setting_conflicts(get_settings())
     errors += [

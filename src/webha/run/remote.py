@@ -1,6 +1,7 @@
 """Helpers that run commands and read facts or secrets on hosts other than the current one."""
 
 from collections.abc import Callable, Generator, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 from itertools import dropwhile
 from shlex import quote
@@ -21,8 +22,9 @@ from webha.ground.fact import Probe, set_fact_source
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
-from webha_node.protocol import Request
+from webha_node.protocol import OneSiteRequest, Request
 from webha_node.system.refusal import REFUSED_PREFIX
+from webha_node.system.sites import get_further_name
 
 T = TypeVar("T")
 _OUTPUT_MARKER = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
@@ -178,8 +180,10 @@ def needs_action(verdict: Verdict) -> bool:
     return verdict.action != Action.NOTHING
 
 
-def build_program_call(request: Request) -> StringCommand:
-    """Return the command that runs a node program with ``request`` on its standard input."""
+def build_program_call(request: Request, root: str = "") -> StringCommand:
+    """Return the command that runs a node program with ``request``, for the site in the folder ``root``."""
+    if isinstance(request, OneSiteRequest) and root:
+        request = replace(request, site=get_further_name(root))
     return shell.build_script(f"exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
 
 
@@ -199,9 +203,12 @@ class NodeRunner:
     privileges apply.
     """
 
-    def __init__(self, timeout_seconds: float = 24 * 3600) -> None:
-        """Set the timeout for node programs. The default is a day, because their run time is unpredictable."""
-        self.timeout_seconds = timeout_seconds
+    def __init__(self, timeout_seconds: float = 24 * 3600, root: str = "") -> None:
+        """Set the timeout for node programs, and the folder of the site that their requests concern.
+
+        The default timeout is a day, because their run time is unpredictable.
+        """
+        self.timeout_seconds, self.root = timeout_seconds, root
         self.privileges = get_operation_privileges()  # in addition to each node's own privileges
 
     def run(self, name: str, command: StringCommand, seconds: float = 120) -> str:
@@ -214,11 +221,11 @@ class NodeRunner:
 
     def call_program(self, name: str, request: Request) -> str:
         """Run a node program with ``request`` on the node ``name`` and return its stdout."""
-        return self.run(name, build_program_call(request), self.timeout_seconds)
+        return self.run(name, build_program_call(request, self.root), self.timeout_seconds)
 
     def call_program_on_all(self, names: Iterable[str], request: Request) -> dict[str, str]:
         """Run a node program with ``request`` on the named nodes in parallel and return each stdout."""
-        return self.run_on_all(names, build_program_call(request), self.timeout_seconds)
+        return self.run_on_all(names, build_program_call(request, self.root), self.timeout_seconds)
 
 
 def run_in_parallel(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:

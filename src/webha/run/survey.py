@@ -69,7 +69,9 @@ def run_preflight_check(
         other_host.name for other_host in get_cluster_hosts()
     }
     with fact_cache.use_evaluation(fact_cache.Evaluation()) as evaluation:
-        answers = _collect_answer(fact, "preflight", FACT_TIMEOUT_SECONDS, arguments, control_hosts)
+        answers = _collect_answer(
+            fact, f"preflight {arguments.get('root')}", FACT_TIMEOUT_SECONDS, arguments, control_hosts
+        )
     if evaluation.used_cache:
         _facts_from_cache.add(type(fact))
     if answers is None or not (problems := find_problems(answers)):

@@ -73,7 +73,8 @@ def generate_missing_secrets(nodes: Iterable[Node], settings: Settings) -> None:
             None,
             None,
         )
-    credentials.get_or_create_secret("drupal_db_password")
+    for site in settings.sites:
+        credentials.get_or_create_secret(site.get_secret_name("drupal_db_password"))
 
 
 def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: bool) -> tuple[str, ...]:
@@ -208,7 +209,8 @@ def _delete_all_certificates(stage: Path) -> None:
 
 
 def _delete_database_password(stage: Path) -> None:
-    (stage / "drupal_db_password").unlink(missing_ok=True)
+    for path in stage.glob("drupal_db_password*"):  # of all sites
+        path.unlink()
 
 
 def _create_next_ca(stage: Path, cluster: str) -> None:

@@ -8,6 +8,8 @@ from typing import Literal
 from webha.settings import types
 from webha_node.site.apps import App
 from webha_node.site.model import Site
+from webha_node.system.sites import get_site_path
+from webha_node.web.account import Account
 
 _GIT_URL = re.compile(r"(ssh|git|file)://|[\w.-]+@[^/:]+:|.*\.git/?$")
 
@@ -46,6 +48,22 @@ class ConfiguredSite(Site):
     title: str
     admin: str
     admin_mail: str
+    account: Account
+    uid: int  # of the account, if it is the site's own
+    staging_of: str | None
+    staging_allow: Sequence[str]
+
+    def get_secret_name(self, name: str) -> str:
+        """Return the name of this site's version of the first site's secret ``name``."""
+        return f"{name}_{self.name.replace('-', '_')}" if self.further_name else name
+
+    def get_path(self, path: str) -> str:
+        """Return this site's version of one of the first site's paths or units."""
+        return get_site_path(path, self.root)
+
+    def name_step(self, subject: str) -> str:
+        """Return the beginning of an operation's name, with the site's name if there are several."""
+        return f"{subject} ({self.name})" if self.account.label else subject
 
     @property
     def is_from_git(self) -> bool:
@@ -55,4 +73,4 @@ class ConfiguredSite(Site):
     @property
     def is_installer_closed(self) -> bool:
         """True unless the site is to be installed in the browser. An imported site needs no installer."""
-        return self.install or self.source is not None
+        return self.install or self.source is not None or self.staging_of is not None

@@ -3,6 +3,7 @@
 import re
 import shlex
 from ipaddress import IPv6Address
+from itertools import combinations
 
 from webha.settings.schema import Settings
 from webha_node.site.apps import APPS
@@ -20,19 +21,68 @@ _PREREQUISITES = {
 
 def find_setting_conflicts(settings: Settings) -> list[str]:
     """Return a message for each combination of settings that cannot work."""
-    problems = [
+    checks = (_find_address_conflicts, _find_proxy_conflicts, _find_conflicts_between_sites)
+    problems = [*_find_missing_prerequisites(settings), *_find_site_conflicts(settings)]
+    problems += [problem for check in checks for problem in check(settings)]
+    for name, further in list(settings.by_site.items())[1:]:
+        own = [*_find_missing_prerequisites(further), *_find_site_conflicts(further), *_find_staging_conflicts(further)]
+        problems += [f"further_sites, {name!r}: {problem}" for problem in own if problem not in problems]
+    return problems
+
+
+def _find_missing_prerequisites(settings: Settings) -> list[str]:
+    return [
         f"{key} is set, but {required} is None: set {required}, or remove {key} (docs/going-live.md)"
         for key, required in _PREREQUISITES.items()
         if getattr(settings, key) and not getattr(settings, required)
     ]
-    checks = (
-        _find_address_conflicts,
-        _find_proxy_conflicts,
-        _find_acme_conflicts,
-        _find_source_conflicts,
-        _find_writable_folder_conflicts,
-    )
-    return [*problems, *(problem for check in checks for problem in check(settings))]
+
+
+def _find_site_conflicts(settings: Settings) -> list[str]:
+    checks = (_find_acme_conflicts, _find_source_conflicts, _find_writable_folder_conflicts)
+    return [problem for check in checks for problem in check(settings)]
+
+
+def _find_staging_conflicts(settings: Settings) -> list[str]:
+    if settings.staging_of is None:
+        return ["staging_allow is set, but staging_of is not: set both or neither"] if settings.staging_allow else []
+    originals = {site.name: site for site in settings.sites if site.staging_of is None}
+    if settings.staging_of not in originals:
+        return [f"staging_of is {settings.staging_of!r}: name a site that is not staging ({', '.join(originals)})"]
+    if originals[settings.staging_of].app is not settings.site.app:
+        return [f"app differs from that of {settings.staging_of}: remove it here"]
+    return []
+
+
+def _find_conflicts_between_sites(settings: Settings) -> list[str]:
+    if not settings.has_site_accounts:
+        return []
+    problems = [
+        f"further_sites needs {key} = True, because any site's code could otherwise connect to {subject} as a node"
+        for key, subject in (("galera_tls", "Galera"), ("gluster_tls", "the volume"))
+        if not getattr(settings, key)
+    ]
+    for first, second in combinations(settings.sites, 2):
+        both = f"the sites {first.name} and {second.name}"
+        problems += [
+            f"{both} both have the name {host}: give each its own"
+            for host in sorted(set(first.hosts.lower().split()) & set(second.hosts.lower().split()))
+        ]
+        if first.uid == second.uid:
+            problems.append(f"{both} both have the user ID {first.uid}: set site_uid for the newer one")
+        if first.user == second.user or _can_grants_overlap(first.database, second.database):
+            problems.append(f"{both} could reach each other's database: give {second.name} another name")
+    problems += [
+        f"the site {further.site_name} has an IP address as a name, but addresses lead to the first site: remove it"
+        for further in list(settings.by_site.values())[1:]
+        if len(further.dns_names) < len(set(further.site.hosts.lower().split()))
+    ]
+    return problems
+
+
+def _can_grants_overlap(first: str, second: str) -> bool:
+    """Return True if a grant for one database covers the other. In a grant, "_" stands for any character."""
+    return any(re.fullmatch(name.replace("_", "."), other) for name, other in ((first, second), (second, first)))
 
 
 def _find_address_conflicts(settings: Settings) -> list[str]:

@@ -3,22 +3,31 @@
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
+from functools import cached_property
 from typing import Annotated, Any, Literal, NoReturn
+from zlib import crc32
 
 from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
+from webha.settings import further_sites, types
 from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings
 from webha.settings.validators import (
     ANY_VALUE_VALIDATOR,
+    Validator,
     accept_choices,
     accept_text,
     collect_field_validators,
     describe_oversized_value,
 )
 from webha_node.site.apps import APPS
+from webha_node.site.model import Site
+from webha_node.system.sites import FIRST_SITE, get_site_root
 from webha_node.system.vip import MARKER_ADDRESS
+from webha_node.web.account import Account
+
+_FIRST_UID, _UID_COUNT = 50000, 10000  # the end of the range that Debian leaves to ordinary users
 
 
 class TaskOptions:
@@ -56,11 +65,15 @@ class TaskOptions:
     reboot: bool | Literal["needed"] = "needed"
     dry: bool = False
     off: Annotated[str | None, accept_text()] = None  # tasks/recover.py: the lost nodes that are known to be off
+    origin: Any = None  # tasks/copy_site.py and promote.py, with "to"
     accept_missing_files: bool = False  # tasks/recover.py: go on with an unverified copy of the files
 
 
-class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
-    """The immutable settings of one host."""
+class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, further_sites.StagingSettings):
+    """The immutable settings of one host, with those of one site. :attr:`by_site` leads to the other sites."""
+
+    site_name = FIRST_SITE
+    _data: Mapping[str, Any]
 
     def __init__(self, data: Mapping[str, Any], raw_values: Mapping[str, str] | None = None) -> None:
         """Read the settings from ``data``, using the default for each missing key.
@@ -75,21 +88,57 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
                 if key in data
             }
         )
+        vars(self)["_data"] = {**data, **vars(self)}
         if isinstance(user_php_settings := data.get("php_settings"), Mapping):
             merged = {**ServiceSettings.php_settings, **user_php_settings}
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
+
+    @cached_property
+    def by_site(self) -> Mapping[str, "Settings"]:
+        """The settings of each site by its name, beginning with the first site."""
+        sites = {FIRST_SITE: self}
+        for name in self.further_sites or ():
+            data = further_sites.build_site_data(self._data, name)
+            sites[name] = Settings(data)
+            staging = {key: data[key] for key in _STAGING_VALIDATORS if key in data}
+            vars(sites[name]).update(staging, site_name=name, by_site=sites)
+        return sites
+
+    @property
+    def sites(self) -> list[ConfiguredSite]:
+        return [settings.site for settings in self.by_site.values()]
+
+    @property
+    def has_site_accounts(self) -> bool:
+        """True if each site runs under its own Unix account, with its own PHP-FPM."""
+        return self.further_sites is not None
+
+    def select_sites(self, requested: object, *, allow_all: bool = False) -> list["Settings"]:
+        """Return the settings of the site that the option ``site`` names. Raises ValueError rather than guess."""
+        if (allow_all and requested == further_sites.ALL_SITES) or (requested is None and len(self.by_site) == 1):
+            return list(self.by_site.values())
+        if isinstance(requested, str) and requested in self.by_site:
+            return [self.by_site[requested]]
+        choices = ", ".join((*self.by_site, *[further_sites.ALL_SITES] * allow_all))
+        problem = "this cluster has several sites" if requested is None else f"there is no site {requested!r}"
+        raise ValueError(f"{problem}: name one with --data site=NAME ({choices})")
+
+    def locate_further_site(self, name: str) -> Site:
+        """Return where a further site's data is, even if the settings no longer have that site."""
+        database = further_sites.get_database_name(name)
+        return Site(get_site_root(self.volume_mount, name), self.active_address, database, database)
 
     @property
     def volume_mount(self) -> str:
         """The volume's mount point."""
         return str(self.drupal_root)
 
-    @property
+    @cached_property
     def site(self) -> ConfiguredSite:
-        """The site that the settings describe. Its folder is the top of the volume."""
+        """The site that these settings describe."""
         folders = {**APPS[self.app].extension_folders, **self.writable_folders}
         return ConfiguredSite(
-            root=self.volume_mount,
+            root=get_site_root(self.volume_mount, self.site_name),
             vip=self.active_address,
             database=self.drupal_db,
             user=self.drupal_db_user,
@@ -114,12 +163,26 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
             writable_folders={folder: kind for folder, kind in folders.items() if kind is not None},
             trusted_hosts=self.drupal_trusted_hosts,
             cron_minutes=self.drupal_cron_minutes,
-            install=self.drupal_install,
+            install=self.drupal_install and self.staging_of is None,
             profile=self.drupal_profile,
             title=self.drupal_site_name,
             admin=self.drupal_admin,
             admin_mail=self.drupal_admin_mail,
+            account=Account(self.site_name if self.has_site_accounts else ""),
+            uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
+            staging_of=self.staging_of,
+            staging_allow=self.staging_allow,
         )
+
+    @property
+    def site_brick(self) -> str:
+        """The site's folder on a node's brick."""
+        return get_site_root(self.gluster_brick, self.site_name)
+
+    @property
+    def site_address(self) -> str:
+        """The host name or address under which the nodes request the site. Addresses lead to the first site."""
+        return (self.vip if self.site_name == FIRST_SITE else None) or self.server_name
 
     @property
     def active_address(self) -> str:
@@ -168,8 +231,13 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
         return [name for name in names if not name.replace(".", "").isdigit()]
 
     @property
+    def all_dns_names(self) -> list[str]:
+        """The ``dns_names`` of all sites."""
+        return [name for settings in self.by_site.values() for name in settings.dns_names]
+
+    @property
     def local_site_names(self) -> list[str]:
-        """The site's names that the nodes resolve to themselves.
+        """The sites' names that the nodes resolve to themselves.
 
         A name that is also the host of another service, such as the mail relay, is left to DNS.
         """
@@ -178,16 +246,19 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings):
             return []
         services = (self.site_mail_relay, self.backup_target, self.alert_url, self.alert_alive_url, self.acme_directory)
         hosts = {word for service in services if service for word in re.split(r"[/:@]", service.lower())}
-        return [name for name in self.dns_names if name not in hosts]
+        return [name for name in self.all_dns_names if name not in hosts]
 
     @property
     def certificate_names(self) -> list[str]:
         """The names and addresses that the self-signed certificate covers, with the common name first."""
         names = (*list_certificate_names(self.server_name, self.vip, self.floating_ip), *self.server_aliases, self.vip6)
-        return [name for name in dict.fromkeys(names) if name]
+        further_names = (name for site in self.sites[1:] for name in site.hosts.split())
+        return [name for name in dict.fromkeys((*names, *further_names)) if name]
 
     def list_site_hosts(self, nodes: Iterable[Node]) -> list[str]:
         """Return all host names and addresses under which the site can be requested."""
+        if self.site_name != FIRST_SITE:
+            return [self.server_name, *self.server_aliases]
         hosts = list_site_hostnames(nodes, self.active_address, self.floating_ip, self.server_name)
         return [*hosts, *self.server_aliases, *([f"[{self.vip6}]"] if self.vip6 else [])]
 
@@ -200,11 +271,14 @@ SECRET_SETTINGS = (
     "alert_url",
     "alert_alive_url",
     "fencing",
+    "further_sites",
     "site_source",
 )  # may contain a secret, so messages do not show their values
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
-TASK_OPTION_NAMES = tuple(_TASK_OPTION_VALIDATORS)
+_STAGING_VALIDATORS = collect_field_validators(further_sites.StagingSettings)
+# The option "site" counts only on the command line, because an inventory may use that word for something else.
+TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site")
 _ALL_VALIDATORS = {**VALIDATORS, **_TASK_OPTION_VALIDATORS}
 
 
@@ -255,8 +329,32 @@ def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str
 
     ``raw_values`` holds the command-line text of each value.
     """
+    problems = _check_values(data, _ALL_VALIDATORS, raw_values)
+    for name, entry in () if problems else (data.get("further_sites") or {}).items():
+        problems += [f"further_sites, {name!r}: {problem}" for problem in _check_further_site(name, entry)]
+    return problems
+
+
+def _check_further_site(name: object, entry: Mapping[str, Any]) -> list[str]:
+    if not types.SITE_NAME_VALIDATOR.fits(name):
+        return [f"this cannot be a site's name: allowed is {types.SITE_NAME_VALIDATOR.allowed}"]
+    if name in (FIRST_SITE, further_sites.ALL_SITES):
+        return [f"this name means {'the first site' if name == FIRST_SITE else 'all sites'}: choose another"]
+    problems = [] if "server_name" in entry else ["server_name is missing: give the site's host name"]
+    for key in (key for key in entry if key not in further_sites.SITE_KEYS):
+        suggestions = get_close_matches(str(key), further_sites.SITE_KEYS, 1)
+        if key in VALIDATORS:
+            problems.append(f"{key} cannot be set for a further site: remove it here (docs/several-sites.md)")
+        else:
+            problems.append(f"{key}: no such setting" + "".join(f", did you mean {word}?" for word in suggestions))
+    return problems or _check_values(entry, VALIDATORS | _STAGING_VALIDATORS, None)
+
+
+def _check_values(
+    data: Mapping[str, Any], validators: Mapping[str, Validator], raw_values: Mapping[str, str] | None
+) -> list[str]:
     problems = []
-    for key, validator in _ALL_VALIDATORS.items():
+    for key, validator in validators.items():
         if key not in data or validator is ANY_VALUE_VALIDATOR:  # such as a long run= for drush, or the user's own data
             continue
         value = restore_raw_text(key, data[key], raw_values or {})
@@ -267,6 +365,10 @@ def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str
             quoting_hint = (
                 f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
             )
-            shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, (str, list)) else repr(value)
+            shown = (
+                "not shown here"
+                if key in SECRET_SETTINGS and isinstance(value, (str, list, tuple, Mapping))
+                else repr(value)
+            )
             problems.append(f"{key} is {shown}: allowed is {validator.allowed}{quoting_hint}")
     return problems

@@ -141,6 +141,11 @@ def _is_valid_writable_folder(entry: tuple[Any, Any]) -> bool:
     return accept_text(r"(\.\./)?\w[\w.-]*(/\w[\w.-]*)*").fits(folder) and folder.isascii() and kind in (*KINDS, None)
 
 
+def _is_valid_destination(value: Any) -> bool:
+    is_name = accept_text(_HOST_NAME_PATTERN).fits(value) and not value.rpartition(".")[2].isdigit()
+    return is_name or _make_parse_predicate(_validate_network)(value)
+
+
 _IPV4_VALIDATOR = accept_text(rf"{_OCTET_PATTERN}(\.{_OCTET_PATTERN}){{3}}", "an IPv4 address")
 _DURATION_VALIDATOR = accept_text(r"\d+(ms|s|m|min|h)?", "a time such as 20s")
 _NUMBER_OR_BOOL_VALIDATOR = Validator(
@@ -179,6 +184,14 @@ BindAddress = Annotated[str, accept_text(r"[0-9A-Fa-f.:,*]+", "an address, sever
 GitReference = Annotated[str, accept_text(r"(?!.*\.\.)\w[\w./+@-]*", "the name of a branch or tag, or a commit's ID")]
 CommandLine = Annotated[str, Validator("a command with balanced quotes", _is_command_line)]
 Checksum = Annotated[str, accept_text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
+Destination = Annotated[str, Validator("a host name, an address or a network", _is_valid_destination)]
+FurtherSites = Annotated[
+    Mapping[str, Mapping[str, Any]],
+    Validator(
+        'a dictionary of settings for each name, such as {"shop": {"server_name": "shop.example.org"}}',
+        lambda value: isinstance(value, Mapping) and all(isinstance(entry, Mapping) for entry in value.values()),
+    ),
+]
 FenceDevices = Annotated[
     Mapping[str, Mapping[str, str]],
     Validator(
@@ -270,6 +283,10 @@ FallbackReleases = Annotated[
         _is_valid_release_table,
     ),
 ]
+SITE_NAME_VALIDATOR = accept_text(
+    r"[a-z]([a-z0-9-]{0,18}[a-z0-9])?", "a lower-case letter, then lower-case letters, digits and -, 20 at most"
+)
+SiteName = Annotated[str, SITE_NAME_VALIDATOR]
 Size = Annotated[
     str | int, accept_either(accept_text(r"\d+[KMGTkmgt]?", "a size such as 128M"), accept_number(1, 10**15))
 ]

@@ -46,7 +46,7 @@ def repair_code(root: str) -> Commands:
     if not host.get_fact(ChangedCode, root=root):
         host.noop("the code matches the release")
         return
-    name, nodes = host.name, NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
+    name, nodes = host.name, NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, root)
 
     def repair_on_node() -> None:
         if folder := nodes.call_program(name, protocol.RepairCode()).strip():

@@ -30,8 +30,15 @@ class CronMinutes(Probe[int]):
         return int(answers["cron"].text or 0)
 
 
-def choose_cron_minutes(data: Settings) -> int:
-    """Return ``drupal_cron_minutes`` or its default. An existing WordPress keeps the interval that its nodes have."""
+def choose_cron_minutes(data: Settings) -> int | None:
+    """Return ``drupal_cron_minutes`` or its default, or None for a staging site, which runs no cron.
+
+    A first site that is an existing WordPress keeps the interval that its nodes have.
+    """
+    if data.site.staging_of:
+        return None
     if data.site.cron_minutes or data.site.app.family != "wordpress":
         return data.site.cron_minutes or DEFAULT_MINUTES
+    if data.site.further_name:
+        return WORDPRESS_MINUTES
     return max(filter(None, survey.query_all_nodes(CronMinutes()).values()), default=WORDPRESS_MINUTES)

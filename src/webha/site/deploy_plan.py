@@ -26,6 +26,7 @@ from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
 from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
 
 
@@ -50,6 +51,10 @@ def plan_first_release(data: Settings) -> FirstRelease:
         named = context.call_or_abort(_build_git_release, data.site, is_local, ())
     if named is not None and state is not None and not has_code:
         to_unpack = context.call_or_abort(resolve_release, named, is_local)
+    if data.site.staging_of and state is not None and not has_code:
+        summary.add_final_note(
+            f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
+        )
     if warning := describe_exposed_installer(state, data.site.is_installer_closed):
         summary.add_final_note(warning)
     return FirstRelease(named, to_unpack)
@@ -94,31 +99,35 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "database": site.database,
         "user": site.user,
         "password": password,
-        "hash_salt": context.call_or_abort(get_or_create_secret, "drupal_hash_salt"),
+        "hash_salt": context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_hash_salt")),
         "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), site.trusted_hosts),
         "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
-        "twig_cache": TWIG_CACHE,
+        "twig_cache": add_label(TWIG_CACHE, site.account.label),
+        "is_staging": site.staging_of is not None,
         "temporary": f"{site.root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,
         "certified": data.has_trusted_certificate,
-        "floating_ip_file": str(FLOATING_IP_PATH) if data.trusts_allocated_ip else None,
+        "floating_ip_file": str(FLOATING_IP_PATH) if data.trusts_allocated_ip and not site.further_name else None,
     }
     installer_input = {
         "root": site.root,
-        "host": data.vip or data.server_name,
+        "host": data.site_address,
         "profile": site.profile,
         "site_name": site.title,
         "mail": site.admin_mail,
         "admin": site.admin,
-        "password": context.call_or_abort(get_or_create_secret, "drupal_admin_password"),
+        "password": context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_admin_password")),
     }
     return {
         **site.storage,
-        "settings": settings_files.render_site_settings(site.app, site.root, variables),
-        "closed_settings": settings_files.render_site_settings(site.app, site.root, variables, closed=True),
-        "values": settings_files.render_cluster_settings(site.app, site.root, variables),
-        "looked_for": settings_files.render_optional_files(site.app, site.root),
-        "installer": get_installer_path(site.app),
+        "settings": settings_files.render_site_settings(site.app, site.root, variables, account=site.account),
+        "closed_settings": settings_files.render_site_settings(
+            site.app, site.root, variables, closed=True, account=site.account
+        ),
+        "values": settings_files.render_cluster_settings(site.app, site.root, variables, account=site.account),
+        "looked_for": settings_files.render_optional_files(site.app, site.root, site.account),
+        "installer": site.get_path(get_installer_path(site.app)),
+        "account": site.account,
         "configuration": json.dumps(installer_input),
         "install": site.install and site.app.tables,
     }

@@ -1,6 +1,7 @@
 """Facts about the site's application, database and releases, as seen from one node."""
 
 import json
+import re
 from pathlib import PurePosixPath
 from shlex import quote
 from typing import ClassVar
@@ -12,6 +13,7 @@ from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.ownership import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
 from webha.ground.scripts import load_script
+from webha.ground.volume import build_enter_script, build_missing_site_check, build_mount_check
 from webha.site.source.archive import PackageCandidate
 from webha.site.state import (
     CLUSTER_SETTINGS_FILE,
@@ -32,6 +34,8 @@ from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.system.sites import get_site_name, get_site_path
+from webha_node.web.account import Account
 
 
 def _detect_app_name(settings: list[str], marker: dict[str, str]) -> str | None:
@@ -103,8 +107,9 @@ class SiteInstallation(Probe[SiteState]):
         quoted_root = quote(root)
         return probe.build_script(
             {
-                "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
+                "mounted": build_mount_check(root),
                 "code": (
+                    f"{build_missing_site_check(root, 'echo none')}"
                     f"cd {quoted_root} && timeout 20 sh -c 'if [ -e {RELEASE_MARKER} ]; then echo complete; "
                     f"elif [ -e {STAGING_DIR} ]; then echo partial; "
                     'elif [ -e index.php ]; then echo complete; elif [ -n "$(ls -A | grep -vxE '
@@ -123,6 +128,7 @@ class SiteInstallation(Probe[SiteState]):
                     INCLUDED=CLUSTER_SETTINGS_FILE,
                     CLOSED=MAINTENANCE_STATEMENT,
                     MARKER=RELEASE_MARKER,
+                    OWN_USER=Account(get_site_name(root)).user,
                 ),
                 "status": f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
                 "database": (
@@ -203,15 +209,10 @@ class SiteReleases(Probe[ReleaseState]):
     statuses: ClassVar = {"mounted": (1,), "holds": (1,)}
 
     def command(self, root: str, vip: str) -> str:
-        quoted_root = quote(root)
-        # An unmounted docroot has nothing to report. If the volume does not respond, the state is unknown.
-        enter_volume = (
-            f"grep -qs ' {root} fuse.glusterfs ' /proc/mounts || exit 0; cd {quoted_root} && timeout 10 ls -d . "
-            ">/dev/null || exit 1"
-        )
+        enter_volume, local_dir = build_enter_script(root), layout.get_local_dir(root)
         return probe.build_script(
             {
-                "mounted": f"findmnt -n -o FSTYPE --mountpoint {quoted_root} | grep -qx fuse.glusterfs",
+                "mounted": build_mount_check(root),
                 "running": (
                     f"{enter_volume}; [ ! -e {CURRENT_LINK} ] && [ ! -L {CURRENT_LINK} ] || readlink {CURRENT_LINK}"
                 ),
@@ -219,9 +220,9 @@ class SiteReleases(Probe[ReleaseState]):
                 "placed": f"{enter_volume}; [ ! -d {RELEASES_DIR} ] || timeout 10 ls -1t {RELEASES_DIR}",
                 "journal": f"{enter_volume}; [ ! -e {RELEASES_DIR}/{FILE_NAME} ] || cat {RELEASES_DIR}/{FILE_NAME}",
                 "holds": f"ip -4 -o address show | grep -qF ' {vip}/'",
-                "told": f"cat {SERVED_RELEASE_FILE} 2>/dev/null || :",
+                "told": f"cat {get_site_path(SERVED_RELEASE_FILE, root)} 2>/dev/null || :",
                 "imported": f"{enter_volume}; [ ! -e {IMPORT_RECORD_FILE} ] || cat {IMPORT_RECORD_FILE}",
-                "here": f"[ ! -d {layout.LOCAL_RELEASES_DIR} ] || ls -1 {layout.LOCAL_RELEASES_DIR}",
+                "here": f"[ ! -d {local_dir} ] || ls -1 {local_dir}",
             }
         )
 
@@ -230,7 +231,7 @@ class SiteReleases(Probe[ReleaseState]):
         journal = json.loads(answers["journal"].text or "{}")
         filenames = answers["placed"].lines
         # Without this prefix, the name is the second path component for both volume and local releases.
-        link = answers["running"].text.strip().removeprefix(str(layout.LOCAL_RELEASES_DIR))
+        link = re.sub(rf"^{re.escape(str(layout.LOCAL_RELEASES_DIR))}[^/]*", "", answers["running"].text.strip())
         return ReleaseState(
             mounted=answers["mounted"].ok,
             flat=answers["top"].text.strip() == "flat",

@@ -16,10 +16,17 @@ from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands, File, build_write_command, build_write_if_absent_command
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.summary import add_final_note
-from webha.site.decisions import FOREIGN_TABLES_MESSAGE, IMPORT_INTERRUPTED_MESSAGE, decide_install
+from webha.site.decisions import (
+    FOREIGN_TABLES_MESSAGE,
+    IMPORT_INTERRUPTED_MESSAGE,
+    INTERRUPTED_COPY_MESSAGE,
+    decide_install,
+)
 from webha.site.facts import SiteInstallation
 from webha.site.state import CLUSTER_SETTINGS_FILE, IMPORTING_TABLE, INSTALLING_TABLE, NO_NATIVE_PASSWORD, SiteState
+from webha_node.system.sites import get_further_name
 from webha_node.system.sql import hash_native_password
+from webha_node.web.account import APACHE_ACCOUNT, Account
 
 _IDENTIFIER_PATTERN = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,31}")
 
@@ -199,6 +206,7 @@ def site(
     install: bool,
     confirm: str | None = None,
     looked_for: Sequence[File] = (),
+    account: Account = APACHE_ACCOUNT,
 ) -> Commands:
     """Manage the site's settings.php and optionally install the site. Run this on one node only.
 
@@ -222,6 +230,7 @@ def site(
     + install: whether to install the site if the database is empty
     + confirm: the value that ``--data confirm=`` must have, or None if the user has confirmed
     + looked_for: files created beside managed settings if they are missing; they are never overwritten
+    + account: the Unix account that runs the installer
 
     Example::
 
@@ -240,6 +249,10 @@ def site(
     _validate_identifiers(database, user)
     state = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     verdict = decide_install(state, confirm if install else None)
+    if state is not None and state.importing and get_further_name(root) and state.settings != "absent":
+        add_final_note(f"site {get_further_name(root)}: {INTERRUPTED_COPY_MESSAGE}")  # the other sites go on
+        host.noop(IMPORT_INTERRUPTED_MESSAGE)
+        return
     is_foreign = state is not None and state.settings == "foreign"
     if is_foreign and values is not None and state is not None and not state.included:
         add_final_note(
@@ -259,7 +272,9 @@ def site(
     yield from map(build_write_if_absent_command, missing)
     if verdict.action == Action.INSTALL and install:
         yield build_write_command(closed_settings)
-        yield shell.build_script(_INSTALL_SCRIPT, database, installer, stdin=configuration)
+        yield shell.build_script(
+            _INSTALL_SCRIPT, database, installer, account.user, f"{account.config_dir}/cli", stdin=configuration
+        )
         yield build_write_command(settings)
     elif is_foreign and values is None:
         host.noop(verdict.reason)

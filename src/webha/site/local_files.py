@@ -28,7 +28,7 @@ class NodeLocalPath(JsonSerializable):
     leads: str
 
 
-def build_local_paths_script(root: str, served: str = str(get_document_root())) -> str:
+def build_local_paths_script(root: str, served: str = "") -> str:
     """Return the shell script that finds node-local files.
 
     It checks only the known locations, so it costs the volume just a few lookups.
@@ -36,7 +36,11 @@ def build_local_paths_script(root: str, served: str = str(get_document_root())) 
     uploads = " ".join(dict.fromkeys(app.uploads for app in APPS.values()))
     first_changed_file = build_first_changed_file_script(root)
     script = load_script(
-        "site/list_local_paths", ROOT=root, UPLOADS=uploads, SERVED=served, SETTINGS=UPLOAD_PATH_SETTINGS
+        "site/list_local_paths",
+        ROOT=root,
+        UPLOADS=uploads,
+        SERVED=served or get_document_root(root),
+        SETTINGS=UPLOAD_PATH_SETTINGS,
     )
     return f"{script}\n{first_changed_file} | sed 's/^/code\\t\\t/'"
 

@@ -14,8 +14,10 @@ from webha_node.site.code_repair import SET_ASIDE_DIR
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
+from webha_node.site.model import DESCRIPTION_FILE
 from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
 from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.system.sites import CONFIG_DIR, add_label
 
 CRON_SERVICE, CRON_TIMER = "webha-cron.service", "webha-cron.timer"
 TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", "/var/cache/webha-twig"
@@ -61,3 +63,21 @@ MOUNT_WITH_LOCAL_RELEASES = replace(
     files=(*DOCROOT_MOUNT.files, *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE))),
     stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
 )
+
+
+def build_cron_part(name: str) -> Component:
+    """Return the cron units of a further site."""
+    timer, service = add_label(CRON_TIMER, name), add_label(CRON_SERVICE, name)
+    return Component(
+        f"cron of the site {name}", units=(timer,), companions=(service,), stop=f"systemctl stop {service} || :"
+    )
+
+
+def build_scripts_part(name: str) -> Component:
+    """Return a further site's scripts and its copy of the code on a node's disk, which the volume has too."""
+    paths = (*APP_SCRIPT_PATHS, DATABASE_PASSWORD_PATH, RESTORING_MARKER, SERVED_RELEASE_FILE, LOCAL_RELEASES_DIR)
+    return Component(
+        f"scripts and code of the site {name}",
+        # Without its description, the mount's service no longer fetches the site's code.
+        files=(f"{CONFIG_DIR}/{name}/{DESCRIPTION_FILE}", *(add_label(str(path), name) for path in paths)),
+    )

@@ -10,6 +10,7 @@ from typing import Any
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
+from webha.apache.facts import Webroot
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.ownership import RELEASE_MARKER
@@ -103,7 +104,9 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
             "the release",
         )
         yield debian_package.build_pack_command(wanted.release, remote_path)
-        yield _build_unpack_command(wanted.name, remote_path, debian_package.build_package_metadata(wanted.release))
+        yield _build_unpack_command(
+            wanted.name, remote_path, debian_package.build_package_metadata(wanted.release), where.root
+        )
         return
     base = volume.running if wanted.is_local and volume.running in volume.placed else ""
     all_nodes = NodeRunner() if base else None
@@ -119,7 +122,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
     yield build_upload_command(upload.path, remote_path)
     if upload.is_temporary:
         upload.path.unlink(missing_ok=True)
-    yield _build_unpack_command(wanted.name, remote_path, upload.metadata, upload.base)
+    yield _build_unpack_command(wanted.name, remote_path, upload.metadata, where.root, upload.base)
 
 
 def _fetch_file_list(root: str, release: str, all_nodes: NodeRunner) -> FileList:
@@ -158,11 +161,12 @@ def activate_release(
     site = read_site_state(where)
     verdict = decide_activation(volumes, site, wanted.name, wanted.checksum)
     previous_name = build_release_name(site.version, site.release or "") if site is not None else ""
-    yield from _apply_release_change(
+    yield from apply_release_change(
         verdict,
         volumes,
         protocol.ActivateRelease(release=wanted.name, before=previous_name, **(vars(commands) if commands else {})),
         wanted.name,
+        NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root),
     )
 
 
@@ -196,7 +200,9 @@ def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: 
     )
     if volume is not None and volume.unfinished:
         request = protocol.RecoverChange()
-    yield from _apply_release_change(verdict, volumes, request, target or "")
+    yield from apply_release_change(
+        verdict, volumes, request, target or "", NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
+    )
 
 
 @operation()
@@ -247,7 +253,7 @@ def activate_first_release(
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     if volumes.get(host.name) is None:
         raise shell.RefusedError("cannot read the volume: run tasks/status.py")
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
+    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
 
     def activate_on_nodes() -> None:
         _distribute_release(volumes if wait else [host.name], wanted.name, all_nodes)
@@ -256,19 +262,22 @@ def activate_first_release(
             all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         elif wanted.is_local:
             others = [name for name in volumes if name != host.name]
-            all_nodes.run_on_all(others, build_background_program_call(protocol.FetchRelease(release=wanted.name)))
+            all_nodes.run_on_all(
+                others, build_background_program_call(protocol.FetchRelease(wanted.name, site=where.further_name))
+            )
 
     yield from run_or_refuse(activate_on_nodes)
 
 
 @operation()
-def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str]) -> Commands:
+def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str], root: str = "") -> Commands:
     """Make all nodes unpack and serve the first release, which this run activated.
 
     Run this on one node only. If the run ends before this operation, each node's docroot service does the same.
 
     + wanted: the release that this run activated, or None to do nothing
     + nodes: names of all nodes in the cluster
+    + root: the folder of a further site; by default the first site is meant
 
     Example::
 
@@ -282,11 +291,29 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str]) -> Comma
         return
     yield from run_or_refuse(
         partial(
-            NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS).call_program_on_all,
+            NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, root).call_program_on_all,
             to_tuple(nodes),
             protocol.ServeCurrentRelease(),
         )
     )
+
+
+@operation()
+def local_release(root: str) -> Commands:
+    """Ensure that this node serves a further site's code from its own disk, as a new machine does not.
+
+    Its readiness waits only for the first site's code.
+
+    + root: the site's folder on the volume
+
+    Example::
+
+        local_release(root="/var/www/html/drupal/.webha-further/shop")
+    """
+    if host.get_fact(Webroot, root=root) != root:
+        host.noop("the code is on this node's disk")
+    else:
+        yield build_program_call(protocol.ServeCurrentRelease(), root)
 
 
 @operation()
@@ -317,9 +344,9 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
         host.noop("no old release to remove")
         return
     to_remove_here = [*obsolete, *(release for release in stale_by_node.pop(host.name, ()) if release not in obsolete)]
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
+    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
     if to_remove_here:
-        yield build_program_call(protocol.RemoveReleases(releases=to_remove_here))
+        yield build_program_call(protocol.RemoveReleases(releases=to_remove_here), where.root)
     removals = {
         name: partial(all_nodes.call_program, name, protocol.RemoveLocalCopies(stale_releases))
         for name, stale_releases in stale_by_node.items()
@@ -355,20 +382,20 @@ def read_site_state(where: Site) -> SiteState | None:
     return site
 
 
-def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any], base: str = "") -> Any:
+def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any], root: str, base: str = "") -> Any:
     return build_program_call(
-        protocol.AddRelease(release=name, archive=archive, what={**metadata, "id": name}, base=base)
+        protocol.AddRelease(release=name, archive=archive, what={**metadata, "id": name}, base=base), root
     )
 
 
-def _apply_release_change(
-    verdict: Verdict, volumes: dict[str, Any], request: protocol.SiteRequest, release: str
+def apply_release_change(
+    verdict: Verdict, volumes: dict[str, Any], request: protocol.SiteRequest, release: str, all_nodes: NodeRunner
 ) -> Commands:
+    """Yield the commands that send ``request`` to the active node, and make all nodes follow it."""
     if not needs_action(verdict):
         return
     active_node = next(name for name, volume in volumes.items() if volume.holds)
     others = [name for name in volumes if name != active_node]
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
 
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)

@@ -1,15 +1,21 @@
 """The checks that the site's tasks run on all nodes before they change anything."""
 
-from webha.run import survey
+from functools import partial
+
+from pyinfra.api.exceptions import PyinfraError
+
+from webha.run import context, survey
+from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.decisions import find_app_mismatches, find_data_conflicts
-from webha.site.facts import SiteInstallation
+from webha.site.facts import SiteInstallation, SiteReleases
+from webha_node.system.sites import FIRST_SITE
 
 
 def require_same_application(data: Settings) -> None:
     """Stop the run if the volume holds an application other than the configured one."""
     survey.run_preflight_check(
-        lambda sites: find_app_mismatches(sites, data.site.app.name),
+        lambda sites: _name_site(data, find_app_mismatches(sites, data.site.app.name)),
         SiteInstallation(),
         **data.site.storage,
     )
@@ -24,7 +30,40 @@ def require_no_conflicting_data(data: Settings) -> None:
     """Stop the run if the volume or the database holds data that a deploy of this site would damage."""
     site, confirm = data.site, get_missing_confirmation(data)
     survey.run_preflight_check(
-        lambda states: find_data_conflicts(states, site.root, confirm, site.app.name),
+        lambda states: _name_site(data, find_data_conflicts(states, site.root, confirm, site.app.name)),
         SiteInstallation(),
         **site.storage,
     )
+
+
+def require_site_in_releases(data: Settings) -> None:
+    """Stop the run if the first site's code is at the top of the volume, where the other sites could read it."""
+    message = (
+        "further_sites needs a first site that pyinfra-webha deployed, but its code is at the top of the volume: "
+        "remove further_sites, set site_source, and run tasks/site.py first"
+    )
+    survey.run_preflight_check(
+        lambda volumes: [message] * any(volume is not None and volume.flat for volume in volumes.values()),
+        SiteReleases(),
+        root=data.volume_mount,
+        vip=data.active_address,
+    )
+
+
+def require_clear_restore(data: Settings, requested: object, *, is_partial: bool) -> None:
+    """Stop a restore on a cluster with further sites unless it is clear which sites are meant.
+
+    Bare machines get all sites. ``is_partial`` is true if the options name something that belongs to one site.
+    """
+    states = survey.query_all_nodes(SiteInstallation(), **data.site.storage).values()
+    is_bare = not any(state is not None and state.mounted and state.code != "none" for state in states)
+    if is_bare and requested not in (None, ALL_SITES, FIRST_SITE):
+        raise PyinfraError(
+            "the cluster has no first site, and cannot serve without it: restore all sites (--data site=all)"
+        )
+    if is_partial or not is_bare:
+        context.call_or_abort(partial(data.select_sites, allow_all=not is_partial), requested)
+
+
+def _name_site(data: Settings, problems: list[str]) -> list[str]:
+    return [f"site {data.site_name}: {problem}" for problem in problems] if data.has_site_accounts else problems

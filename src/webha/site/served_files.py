@@ -60,7 +60,7 @@ class SiteFiles(Probe[ServedFiles]):
     """
 
     def command(self, root: str, brick: str, folders: tuple[tuple[str, str], ...] = (), seconds: int = 3) -> str:
-        webroot = quote(str(get_document_root()))
+        webroot = quote(str(get_document_root(root)))
         skipped = " -o ".join(f"-path ./{name}" for name in (*htaccess.UNREAD_DIRS, "sites", "'.?*'"))
         code = (
             rf". ./{htaccess.DRUPAL_TEMPLATE} -type d \( {skipped} \) -prune -o -type f "

@@ -36,12 +36,12 @@ def needs_wp_cli(commands: UpdateCommands) -> bool:
 
 
 @operation()
-def supply_wp_cli(source: str, checksum: str, release: str, nodes: Iterable[str], where: Site) -> Commands:
+def supply_wp_cli(source: str, checksum: str, release: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """Send wp-cli to the nodes that lack it, unless the release has its own. Run this on one node only.
 
     + source: URL or path of the phar
     + checksum: its checksum
-    + release: name of the release, which must be unpacked on this node
+    + release: name of the release, which must be unpacked on this node; None for the active one
     + nodes: names of all nodes in the cluster
     + where: location of the site
 
@@ -55,6 +55,9 @@ def supply_wp_cli(source: str, checksum: str, release: str, nodes: Iterable[str]
             where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
+    if release is None:
+        volume = host.get_fact(SiteReleases, root=where.root, vip=where.vip)
+        release = (volume and volume.running) or ""
     own, phar = str(get_release_dir(Path(where.root), release) / OWN_WP_CLI), wp_cli.get_node_path(checksum)
     files = get_fact_from_hosts(Files, nodes, paths=(own, phar))
     lacking = [name for name, found in files.items() if found is None or not found[phar].exists]
@@ -95,7 +98,7 @@ def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Si
     if not volumes[active[0]].commands_due:
         host.noop("no command is due")
         return
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS)
+    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
     request = protocol.RunAfterCommands(commands.after_commands, commands.url, commands.wp_cli)
     yield from run_or_refuse(
         lambda: all_nodes.call_program(active[0], request),

@@ -17,6 +17,7 @@ from webha_node import protocol
 from webha_node.site import writable
 from webha_node.site.apps import APPS
 from webha_node.site.layout import CURRENT_LINK
+from webha_node.system.sites import get_site_path
 
 _TIMEOUT_SECONDS = 3600  # a new folder starts with a copy of the release's files, which may be large
 # Prints each folder that the release has recorded, with its target if that exists.
@@ -52,10 +53,10 @@ class WritableLinks(Probe[Mapping[str, str] | str]):
         return "flat" if lines == ["flat"] else dict(line.partition(" ")[::2] for line in lines)
 
 
-def render_folder_list(folders: Mapping[str, str]) -> File:
+def render_folder_list(folders: Mapping[str, str], root: str = "") -> File:
     """Return the file from which the node programs learn the writable folders."""
     content = {"": f"{MANAGED_HEADER} (tasks/apache.py)", "folders": folders}
-    return File(str(writable.CONFIG_PATH), f"{json.dumps(content, indent=1)}\n")
+    return File(get_site_path(str(writable.CONFIG_PATH), root), f"{json.dumps(content, indent=1)}\n")
 
 
 @operation()
@@ -74,10 +75,10 @@ def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
         host.noop("no folder was removed")
         return
     yield from managed_files._inner(
-        files=[render_folder_list({name: folders[name] for name in folders if name in links})]
+        files=[render_folder_list({name: folders[name] for name in folders if name in links}, root)]
     )
     yield from run_or_refuse(
-        lambda: NodeRunner(_TIMEOUT_SECONDS).call_program(host.name, protocol.ServeCurrentRelease())
+        lambda: NodeRunner(_TIMEOUT_SECONDS, root).call_program(host.name, protocol.ServeCurrentRelease())
     )
 
 
@@ -112,7 +113,7 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
             "writable_folders needs a site that pyinfra-webha deployed, but the site was unpacked by hand: set "
             "site_source, run tasks/site.py"
         )
-    all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS), WritableLinks()
+    all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS, root), WritableLinks()
 
     def link_and_check() -> None:
         all_nodes.call_program(host.name, protocol.CreateWritableFolders())

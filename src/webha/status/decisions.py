@@ -343,7 +343,7 @@ _CHECKS = {
     "apache": _check_apache,
     "cluster": _check_cluster,
     "gluster": _check_gluster,
-    "drupal": site.check_site,
+    "drupal": site.check_sites,
     "vip": active_node.check_active_node,
     "backup": restore_points.check_restore_points,
 }

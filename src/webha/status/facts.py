@@ -12,7 +12,7 @@ from webha.apache.state import is_unit_managed_by_pacemaker
 from webha.backup.facts import RestorePoints
 from webha.cluster.facts import PAGE_CHECK_COMMAND, Cluster
 from webha.firewall.facts import FirewallState
-from webha.galera.facts import SQL_COMMAND, Galera
+from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
 from webha.gluster.state import get_mount_unit_name
 from webha.ground import probe
@@ -22,9 +22,8 @@ from webha.layers.table import LAYERS
 from webha.lock.facts import LockAndJournal
 from webha.machine.facts import UPGRADE_RECORD_FILE, Machine
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
-from webha.site import local_files, table_copies, tables
 from webha.site.facts import SiteInstallation, SiteReleases
-from webha.site.served_files import SiteFiles
+from webha.status import site_queries
 from webha.status.parsers import (
     parse_apache_config_error,
     parse_brick_status,
@@ -41,7 +40,6 @@ from webha.status.state import (
     BrickStatus,
     NodeRecords,
     NodeStatus,
-    SiteStatus,
     SystemStatus,
     UnitStatus,
     VipStatus,
@@ -50,7 +48,9 @@ from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import eviction, slow_node
 from webha_node.monitor.watch import failovers
-from webha_node.monitor.watch.checks import MONITORED_DIRS, OVERLOAD_MARKER, OVERLOAD_SECONDS, parse_failed_units
+from webha_node.monitor.watch.checks import MONITORED_DIRS, parse_failed_units
+from webha_node.site.model import Site
+from webha_node.system.sites import FIRST_SITE
 
 STATUS_TIMEOUT_SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
 FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS = 15, 60  # time limits of the first and last retry
@@ -70,7 +70,7 @@ ARPING_SCRIPT = (
 CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
 _NOT_ASKED = probe.Answer("", 1)
-_OVERLOAD_COMMAND = f"find {OVERLOAD_MARKER} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
+_OVERLOAD_COMMAND = site_queries.build_overload_query("", FIRST_SITE)
 _SLOW_NODE_COMMAND = (
     f"find {slow_node.REPORT_PATH} -mmin -{slow_node.MAX_REPORT_AGE_MINUTES} -exec cat {{}} + 2>/dev/null || :"
 )
@@ -120,6 +120,7 @@ class Status(ParallelProbe[NodeStatus]):
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
     + peers: whether to ask which other node is slow or evicted
+    + further: each further site, with its ``folders``
 
     Example::
 
@@ -159,6 +160,7 @@ class Status(ParallelProbe[NodeStatus]):
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
         peers: bool = False,
+        further: tuple[tuple[Site, tuple[tuple[str, str], ...]], ...] = (),
     ) -> str:
         """Return the script that runs all status queries in parallel, or just those in ``only``.
 
@@ -176,11 +178,7 @@ class Status(ParallelProbe[NodeStatus]):
             "galera": Galera().command(),
             "cluster": Cluster().command(),
             "gluster": Gluster().command(brick, root),
-            "drupal": SiteInstallation().command(root, database, user),
-            "releases": SiteReleases().command(root, vip),
-            "unfit": f'echo {database}; {SQL_COMMAND} "{tables.build_table_check_query(database)}"',
-            "astray": local_files.build_local_paths_script(root),
-            **({"points": RestorePoints().command(root, backup)} if backup else {}),
+            **site_queries.build_site_queries(Site(root, vip, database, user), backup),
             "machine": Machine().command(vip, interface),
             "bricks": _build_gluster_retry_script(
                 f"{volume_command.format('status')} --xml", turn + (BRICK_RECONNECT_SECONDS if only else 0)
@@ -220,8 +218,9 @@ class Status(ParallelProbe[NodeStatus]):
         }
         if folders is not None:
             queries["web tier"] = WebConfiguration().command()
-            queries["site files"] = SiteFiles().command(root, brick, folders)
-            queries["table copies"] = table_copies.build_table_copies_script(database)
+            queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders)
+        for site, site_folders in further:
+            queries |= site_queries.build_further_site_queries(site, brick, site_folders, backup)
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
@@ -329,14 +328,8 @@ class Status(ParallelProbe[NodeStatus]):
                 else None,
                 htaccess=web_tier.htaccess or "access" if web_tier else None,
             ),
-            site=SiteStatus(
-                drupal=parse_nested_fact(SiteInstallation(), answers["drupal"]),
-                releases=parse_nested_fact(SiteReleases(), answers["releases"]),
-                unfit=parse_or_none(lambda text: tables.parse_table_problems(*text.split("\n", 1)), answers["unfit"]),
-                astray=parse_or_none(local_files.parse_local_paths, answers["astray"]),
-                table_copies=parse_or_none(table_copies.parse_table_copies, answers.get("table copies", _NOT_ASKED)),
-                files=parse_nested_fact(SiteFiles(), answers.get("site files", _NOT_ASKED)),
-            ),
+            site=site_queries.parse_site_status(answers),
+            further=site_queries.parse_further_sites(answers),
             vip=VipStatus(
                 held=answers["holds"].text != "0" if answers["holds"].ok and answers["holds"].text.isdigit() else None,
                 page=parse_or_none(parse_page_response, answers["page"]),

@@ -1,13 +1,78 @@
 """Status check for the site: its code, settings, database tables and file locations."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 
 from webha.apache import folder_guards
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
 from webha.site.served_files import describe_code_files
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
 from webha_node.site.htaccess import describe_ignored_directives
+from webha_node.system.sites import add_label
+from webha_node.web.fpm import SITE_UNIT
+
+
+def check_sites(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+    """Check each site. If there are several, every message names its site."""
+    return check_each_site(statuses, expected, _check_site_or_empty_staging)
+
+
+def check_each_site(
+    statuses: Mapping[str, NodeStatus],
+    expected: ExpectedStack,
+    check: Callable[[Mapping[str, NodeStatus], ExpectedStack], LayerStatus],
+) -> LayerStatus:
+    """Apply a ``check`` of the first site to each site, and merge the results."""
+    if len(expected.data.by_site) == 1:
+        return check(statuses, expected)
+    states, problems, notes = [], [], []
+    for name, settings in expected.data.by_site.items():
+        views = {node: _view_site(status, settings.site.further_name) for node, status in statuses.items()}
+        layer = check(views, replace(expected, data=settings))
+        states += [f"{name}: {layer.state}"] if layer.state else []
+        notes += [f"site {name}: {note}" for note in layer.notes]
+        for problem in layer.problems:
+            node, _, rest = problem.partition(": ")
+            problems.append(f"{node}: site {name}: {rest}" if node in expected.names else f"site {name}: {problem}")
+    return LayerStatus("; ".join(states), tuple(problems), tuple(notes))
+
+
+def _view_site(status: NodeStatus, further_name: str) -> NodeStatus:
+    """Return the node's status with a further site's parts in place of the first site's."""
+    further = status.further.get(further_name, FurtherSiteStatus())
+    return replace(status, site=further.site, points=further.points) if further_name else status
+
+
+def _check_site_or_empty_staging(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+    site = expected.data.site
+    states = [status.site.drupal for status in statuses.values() if status.site.drupal]
+    if site.staging_of and any(state.importing for state in states):
+        return LayerStatus(
+            "", (f"a copy is under way or was interrupted: webha copy {site.staging_of} {site.name} repeats it",)
+        )
+    if site.staging_of and states and all(state.code == "complete" and state.has_lost_tables for state in states):
+        return LayerStatus(f"empty until webha copy {site.staging_of} {site.name}")
+    layer = check_site(statuses, expected)
+    if not site.further_name:
+        return layer
+    problems = [
+        f"{node}: {problem}"
+        for node, status in statuses.items()
+        for problem in _find_serving_problems(status.further.get(site.name, FurtherSiteStatus()), site.name)
+    ]
+    return LayerStatus(layer.state, (*layer.problems, *problems), layer.notes)
+
+
+def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[str]:
+    if status.is_running is False:
+        yield f"its PHP-FPM does not run: systemctl start {add_label(SITE_UNIT, name)}, or run deploy.py"
+    elif status.is_running is None or status.page_failure is None:
+        yield "unknown, whether it is served"
+    elif status.page_failure:
+        yield f"{status.page_failure}: webha logs php --site {name}"
+    if status.is_overloaded:
+        yield "overloaded, its visitors got 503 within the last minute: see docs/web-server.md, Overload"
 
 
 def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:

@@ -88,6 +88,17 @@ class SiteStatus:
 
 
 @dataclass(frozen=True)
+class FurtherSiteStatus:
+    """The state of a further site on one node."""
+
+    site: SiteStatus = SiteStatus()
+    points: BackupState | None = None
+    is_running: bool | None = None  # whether its PHP-FPM runs
+    is_overloaded: bool = False
+    page_failure: str | None = None  # why its front page fails; empty if it works, or if this node is not active
+
+
+@dataclass(frozen=True)
 class VipStatus:
     """One node's view of the virtual IP and of the IP address of the next node in the inventory."""
 
@@ -127,6 +138,7 @@ class NodeStatus(JsonSerializable):
     vip: VipStatus = VipStatus()
     points: BackupState | None = None
     recorded: NodeRecords = NodeRecords()
+    further: Mapping[str, FurtherSiteStatus] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,8 @@
 """The rows of a deploy's final summary that say where the site is."""
 
+from webha.apache import staging
 from webha.secrets import credentials, keys, status_page
+from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 
 _ROW_BREAK = f"\n{'':12}"
@@ -15,10 +17,19 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
     if path := settings.site.app.login:
         password = credentials.describe_password_location("drupal_admin_password")
         rows["log_in"] = f"as {settings.site.admin} at {base_url}/{path}, {password}"
+    for site in settings.sites[1:]:
+        rows["page"] += f"{_ROW_BREAK}{site.name}: {site.url}{_describe_login(site)}"
     if settings.status_page:
         password = credentials.describe_password_location(status_page.PASSWORD_NAME)
         rows["status"] = f"as {status_page.USER} at {base_url}/webha-status/, {password}"
     return rows
+
+
+def _describe_login(site: ConfiguredSite) -> str:
+    if not (site.staging_of or site.app.login):
+        return ""
+    user, secret = (staging.USER, staging.PASSWORD_NAME) if site.staging_of else (site.admin, "drupal_admin_password")
+    return f" as {user}, {credentials.describe_password_location(site.get_secret_name(secret))}"
 
 
 def _describe_other_urls(settings: Settings, secure_url: str) -> str:

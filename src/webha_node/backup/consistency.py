@@ -31,18 +31,19 @@ def take_consistent_snapshot(
     is_active_node: Callable[[], bool],
     take_snapshot: Callable[[], None],
     discard_snapshot: Callable[[], None],
+    label: str = "",
 ) -> str:
     """Take a snapshot while page requests are paused; return "" or the reason why that failed.
 
     An attempt that takes too long is repeated. ``discard_snapshot`` cleans up after each failed attempt, while pages
-    are served again. If all attempts fail, the snapshot is taken without a pause.
+    are served again. If all attempts fail, the snapshot is taken without a pause. ``label`` selects the gate.
     """
     failure = "no attempt was made"
     for attempt in range(MAX_SNAPSHOT_ATTEMPTS):
         if attempt:
             time.sleep(RETRY_DELAY_SECONDS)
         failure = (
-            _snapshot_with_local_pause(take_snapshot)
+            _snapshot_with_local_pause(take_snapshot, label)
             if is_active_node()
             else _snapshot_with_remote_pause(folder, take_snapshot)
         )
@@ -54,8 +55,8 @@ def take_consistent_snapshot(
     return failure
 
 
-def _snapshot_with_local_pause(take_snapshot: Callable[[], None]) -> str:
-    closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2)
+def _snapshot_with_local_pause(take_snapshot: Callable[[], None], label: str) -> str:
+    closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2, label)
     if closed_gate is None:
         return "a request to the site did not finish in time"
     with _reopen_gate_in_time(closed_gate):
@@ -122,7 +123,9 @@ def _wait_for_answer(folder: Path, request_id: str, expected_answers: tuple[str,
     return None
 
 
-def answer_pause_requests(folder: Path, answered_ids: set[str], is_active_node: Callable[[], bool]) -> None:
+def answer_pause_requests(
+    folder: Path, answered_ids: set[str], is_active_node: Callable[[], bool], label: str = ""
+) -> None:
     """Pause page requests on the active node whenever the node that makes a backup asks for it.
 
     ``answered_ids`` holds the requests that were already handled and is updated. A pause counts only if this node still
@@ -133,7 +136,7 @@ def answer_pause_requests(folder: Path, answered_ids: set[str], is_active_node: 
         if request_id in answered_ids:
             continue
         answered_ids.add(request_id)
-        closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2)
+        closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2, label)
         if closed_gate is None:
             (folder / f"{request_id}.busy").touch()
             continue

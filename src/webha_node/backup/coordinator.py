@@ -5,7 +5,7 @@ import os
 import time
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import IO
@@ -13,9 +13,10 @@ from typing import IO
 from webha_node.backup import consistency, record, repository, staging
 from webha_node.backup.repository import BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
-from webha_node.site.model import Site
-from webha_node.system import sql, vip
+from webha_node.site.model import Site, select_site
+from webha_node.system import sites, sql, vip
 from webha_node.system.commands import wait_until
+from webha_node.web.account import find_account
 
 LOCK_FILE_NAME = "lock"
 MAX_START_SPREAD_SECONDS = 60.0  # the timers of all nodes fire within this time
@@ -64,14 +65,35 @@ class Values:
     def site(self) -> Site:
         return Site(self.root, self.vip, self.database, self.user)
 
+    def for_site(self, name: str) -> "Values":
+        """Return these settings for the site that a request names. Raises ChangeRefusedError."""
+        return replace(self, **select_site(self.site, name).storage)
+
+    @property
+    def tag(self) -> str:
+        """The tag of the site's restore points."""
+        return sites.get_site_path(repository.RESTORE_POINT_TAG, self.root)
+
+    @property
+    def stage(self) -> Path:
+        """The directory in which the site's restore points are assembled, which is also their path."""
+        return sites.get_site_path(staging.STAGING_DIR, self.root)
+
     @cached_property
     def staging_area(self) -> StagingArea:
-        return StagingArea(Path(self.site.root), Path(self.brick), self.volume, self.site.database, self.name)
+        return StagingArea(
+            Path(self.site.root), Path(self.brick), self.volume, self.site.database, self.name, self.stage
+        )
 
     @property
     def control_dir(self) -> Path:
         """The directory on the volume through which the nodes coordinate backups."""
         return self.staging_area.root / consistency.CONTROL_DIR_NAME
+
+    @property
+    def lock_file(self) -> Path:
+        """The cluster-wide lock for the repository, which all sites share."""
+        return sites.get_volume_mount(self.staging_area.root) / consistency.CONTROL_DIR_NAME / LOCK_FILE_NAME
 
     def is_active_node(self) -> bool:
         return vip.is_vip_local(self.vip)
@@ -93,24 +115,25 @@ def run_on_one_node(
     """
     started_at, answered_ids = time.time(), set[str]()
     folder = prepare_control_dir(values, MOUNT_TIMEOUT_SECONDS)
-    last_check = 0.0
-    with (folder / LOCK_FILE_NAME).open("a") as file:
+    last_check, busy_at, label = 0.0, started_at, find_account(values.root).label
+    with values.lock_file.open("a") as file:
         while time.time() < started_at + STANDBY_TIMEOUT_SECONDS:
             if time.monotonic() >= last_check + _LOCK_POLL_SECONDS:
                 last_check = time.monotonic()
                 if _is_job_finished(values, state_keys, started_at):
                     return
-                may_run = is_eligible and (
-                    not values.is_active_node() or time.time() > started_at + ACTIVE_NODE_DELAY_SECONDS
-                )
-                if may_run and try_lock(file):
+                if not (is_eligible and try_lock(file)):
+                    busy_at = time.time()  # another site's backup may be ahead of this one
+                elif values.is_active_node() and time.time() < busy_at + ACTIVE_NODE_DELAY_SECONDS:
+                    fcntl.lockf(file, fcntl.LOCK_UN)
+                else:
                     time.sleep(MOUNT_CACHE_SECONDS)
                     if not _is_job_finished(values, state_keys, started_at):
                         job()
                     return
             if needs_pause and values.is_active_node():
                 with suppress(OSError):  # the volume may hang briefly; the request is then repeated with a new ID
-                    consistency.answer_pause_requests(folder, answered_ids, values.is_active_node)
+                    consistency.answer_pause_requests(folder, answered_ids, values.is_active_node, label)
             time.sleep(_REQUEST_POLL_SECONDS)
     raise BackupError(
         f"another node has been making a restore point for {STANDBY_TIMEOUT_SECONDS / 3600:.0f} hours: "
@@ -123,10 +146,11 @@ def prepare_control_dir(values: Values, timeout: float = 0.0) -> Path:
 
     Raises BackupError if the volume is not mounted within ``timeout`` seconds.
     """
-    folder = values.control_dir
-    if not wait_until(folder.parent.is_mount, timeout, 1):
-        raise BackupError(f"the volume {folder.parent} is not mounted here: see journalctl -u webha-docroot")
-    folder.mkdir(mode=0o700, exist_ok=True)
+    folder, volume = values.control_dir, values.lock_file.parent.parent
+    if not wait_until(volume.is_mount, timeout, 1):
+        raise BackupError(f"the volume {volume} is not mounted here: see journalctl -u webha-docroot")
+    for path in (values.lock_file.parent, folder):
+        path.mkdir(mode=0o700, exist_ok=True)
     return folder
 
 
@@ -146,7 +170,7 @@ def hold_backup_lock(values: Values, timeout: float = 900.0) -> Generator[Path]:
     Raises RepositoryBusyError if another process holds the lock for more than ``timeout`` seconds.
     """
     folder = prepare_control_dir(values)
-    with (folder / LOCK_FILE_NAME).open("a") as file:
+    with values.lock_file.open("a") as file:
         if not wait_until(lambda: try_lock(file), timeout, 0.5):
             raise RepositoryBusyError("a restore point is being made: try again when it is finished (tasks/status.py)")
         time.sleep(MOUNT_CACHE_SECONDS)
@@ -223,11 +247,11 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
 
     for _ in range(MAX_COPY_ATTEMPTS):
         # A tagged backup precedes a restore. It must not wait: the broken release may be the reason for the restore.
-        release = staging_area.read_release_state() if tags else _wait_for_stable_release(staging_area)
+        release = staging_area.read_release_state() if tags else wait_for_stable_release(staging_area)
         staging_area.precopy_volume()
         with desync_galera_node():
             inconsistency = consistency.take_consistent_snapshot(
-                folder, values.is_active_node, take_snapshot, staging_area.discard_dump
+                folder, values.is_active_node, take_snapshot, staging_area.discard_dump, find_account(values.root).label
             )
             if staging_area.read_release_state() == release:
                 backup_record = staging_area.finish_staging(values.cluster, snapshot_times[-1], inconsistency)
@@ -242,20 +266,19 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
         flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
     ]
     all_tags = (
-        repository.RESTORE_POINT_TAG,
+        values.tag,
         *tags,
         f"size={backup_record.size}",
         *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
         *((repository.UNVERIFIED_TAG,) if unverified_flags else ()),
     )
-    restic_summary = repository.save_snapshot(
-        staging.STAGING_DIR, values.cluster, all_tags, backup_record.when, values.limit
-    )
+    restic_summary = repository.save_snapshot(values.stage, values.cluster, all_tags, backup_record.when, values.limit)
     for flag in unverified_flags:
-        flag.unlink()
+        if flag.parent == folder or not values.site.further_name:  # the first site's backup needs the node's flag too
+            flag.unlink()
     summary = {
         "at": time.time(),
-        "point": repository.find_restore_point_id(restic_summary, values.cluster),
+        "point": repository.find_restore_point_id(restic_summary, values.cluster, values.tag),
         "when": backup_record.when,
         "node": values.name,
         "why": inconsistency,
@@ -269,11 +292,11 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
     if not tags:  # otherwise a restore follows, possibly of the oldest restore point
         with suppress(BackupError):  # the account may be append-only
             log_days = values.log_days or int("logs" in record.read_backup_state(folder))
-            repository.prune_snapshots(values.cluster, values.keep, log_days)
+            repository.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
     return summary
 
 
-def _wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]:
+def wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]:
     """Wait until no release change is in progress, then return the release state.
 
     The code of one release with the database of another would not be a working site. Raises BackupError on timeout.

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.backup import coordinator, record, repository, restore, scratch_database
-from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
+from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.site.apps import APPS
 from webha_node.site.transfer.table_prefix import find_prefixes
 from webha_node.system import sql
@@ -54,12 +54,13 @@ def run_restore_drill(values: coordinator.Values) -> None:
     started_at, details = time.time(), {"node": values.name}
     try:
         repository.remove_stale_locks()
-        point = restore.select_restore_point(repository.list_restore_points(values.cluster), "latest")
+        point = restore.select_restore_point(repository.list_restore_points(values.cluster, values.tag), "latest")
         details |= {"point": point.id, "when": point.time}
         quarter = f"{int(time.time() // 604800) % CHECK_SUBSET_COUNT + 1}/{CHECK_SUBSET_COUNT}"
-        repository.check_integrity("100%" if repository.get_stored_bytes() < MAX_FULL_CHECK_BYTES else quarter)
+        if not values.site.further_name:  # all sites share the repository
+            repository.check_integrity("100%" if repository.get_stored_bytes() < MAX_FULL_CHECK_BYTES else quarter)
         # Twice the size: the dump is loaded on the same disk
-        folder = repository.extract_snapshot(point.id, STAGING_DIR, DRILL_DIR, 2.0)
+        folder = repository.extract_snapshot(point.id, values.stage, DRILL_DIR, 2.0)
         backup_record = record.read_record(folder)
         problems = [
             *_find_file_problems(folder, backup_record),

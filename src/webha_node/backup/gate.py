@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import IO
 
 from webha_node.system import files
+from webha_node.system.sites import add_label
 
 RUNTIME_DIR = Path("/run/webha")  # tmpfiles.d creates both lock files at boot
 GATE_LOCK_FILE, INSIDE_LOCK_FILE = RUNTIME_DIR / "pages.gate", RUNTIME_DIR / "pages.inside"
@@ -32,12 +33,13 @@ class ClosedGate:
         return time.monotonic() - self.closed_at
 
 
-def close_gate(timeout: float) -> ClosedGate | None:
+def close_gate(timeout: float, label: str = "") -> ClosedGate | None:
     """Close the gate and wait for all running requests to finish.
 
-    If a request is still running after ``timeout`` seconds, reopen the gate and return None.
+    If a request is still running after ``timeout`` seconds, reopen the gate and return None. A site with an account of
+    its own has its own gate, with that account's ``label``.
     """
-    gate, inside = _open_lock_file(GATE_LOCK_FILE), _open_lock_file(INSIDE_LOCK_FILE)
+    gate, inside = _open_lock_file(GATE_LOCK_FILE, label), _open_lock_file(INSIDE_LOCK_FILE, label)
     closed_gate = ClosedGate(gate, inside)
     for file in (gate, inside):
         if not _acquire_lock(file, closed_gate.closed_at + timeout):
@@ -46,7 +48,9 @@ def close_gate(timeout: float) -> ClosedGate | None:
     return closed_gate
 
 
-def _open_lock_file(path: Path) -> IO[str]:
+def _open_lock_file(path: Path, label: str) -> IO[str]:
+    if label:  # the site's PHP-FPM unit has created it, for that site alone
+        return add_label(path, label).open()
     files.ensure_readable_directory(path.parent)  # a request that cannot open the lock file bypasses the gate
     path.touch()
     path.chmod(0o644)  # PHP must be able to open it, regardless of this program's umask

@@ -23,7 +23,7 @@ def main(values: Values) -> None:
     text = "" if sys.stdin is None or sys.stdin.isatty() else sys.stdin.read()
     try:
         request = protocol.decode_request(text, ACTIONS) if text.strip() else protocol.RunScheduledBackup()
-        ACTIONS[type(request)](values, **vars(request))
+        ACTIONS[type(request)](values.for_site(request.site), **request.arguments)
     except (repository.BackupError, ChangeError, OSError, ValueError) as error:
         exit_with_error(error)
 
@@ -68,10 +68,13 @@ def print_repository_exists(_: Values) -> None:
 
 
 def print_restore_points(values: Values) -> None:
-    """Print this cluster's restore points as JSON, oldest first."""
+    """Print the site's restore points as JSON, oldest first."""
     print(
         json.dumps(
-            [{**vars(point), "when": point.timestamp} for point in repository.list_restore_points(values.cluster)]
+            [
+                {**vars(point), "when": point.timestamp}
+                for point in repository.list_restore_points(values.cluster, values.tag)
+            ]
         )
     )
 
@@ -89,7 +92,7 @@ def run_immediate_drill(values: Values) -> None:
 
 
 # The actions that timers and pyinfra runs can request. A request's fields are its handler's arguments.
-ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.RunScheduledBackup: run_scheduled_backup,
     protocol.CreateRestorePoint: run_immediate_backup,
     protocol.InitializeRepository: initialize_repository,

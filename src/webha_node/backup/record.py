@@ -44,6 +44,7 @@ class BackupRecord:
     head: str = ""  # that log's fingerprint (see fingerprint_binlog)
     charset: str = "utf8mb4"  # the database's default, for tables that specify none
     collation: str = "utf8mb4_general_ci"
+    owner: int = 0  # the ID of the site's own user and group; 0 if it ran as Apache's user
 
 
 def write_record(folder: Path, record: BackupRecord) -> None:

@@ -29,7 +29,7 @@ from webha_node.system.refusal import RefusedError
 ENVIRONMENT_FILE = Path("/etc/webha/backup.env")
 SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh command for an SFTP target
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
-RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"
+RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"  # a further site's restore points have the tag webha@NAME
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
 BEFORE_RESTORE_TAG = "before-restore"  # marks the backup that is made before a restore
 UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery that may lack files
@@ -201,7 +201,7 @@ def format_local_time(timestamp: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(timestamp))
 
 
-def find_restore_point_id(summary: Mapping[str, Any], cluster: str) -> str:
+def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = RESTORE_POINT_TAG) -> str:
     """Return the ID of the restore point that :func:`save_snapshot` returned ``summary`` for.
 
     The ID is looked up in the repository because restic 0.14 reports only its first 8 digits.
@@ -209,7 +209,11 @@ def find_restore_point_id(summary: Mapping[str, Any], cluster: str) -> str:
     reported_id = str(summary["snapshot_id"])
     with suppress(BackupError):
         return next(
-            (point.id for point in list_restore_points(cluster) if point.id.startswith(reported_id[:_MIN_ID_LENGTH])),
+            (
+                point.id
+                for point in list_restore_points(cluster, tag)
+                if point.id.startswith(reported_id[:_MIN_ID_LENGTH])
+            ),
             reported_id,
         )
     return shorten_snapshot_id(reported_id)
@@ -230,7 +234,7 @@ def list_restore_points(cluster: str | None = None, tag: str = RESTORE_POINT_TAG
     ]
 
 
-def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0) -> None:
+def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0, tag: str = RESTORE_POINT_TAG) -> None:
     """Remove expired restore points and binary log snapshots, and free their space.
 
     A restore point stays if a rule in ``keep`` retains it or if it is from the last two days. Binary log snapshots are
@@ -240,8 +244,10 @@ def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0) ->
     rules = [word for period, number in keep.items() for word in (f"--keep-{period}", number)]
     removed = [_forget_snapshots(cluster, BINLOG_TAG, f"{log_days}d") if log_days else False]
     if rules:
-        rules += [word for tag in _list_protected_tags(list_restore_points(cluster)) for word in ("--keep-tag", tag)]
-        removed.append(_forget_snapshots(cluster, RESTORE_POINT_TAG, KEEP_ALL_WITHIN, *rules))
+        rules += [
+            word for kept in _list_protected_tags(list_restore_points(cluster, tag)) for word in ("--keep-tag", kept)
+        ]
+        removed.append(_forget_snapshots(cluster, tag, KEEP_ALL_WITHIN, *rules))
     if any(removed):  # "forget --prune" frees space only if that same call removed something (cmd/restic/cmd_forget.go)
         run_restic("prune")
 

@@ -18,9 +18,9 @@ from pathlib import Path
 from webha_node.backup import point_in_time, record, repository
 from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS, Values, hold_backup_lock
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
-from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, STAGING_DIR, run_rsync
+from webha_node.backup.staging import BACKUP_WORK_DIR, CLUSTER_LOCAL_PATHS, run_rsync
 from webha_node.protocol import Restore
-from webha_node.site import apps
+from webha_node.site import apps, ownership
 from webha_node.site.application import block_pages_during_restore
 from webha_node.site.layout import RELEASES_DIR
 from webha_node.sql import database
@@ -85,7 +85,14 @@ def restore_from_repository(values: Values, request: Restore) -> None:
     with hold_backup_lock(values):
         repository.remove_stale_locks()
         # If this cluster has no restore points, use those of other clusters: the site is being moved.
-        points = repository.list_restore_points(values.cluster) or repository.list_restore_points()
+        points = repository.list_restore_points(values.cluster, values.tag) or repository.list_restore_points(
+            None, values.tag
+        )
+        if not points and values.site.further_name:
+            raise BackupRefusedError(
+                f"the backup repository has no restore point of the site {values.site.name}: to restore the other "
+                "sites, take it out of further_sites for now"
+            )
         point = select_restore_point(points, request.point, until_timestamp)
         summary = (
             _restore_from_point(values, request, point)
@@ -116,7 +123,7 @@ def _restore_from_point(
     values: Values, request: Restore, point: RestorePoint, until_timestamp: float = math.inf
 ) -> str:
     """Restore the requested part of one restore point and return a summary for the user."""
-    with _extract_temporarily(point, _list_paths_to_extract(request)) as folder:
+    with _extract_temporarily(point, values.stage, _list_paths_to_extract(request, values.stage)) as folder:
         backup_record, replay_note = record.read_record(folder), ""
         if request.until:
             logs = point_in_time.fetch_binlogs(point, backup_record, until_timestamp, RESTORE_DIR / "logs")
@@ -132,7 +139,7 @@ def _restore_from_point(
     ) + (f"; its database and files are from different moments: {backup_record.why}" if backup_record.why else "")
 
 
-def _list_paths_to_extract(request: Restore) -> list[str]:
+def _list_paths_to_extract(request: Restore, stage: Path) -> list[str]:
     """Return the paths in a restore point that the request needs; an empty list means all of them."""
     if request.path:
         part_path = f"{record.FILES_DIR_NAME}/{_normalize_docroot_path(request.path)}"
@@ -142,12 +149,13 @@ def _list_paths_to_extract(request: Restore) -> list[str]:
         part_path = record.MACHINE_DIR_NAME
     else:
         return []
-    return [str(STAGING_DIR / name) for name in (record.RECORD_FILE_NAME, part_path)]
+    return [str(stage / name) for name in (record.RECORD_FILE_NAME, part_path)]
 
 
 def _apply_extracted_data(values: Values, request: Restore, folder: Path, backup_record: record.BackupRecord) -> str:
     """Put the extracted files or dump into place and return a description of what was restored."""
     root, database_name, dump = values.staging_area.root, values.staging_area.database, folder / record.DUMP_FILE_NAME
+    ownership.adopt_files(folder / record.FILES_DIR_NAME, backup_record.owner, root, apps.APPS[backup_record.app])
     if request.path:
         _restore_path(
             folder / record.FILES_DIR_NAME / _normalize_docroot_path(request.path),
@@ -161,10 +169,10 @@ def _apply_extracted_data(values: Values, request: Restore, folder: Path, backup
         shutil.rmtree(RESTORED_SETTINGS_DIR, ignore_errors=True)
         shutil.copytree(folder / record.MACHINE_DIR_NAME, RESTORED_SETTINGS_DIR)
         return f"the configuration of {backup_record.node} (into {RESTORED_SETTINGS_DIR} on {values.name})"
-    with block_pages_during_restore():
+    with block_pages_during_restore(root):
         if request.part != "database":
             shared = apps.APPS[backup_record.app].shared if request.part == "files" else ""
-            _restore_directory(folder / record.FILES_DIR_NAME / shared, root / shared)
+            restore_directory(folder / record.FILES_DIR_NAME / shared, root / shared)
         if request.part != "files":
             database.restore_database(database_name, dump, values.site.user)
     return request.part
@@ -181,9 +189,9 @@ def _normalize_docroot_path(path: str) -> str:
 
 
 @contextmanager
-def _extract_temporarily(point: RestorePoint, include: Collection[str]) -> Iterator[Path]:
+def _extract_temporarily(point: RestorePoint, stage: Path, include: Collection[str]) -> Iterator[Path]:
     try:
-        folder = repository.extract_snapshot(point.id, STAGING_DIR, RESTORE_DIR, 1.1, include)
+        folder = repository.extract_snapshot(point.id, stage, RESTORE_DIR, 1.1, include)
         if not (folder / record.RECORD_FILE_NAME).is_file():
             raise BackupRefusedError(f"the restore point {point.id} was not made by pyinfra-webha")
         yield folder
@@ -191,9 +199,12 @@ def _extract_temporarily(point: RestorePoint, include: Collection[str]) -> Itera
         shutil.rmtree(RESTORE_DIR, ignore_errors=True)
 
 
-def _restore_directory(source: Path, target: Path) -> None:
-    """Make ``target`` on the volume match ``source``: copy in parallel, then sync once more in full."""
-    exclude_options = [f"--exclude={pattern}" for pattern in CLUSTER_LOCAL_PATHS]
+def restore_directory(source: Path, target: Path, kept: Collection[str] = ()) -> None:
+    """Make ``target`` on the volume match ``source``: copy in parallel, then sync once more in full.
+
+    ``kept`` are rsync patterns for further paths of ``target`` that stay as they are.
+    """
+    exclude_options = [f"--exclude={pattern}" for pattern in (*CLUSTER_LOCAL_PATHS, *kept)]
     _rsync(*exclude_options, "-f", "+ */", "-f", "- *", f"{source}/", f"{target}/")
     names = sorted(
         str(path.relative_to(source)) for path in source.rglob("*") if path.is_file() and not path.is_symlink()

@@ -21,9 +21,9 @@ from webha_node.backup import healing, record
 from webha_node.backup.listing import compare_listings, scan_tree
 from webha_node.backup.repository import BackupError, LocalBackupError, require_free_space
 from webha_node.gluster.verification import UNFILLED_MARKER_PATH
-from webha_node.site import apps, journal, layout, state_folders
+from webha_node.site import apps, journal, layout, ownership, state_folders
 from webha_node.sql.database import build_dump_command
-from webha_node.system import files
+from webha_node.system import files, sites
 from webha_node.system.commands import run
 from webha_node.system.sql import build_client_command
 
@@ -31,12 +31,14 @@ BACKUP_WORK_DIR = Path("/var/lib/webha/backup")
 STAGING_DIR = BACKUP_WORK_DIR / "point"
 CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "known.json"  # checksums of the files in the last restore point
 # Paths on the volume that are neither backed up nor touched by a restore: Gluster's internal files, temporary state,
-# and the database dumps of previous releases (which serve a rollback on this cluster only).
+# and the database dumps of previous releases (which serve a rollback on this cluster only). Further sites have restore
+# points of their own.
 CLUSTER_LOCAL_PATHS = (
     "/.glusterfs",
     "/.glusterfs-anonymous-inode-*",
     "/.webha-backup",
     "/.webha-faults",
+    f"/{sites.FURTHER_SITES_DIR}",
     f"/{state_folders.STATE_DIR}",
     "/lost+found",
     "/.webha-releases/*.sql.gz",
@@ -91,12 +93,13 @@ def run_rsync(error_prefix: str, *args: str, stdin: bytes = b"", live: bool = Fa
 class StagingArea:
     """The local directory in which a restore point is assembled, and the sources of its data.
 
-    + root: the mount point of the volume
+    + root: the site's folder on the volume
     + brick: the path of this node's brick
     + volume: the name of the Gluster volume
     + database: the name of the site's database
     + node: this node's name
     + stage: the staging directory
+    + left_out: further paths to exclude, as rsync patterns
     """
 
     root: Path
@@ -105,9 +108,15 @@ class StagingArea:
     database: str
     node: str
     stage: Path = STAGING_DIR
+    left_out: tuple[str, ...] = ()
     _dumping: subprocess.Popen[bytes] | None = field(default=None, init=False)
     _logs: bool = field(default=False, init=False)
     _seen: dict[str, dict[bytes, bytes]] = field(default_factory=dict, init=False)
+
+    @property
+    def _source(self) -> Path:
+        """The site's folder on the brick."""
+        return sites.get_site_root(self.brick, sites.get_site_name(self.root))
 
     def precopy_volume(self) -> None:
         """Copy the volume in advance, while the site may still change it.
@@ -121,13 +130,13 @@ class StagingArea:
         self._logs = run_query("SELECT @@log_bin").strip() == "1"
         self.wait_for_heals()
         brick_listings = {
-            folder: scan_tree(self.brick / folder, _get_exclude_patterns(folder))
+            folder: scan_tree(self._source / folder, _get_exclude_patterns(folder))
             for folder in self._list_writable_dirs()
         }
         tree = self.stage / record.FILES_DIR_NAME
         tree.mkdir(exist_ok=True)
-        exclude_options = (f"--exclude={pattern}" for pattern in EXCLUDED_PATHS)
-        self._rsync_to_stage("--delete", "--delete-excluded", *exclude_options, f"{self.brick}/", f"{tree}/")
+        exclude_options = (f"--exclude={pattern}" for pattern in (*EXCLUDED_PATHS, *self.left_out))
+        self._rsync_to_stage("--delete", "--delete-excluded", *exclude_options, f"{self._source}/", f"{tree}/")
         # A file that was created and deleted during the copy may exist only in the copy.
         copy_listings = {folder: scan_tree(tree / folder) for folder in brick_listings}
         self._seen = {
@@ -149,8 +158,8 @@ class StagingArea:
             self._copy_changes(folder, previous_listing)
         self._wait_for_dump_snapshot(dump)
 
-    def finish_staging(self, cluster: str, timestamp: float, inconsistency: str) -> record.BackupRecord:
-        """Wait for the dump, collect the node's configuration, and write and return the metadata."""
+    def wait_for_dump(self) -> None:
+        """Wait until the dump is complete, and confirm that the brick was up to date. Raises BackupError."""
         if self._dumping is None:
             raise BackupError("the backup cannot finish, because no database dump was started")
         _, stderr = self._dumping.communicate()
@@ -160,6 +169,10 @@ class StagingArea:
             )
         self._dumping = None
         self.wait_for_heals()
+
+    def finish_staging(self, cluster: str, timestamp: float, inconsistency: str) -> record.BackupRecord:
+        """Wait for the dump, collect the node's configuration, and write and return the metadata."""
+        self.wait_for_dump()
         machine = self.stage / record.MACHINE_DIR_NAME
         machine.mkdir(exist_ok=True)
         for name, command in _MACHINE_INFO_COMMANDS.items():
@@ -168,7 +181,7 @@ class StagingArea:
             with suppress(OSError):
                 (machine / path.name).write_bytes(path.read_bytes())
         checksums = record.compute_checksums(self.stage / record.FILES_DIR_NAME, self._read_checksum_cache())
-        files.write_atomically(CHECKSUM_CACHE_FILE, json.dumps(checksums))
+        files.write_atomically(sites.get_site_path(CHECKSUM_CACHE_FILE, self.root), json.dumps(checksums))
         (self.stage / record.CHECKSUMS_FILE_NAME).write_text(
             record.format_checksums(checksums), errors="surrogateescape"
         )
@@ -192,6 +205,7 @@ class StagingArea:
             **self._read_binlog_position(dump),
             charset=charset_and_collation[0],
             collation=charset_and_collation[1],
+            owner=ownership.read_own_uid(self.root),
         )
         record.write_record(self.stage, backup_record)
         return backup_record
@@ -222,9 +236,9 @@ class StagingArea:
         missing = [
             folder
             for folder in self._list_writable_dirs()
-            if (self.root / folder).is_dir() and not (self.brick / folder).is_dir()
+            if (self.root / folder).is_dir() and not (self._source / folder).is_dir()
         ]
-        return f"{self.brick / missing[0]} is on the volume, but not on this node's brick" if missing else ""
+        return f"{self._source / missing[0]} is on the volume, but not on this node's brick" if missing else ""
 
     def read_release_state(self) -> tuple[str | None, str]:
         """Return the running release and the phase of an unfinished release change ("" if there is none).
@@ -264,7 +278,7 @@ class StagingArea:
 
         The pause is too short to compare every file with its copy.
         """
-        source, target = self.brick / folder, self.stage / record.FILES_DIR_NAME / folder
+        source, target = self._source / folder, self.stage / record.FILES_DIR_NAME / folder
         current_listing = scan_tree(source, _get_exclude_patterns(folder))
         removed, changed = compare_listings(previous_listing, current_listing)
         for path in removed:
@@ -312,12 +326,13 @@ class StagingArea:
             raise LocalBackupError(str(error)) from error
 
     def _measure_brick_kib(self) -> int:
-        du_fields = run("du", "-sxk", "--exclude=.glusterfs", str(self.brick), seconds=600).stdout.split()
+        excluded = ("--exclude=.glusterfs", f"--exclude={self._source}/{sites.FURTHER_SITES_DIR}")
+        du_fields = run("du", "-sxk", *excluded, str(self._source), seconds=600).stdout.split()
         return int(du_fields[0]) if du_fields else 0
 
     def _read_checksum_cache(self) -> dict[str, tuple[int, int, str]]:
         try:
-            cache = json.loads(CHECKSUM_CACHE_FILE.read_text())
+            cache = json.loads(sites.get_site_path(CHECKSUM_CACHE_FILE, self.root).read_text())
             return {name: (int(entry[0]), int(entry[1]), str(entry[2])) for name, entry in cache.items()}
         except (OSError, ValueError, LookupError, TypeError):
             return {}

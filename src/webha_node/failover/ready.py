@@ -27,7 +27,7 @@ from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
 from webha_node.system.vip import is_handover_requested, is_vip_local
-from webha_node.web import fpm
+from webha_node.web import account, fpm
 
 MYSQL_DATA_DIR = "/var/lib/mysql"
 MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
@@ -228,7 +228,7 @@ def _check_current_release(link: str) -> None:
     """Check that the current release exists, that Apache serves it, and that Apache can read it.
 
     A release that is stored on this node's own disk may be missing. Apache neither owns the files nor is in their
-    group, so it relies on the permissions for other users.
+    group, so it relies on the permissions for other users. It owns only the folder that keeps other sites out.
     """
     try:
         target = os.readlink(link)  # noqa: PTH115 (few system calls: each may hang)
@@ -251,7 +251,7 @@ def _check_current_release(link: str) -> None:
             mode = os.stat(path).st_mode  # noqa: PTH116
         except FileNotFoundError:
             raise CheckFailedError("the site's current release is not on this node's disk") from None
-        if not mode & stat.S_IXOTH:
+        if not mode & stat.S_IXOTH and not (path == local_dir and stat.S_IMODE(mode) == account.FENCE_MODE):
             raise CheckFailedError(
                 f"Apache cannot read the current release: {path} has mode {mode & 0o7777:o} (chmod o+x fixes it)"
             )

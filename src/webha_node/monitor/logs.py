@@ -22,7 +22,9 @@ from pathlib import Path
 from typing import IO, cast
 
 from webha_node.protocol import ReadLogs
+from webha_node.system import sites
 from webha_node.system.hangup import call_on_hangup
+from webha_node.web import fpm
 
 LOG_DIR = Path("/var/log")
 # Each kind's files, with a pattern for the lines that belong to it. PHP's errors are in Apache's error log.
@@ -63,9 +65,14 @@ def main(_: Values) -> None:
     call_on_hangup(lambda: os._exit(1))
     # In this order, the whole error log replaces PHP's part of it.
     files = {name: lines for kind in ("php", "web") if kind in request.kinds for name, lines in FILES[kind].items()}
-    patterns = {path: lines for name, lines in files.items() for path in LOG_DIR.glob(name)}
+    patterns = {
+        path: lines
+        for name, lines in files.items()
+        for labelled in _select_site_names(name, request.site)
+        for path in LOG_DIR.glob(labelled)
+    }
     sizes = {path: path.stat().st_size for path in patterns}
-    units = [f"--unit={unit}" for kind in request.kinds for unit in UNITS.get(kind, ())]
+    units = [f"--unit={unit}" for unit in _list_units(request)]
     history = [
         parse_lines(_read_history(path, sizes[path], request.since), path.name, patterns[path]) for path in sizes
     ]
@@ -83,6 +90,21 @@ def main(_: Values) -> None:
         threads = [threading.Thread(target=_print_entries, args=(source, True)) for source in sources]
         for thread in threads:
             thread.start()
+
+
+def _select_site_names(name: str, site: str) -> list[str]:
+    """Return the patterns of one site's version of a log or unit, or of every site's if ``site`` is empty."""
+    if site:
+        return [name if site == sites.FIRST_SITE else sites.add_label(name, site)]
+    return [name, sites.add_label(name, "*")] if sites.CONFIG_DIR.exists() else [name]
+
+
+def _list_units(request: ReadLogs) -> Iterator[str]:
+    for kind in request.kinds:
+        for unit in UNITS.get(kind, ()):
+            yield from _select_site_names(unit, request.site) if kind == "cron" else (unit,)
+    if "php" in request.kinds and sites.CONFIG_DIR.exists():
+        yield sites.add_label(fpm.SITE_UNIT, request.site or "*")
 
 
 def _print_entries(entries: Iterable[Entry], flush: bool = False) -> None:
@@ -106,7 +128,7 @@ def parse_lines(lines: Iterable[bytes], source: str, pattern: str) -> Iterator[E
     at, is_wanted = 0.0, False
     for line in lines:
         text = line.decode(errors="backslashreplace").rstrip("\n")
-        for time_pattern, time_format in _TIME_FORMATS[:1] if source == "access.log" else _TIME_FORMATS[1:]:
+        for time_pattern, time_format in _TIME_FORMATS[:1] if source.startswith("access") else _TIME_FORMATS[1:]:
             if match := time_pattern.search(text):
                 clock, fraction, *year = match.groups()
                 with suppress(ValueError):

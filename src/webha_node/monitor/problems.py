@@ -4,7 +4,7 @@ An unknown value is not treated as a problem here, because it may be known a min
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from webha_node.acme.report import AcmeReport
@@ -57,6 +57,8 @@ class MonitorSnapshot:
     - ``table_lock``: a description of the lock on this node that stalls the cluster's writes.
     - ``fencing``: the state of the fence devices, and the fencing events.
     - ``slow_node``, ``evicted_node``: the node for which this one's writes wait, and the one that it shuts out.
+    - ``overloaded_sites``: the sites that are overloaded, if there are several.
+    - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
     """
 
     seen: Measurements
@@ -79,6 +81,9 @@ class MonitorSnapshot:
     fencing: FencingState | None = field(default_factory=FencingState)
     slow_node: str = ""
     evicted_node: str = ""
+    overloaded_sites: tuple[str, ...] = ()
+    failing_sites: Mapping[str, str] | None = field(default_factory=dict)
+    further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -95,9 +100,19 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("brick-away",): measurements.bricks_up is None,
         ("gluster-heal",): measurements.files_to_heal is None,
         ("certificate",): facts.https and measurements.certificate_expires is None,
-        _BACKUP_PROBLEM_CODES: facts.point_age > 0 and facts.points is None,
+        _BACKUP_PROBLEM_CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
+        ("site-failing",): facts.failing_sites is None,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
+
+
+def compute_record_age(backup_record: object, entry_name: str, time_field: str, now: float) -> float | None:
+    """Return the seconds since an entry of the backup record, or None if it is missing or is a failed drill."""
+    entry = backup_record.get(entry_name) if isinstance(backup_record, dict) else None
+    if not isinstance(entry, dict) or (entry.get("why") and entry_name == "drill"):
+        return None
+    timestamp = entry.get(time_field)
+    return round(max(0.0, now - timestamp), 1) if isinstance(timestamp, (int, float)) else None
 
 
 def is_donor_message(message: str) -> bool:
@@ -117,6 +132,26 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
         yield from find_recent_fencing(facts.fencing, now)
     if facts.point_age:
         yield from _find_backup_problems(facts)
+    yield from _find_site_problems(facts, now)
+
+
+def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
+    """Yield the problems of single sites, on a cluster that has several."""
+    for name in facts.overloaded_sites:
+        message = f"the site {name} is overloaded: its visitors get 503 because all of its PHP workers are busy"
+        yield Problem("overload", "apache", message, f"webha logs web --site {name}", name)
+    for name, failure in (facts.failing_sites or {}).items():
+        yield Problem(
+            "site-failing", "drupal", f"the site {name} fails: {failure}", f"webha logs php --site {name}", name
+        )
+    for name, points in (facts.further_points or {}).items() if facts.point_age else ():
+        ages = replace(
+            facts.seen,
+            restore_point_age=compute_record_age(points, "last", "when", now),
+            drill_age=compute_record_age(points, "drill", "at", now),
+        )
+        for problem in _find_backup_problems(replace(facts, seen=ages, points=points)):
+            yield replace(problem, text=f"site {name}: {problem.text}", about=name)
 
 
 def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
@@ -186,7 +221,7 @@ def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
         yield Problem(code, layer, f"{check}: {detail}", help_command)
     if facts.table_lock:
         yield Problem("table-lock", "galera", facts.table_lock, "mariadb -e 'SHOW PROCESSLIST'")
-    if facts.seen.overloaded:
+    if facts.seen.overloaded and not facts.overloaded_sites:
         message = "overloaded: visitors get 503 because all PHP workers are busy"
         yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")
     for directory, free_ratio in facts.seen.disk_free.items():

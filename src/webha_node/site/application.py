@@ -20,8 +20,9 @@ from webha_node.sql import database
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
+from webha_node.system.sites import get_site_path
 from webha_node.web import front_page
-from webha_node.web.account import RUN_AS_WEB_SERVER
+from webha_node.web.account import find_account
 
 # Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
 RESTORE_PID_FILE = Path("/run/webha/site.restoring")
@@ -30,15 +31,16 @@ PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 
 
 @contextmanager
-def block_pages_during_restore() -> Generator[None]:
-    """Make pages on this node answer 503 until the context exits or this process dies."""
-    files.ensure_readable_directory(RESTORE_PID_FILE.parent)
-    RESTORE_PID_FILE.write_text(str(os.getpid()))
-    RESTORE_PID_FILE.chmod(0o644)
+def block_pages_during_restore(root: Path) -> Generator[None]:
+    """Make the site's pages on this node answer 503 until the context exits or this process dies."""
+    pid_file = get_site_path(RESTORE_PID_FILE, root)
+    files.ensure_readable_directory(pid_file.parent)
+    pid_file.write_text(str(os.getpid()))
+    pid_file.chmod(0o644)
     try:
         yield
     finally:
-        RESTORE_PID_FILE.unlink()
+        pid_file.unlink()
 
 
 @dataclass(frozen=True)
@@ -92,7 +94,9 @@ class Application:
         app, served_dir = layout.detect_app_and_served_dir(release_dir)
         drush_path = drush_runner.find_drush(release_dir) if app is apps.DRUPAL else None
         if drush_path is not None:
-            drush_runner.run_updatedb(drush_path, served_dir, self.site.vip, UPDATE_TIMEOUT_SECONDS)
+            drush_runner.run_updatedb(
+                find_account(self.root), drush_path, served_dir, self.site.vip, UPDATE_TIMEOUT_SECONDS
+            )
             if remaining_updates := self.check_database(release).updates:
                 raise ChangeError(f"drush updatedb left {', '.join(remaining_updates)}")
             return
@@ -146,12 +150,25 @@ class Application:
 
         Meanwhile, pages on this node, which is the active node, answer 503.
         """
-        with block_pages_during_restore():
+        with block_pages_during_restore(self.root):
             database.restore_database(self.site.database, path, self.site.user)
 
     def reload_web_server(self) -> None:
         """Switch this node's web server to the current release."""
         web_server.reload_with_current_release(self.root)
+
+    def fetch_front_page(self, address: str = "127.0.0.1") -> front_page.Page:
+        """Request the front page from the node at ``address``, with the password if this is a staging site."""
+        login = find_account(self.root).config_dir / front_page.LOGIN_FILE
+        hosts = (self.site.vip, *self.site.hosts.split())
+        return front_page.fetch_front_page(hosts, address, login if login.exists() else None)
+
+    def describe_page_failure(self) -> str:
+        """Return why this node does not serve the front page. Maintenance and overload are no failures here."""
+        page = self.fetch_front_page()
+        if page.is_served or page.state in ("maintenance", "overloaded"):
+            return ""
+        return f"its front page answers {page.status}" if page.status else "its front page does not answer"
 
     def wait_for_front_page(self, closed: bool) -> None:
         """Wait until this node serves the front page with a status below 500, or raise ChangeError.
@@ -160,7 +177,7 @@ class Application:
         """
         deadline = time.monotonic() + PAGE_TIMEOUT_SECONDS
         while True:
-            page = front_page.fetch_front_page((self.site.vip, *self.site.hosts.split()))
+            page = self.fetch_front_page()
             if page.is_served or (closed and page.status == http.client.SERVICE_UNAVAILABLE):
                 return
             if time.monotonic() > deadline:
@@ -172,7 +189,13 @@ class Application:
         if not app.program:
             return {"updates": [], "post": [], "wrong": [], "closed": False}
         request = {"root": str(served_dir), "host": self.site.vip, "action": action}
-        command = (*RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", app.program)
+        command = (
+            *find_account(self.root).run_as,
+            "php",
+            "-d",
+            "memory_limit=512M",
+            get_site_path(app.program, self.root),
+        )
         process = run(*command, seconds=UPDATE_TIMEOUT_SECONDS, stdin_text=json.dumps(request))
         try:
             result = json.loads(process.stdout.splitlines()[-1])

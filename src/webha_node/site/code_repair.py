@@ -13,6 +13,7 @@ from shlex import quote
 
 from webha_node.site import file_list, hard_links, layout, local_releases, web_server, writable
 from webha_node.site.webroot import LINK_DIRS_NAME
+from webha_node.system.sites import get_site_path
 
 SET_ASIDE_DIR = Path("/var/lib/webha/changed-code")
 # A file of the release counts as changed if its ctime is later than that of the release's metadata. Copying the disk
@@ -31,7 +32,7 @@ release=$(readlink {root}/{current} | sed -n 's#^\({local}/[^/]*\).*#\1#p')
 def build_changed_files_script(root: str) -> str:
     """Return a shell script that prints each changed or added path, followed by a zero byte."""
     return _LIST_CHANGED_FILES_SCRIPT.format(
-        root=quote(root), current=layout.CURRENT_LINK, local=layout.LOCAL_RELEASES_DIR, folders=LINK_DIRS_NAME
+        root=quote(root), current=layout.CURRENT_LINK, local=layout.get_local_dir(root), folders=LINK_DIRS_NAME
     )
 
 
@@ -41,15 +42,15 @@ def repair_current_release(root: Path) -> Path | None:
     The site keeps running: each file is replaced by a rename. Raises LayoutError, TarError or OSError.
     """
     release = layout.get_current_release(root) or ""
-    set_aside_dir = SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S")
-    with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
+    set_aside_dir = get_site_path(SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S"), root)
+    with (layout.get_local_dir(root) / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         script = build_changed_files_script(str(root))
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
         changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}
         release_dir, entries = (
-            layout.LOCAL_RELEASES_DIR / release,
-            file_list.read_list(hard_links.get_local_list_path(release)),
+            layout.get_local_dir(root) / release,
+            file_list.read_list(hard_links.get_local_list_path(root, release)),
         )
         for folder, original in writable.locate_originals(release_dir).items() if entries else ():
             entries |= {
@@ -62,13 +63,13 @@ def repair_current_release(root: Path) -> Path | None:
         changed -= suspects - in_release
         known = _restore_files(root, release, in_release, set_aside_dir) if release and in_release else set()
         for path in changed - known:
-            shutil.move(path, _prepare_set_aside_path(path, set_aside_dir))
+            shutil.move(path, _prepare_set_aside_path(root, path, set_aside_dir))
             for parent in path.parents if path in in_release else ():
                 if parent in known or any(parent.iterdir()):
                     break
                 parent.rmdir()
         if release and suspects:
-            (layout.LOCAL_RELEASES_DIR / f"{release}.json").touch()
+            (layout.get_local_dir(root) / f"{release}.json").touch()
     web_server.reload_with_current_release(root)
     return set_aside_dir if set_aside_dir.exists() else None
 
@@ -78,7 +79,7 @@ def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Pa
     known = set()
     for path, member, archive in _iter_stored_members(root, release):
         known.add(path)
-        if path not in paths and not _is_missing(path):
+        if path not in paths and not _is_missing(root, path):
             continue
         if member.isdir() and not path.exists():
             path.mkdir()
@@ -86,7 +87,7 @@ def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Pa
         elif (member.isfile() or member.islnk()) and (content := archive.extractfile(member)):
             original = content.read()
             if path.exists() and path.read_bytes() != original:
-                shutil.copy2(path, _prepare_set_aside_path(path, set_aside_dir))
+                shutil.copy2(path, _prepare_set_aside_path(root, path, set_aside_dir))
             _replace_file(path, original, member)
     return known
 
@@ -103,12 +104,12 @@ def _iter_stored_members(root: Path, release: str) -> Iterator[tuple[Path, tarfi
                 path = member.name.partition("/")[2]
                 is_current = path in entries and entries[path].is_in_base == (archive_path == full_archive)
                 if is_current or not changes or not path:
-                    yield layout.LOCAL_RELEASES_DIR / release / path, member, archive
+                    yield layout.get_local_dir(root) / release / path, member, archive
 
 
-def _is_missing(path: Path) -> bool:
+def _is_missing(root: Path, path: Path) -> bool:
     """Return True if the path is gone, unless it is behind a symlink, as in a writable folder on the volume."""
-    inner_folders = (folder for folder in path.parents if layout.LOCAL_RELEASES_DIR in folder.parents)
+    inner_folders = (folder for folder in path.parents if layout.get_local_dir(root) in folder.parents)
     return not os.path.lexists(path) and not any(folder.is_symlink() for folder in inner_folders)
 
 
@@ -123,8 +124,8 @@ def _replace_file(path: Path, content: bytes, member: tarfile.TarInfo) -> None:
     Path(temporary).replace(path)
 
 
-def _prepare_set_aside_path(path: Path, set_aside_dir: Path) -> Path:
+def _prepare_set_aside_path(root: Path, path: Path, set_aside_dir: Path) -> Path:
     SET_ASIDE_DIR.mkdir(mode=0o700, parents=True, exist_ok=True)
-    target = set_aside_dir / path.relative_to(layout.LOCAL_RELEASES_DIR)
+    target = set_aside_dir / path.relative_to(layout.get_local_dir(root))
     target.parent.mkdir(parents=True, exist_ok=True)
     return target

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from webha_node.protocol import RunTool
 from webha_node.site import layout, tools
-from webha_node.site.model import Site
+from webha_node.site.model import Site, select_site
 from webha_node.system.hangup import call_on_hangup
 from webha_node.system.refusal import ChangeError, exit_with_error
 
@@ -24,13 +24,14 @@ _KEY_PAUSE_SECONDS = 0.1
 _EXIT_SIGNAL_BASE = 128  # as in a shell; ssh would report 255 for any signal
 
 
-def main(site: Site) -> None:
+def main(first_site: Site) -> None:
     """Run the tool that the request names."""
     has_terminal = os.isatty(0)
     try:
         path = Path(os.environ.get(RunTool.VARIABLE, ""))
         request = RunTool(**json.loads(path.read_text()))
         path.unlink()
+        site = select_site(first_site, request.site)
         release = layout.get_current_release(Path(site.root))
         command = tools.build_command(site, release, request.words, request.url, request.wp_cli)
         stdin = _relay_input_through_terminal() if request.prompts else None

@@ -3,8 +3,6 @@
 It fetches the release if this node's disk lacks it, and reloads Apache if an interrupted release switch did not.
 """
 
-from pathlib import Path
-
 from webha_node.gluster import docroot
 from webha_node.gluster.docroot import Values
 from webha_node.site import fetch, layout, local_releases, web_server
@@ -17,14 +15,14 @@ def main(values: Values) -> None:
 
 
 def switch_to_current_release(keeper: docroot.DocrootKeeper) -> None:
-    """Make this node serve the release that is marked as current on the volume."""
-    root = Path(keeper.values.root)
+    """Make this node serve the release that is marked as current on the volume, for each site."""
     if not keeper.is_mounted() or keeper.stat_docroot().returncode != 0:
         return
-    try:
-        if local_releases.needs_local_copy(root, layout.get_current_release(root)):
-            fetch.start_fetch_unit(docroot.TIMER_UNIT, keeper.run_command)
-        else:
-            web_server.follow_current_release(root)
-    except (layout.LayoutError, OSError) as error:
-        print(f"cannot switch to the current release: {error}")
+    for root in fetch.list_site_roots(keeper.values.root):
+        try:
+            if local_releases.needs_local_copy(root, layout.get_current_release(root)):
+                fetch.start_fetch_unit(docroot.TIMER_UNIT, keeper.run_command)
+            else:
+                web_server.follow_current_release(root)
+        except (layout.LayoutError, OSError) as error:
+            print(f"cannot switch to the current release of {root}: {error}")

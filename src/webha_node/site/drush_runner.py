@@ -1,4 +1,4 @@
-"""Run the site's own drush on this node as the web server's user."""
+"""Run the site's own drush on this node as the site's user."""
 
 import subprocess
 from collections.abc import Sequence
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
-from webha_node.web.account import RUN_AS_WEB_SERVER
+from webha_node.web.account import Account, find_account
 
 # Since Drush 13.3, "drush" is a shell script that starts drush.php, and PHP would only print it. Before that, it is PHP
 # that includes drush.php. Composer's wrappers in vendor/bin come first: they tell Drush where the autoloader is.
@@ -27,13 +27,15 @@ def _is_php_script(path: Path) -> bool:
     return path.is_file() and any(line.startswith(b"<?php") for line in path.read_bytes().splitlines()[:2])
 
 
-def build_drush_command(drush_path: Path, root: Path, host: str, arguments: Sequence[str]) -> tuple[str, ...]:
+def build_drush_command(
+    account: Account, drush_path: Path, root: Path, host: str, arguments: Sequence[str]
+) -> tuple[str, ...]:
     """Return the command line that runs drush on the code served from ``root``.
 
     drush builds links from ``--uri``, which is set to ``host`` unless the arguments already include it.
     """
     uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
-    return (*RUN_AS_WEB_SERVER, "php", "-d", "memory_limit=512M", str(drush_path), f"--root={root}", *uri, *arguments)
+    return (*account.run_as, "php", "-d", "memory_limit=512M", str(drush_path), f"--root={root}", *uri, *arguments)
 
 
 def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
@@ -47,14 +49,14 @@ def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
         raise ChangeRefusedError(DRUSH_MISSING_MESSAGE)
     # The real path: drush does not find Drupal in a docroot of symlinks
     _, served_dir = layout.detect_app_and_served_dir(release_dir)
-    command_line = build_drush_command(drush_path, served_dir, host, arguments)
+    command_line = build_drush_command(find_account(root), drush_path, served_dir, host, arguments)
     return subprocess.run(command_line, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, check=False).returncode
 
 
-def run_updatedb(drush_path: Path, root: Path, host: str, seconds: float) -> None:
+def run_updatedb(account: Account, drush_path: Path, root: Path, host: str, seconds: float) -> None:
     """Run ``drush updatedb``; raise ChangeError with the end of its output if it fails."""
     process = subprocess.run(
-        build_drush_command(drush_path, root, host, ("updatedb", "--yes", "--no-interaction")),
+        build_drush_command(account, drush_path, root, host, ("updatedb", "--yes", "--no-interaction")),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

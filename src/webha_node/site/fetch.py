@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node.site import layout, local_releases, web_server
+from webha_node.site.model import list_further_sites
 
 FETCH_UNIT = "webha-release.service"  # transient unit that unpacks the current release on this node
 FETCH_STALL_SECONDS = 1800  # without read progress; the final sync may take long on a slow disk
@@ -50,8 +51,17 @@ def start_fetch_unit(part_of: str, run: Callable[..., subprocess.CompletedProces
     print(f"fetching the current release: {problem or f'journalctl -u {FETCH_UNIT}'}", flush=True)
 
 
+def list_site_roots(first_root: str) -> list[Path]:
+    """Return the folders of this node's sites, beginning with the first site's."""
+    return [Path(first_root), *(Path(site.root) for site in list_further_sites())]
+
+
 def main(values: Values) -> None:
-    try:
-        web_server.follow_current_release(Path(values.root))
-    except (layout.LayoutError, OSError) as error:
-        raise SystemExit(f"cannot switch to the current release: {error}") from error
+    errors = []
+    for root in list_site_roots(values.root):
+        try:
+            web_server.follow_current_release(root)
+        except (layout.LayoutError, OSError) as error:
+            errors.append(f"cannot switch to the current release of {root}: {error}")
+    if errors:
+        raise SystemExit("\n".join(errors))

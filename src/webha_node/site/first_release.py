@@ -7,7 +7,7 @@ from pathlib import Path
 
 from webha_node.site import layout
 from webha_node.site.apps import DRUPAL
-from webha_node.web.account import WEB_SERVER_USER
+from webha_node.web.account import find_account
 
 STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to it are from an interrupted run
 UPLOAD_GLOBS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory
@@ -45,11 +45,12 @@ def activate_first_release(root: Path, release: str) -> None:
         if bundled_dir.is_dir():
             shutil.copytree(bundled_dir, partial_dir, symlinks=True, dirs_exist_ok=True)
             partial_dir.chmod(0o700)
-        _grant_web_server_access(
+        _grant_site_access(
             [*partial_dir.glob("*/settings*.php")]
             if app is DRUPAL
             else [partial_dir / app.links[link] for link in app.own],
             [*partial_dir.glob(UPLOAD_GLOBS[app.family])],
+            find_account(root).user,
         )
         partial_dir.chmod(0o755)
         partial_dir.rename(shared_dir)
@@ -85,11 +86,11 @@ def _remove_legacy_partial_install(root: Path, names: Iterable[str]) -> None:
     (staging / ".complete").unlink()
 
 
-def _grant_web_server_access(settings: list[Path], uploads: list[Path]) -> None:
+def _grant_site_access(settings: list[Path], uploads: list[Path], owner: str) -> None:
     for path in settings:
         if path.exists() and not path.is_symlink():
-            shutil.chown(path, group=WEB_SERVER_USER)
+            shutil.chown(path, group=owner)
             path.chmod(0o640)
     for path in [*uploads, *(child for upload_dir in uploads for child in upload_dir.rglob("*"))]:
         if path.exists() and not path.is_symlink():
-            shutil.chown(path, WEB_SERVER_USER, WEB_SERVER_USER)
+            shutil.chown(path, owner, owner)

@@ -14,16 +14,17 @@ from webha_node.site.file_list import Entry
 from webha_node.site.layout import LayoutError
 
 
-def get_local_list_path(release: str) -> Path:
-    return layout.LOCAL_RELEASES_DIR / f"{release}{file_list.SUFFIX}"
+def get_local_list_path(root: Path, release: str) -> Path:
+    return layout.get_local_dir(root) / f"{release}{file_list.SUFFIX}"
 
 
 class Donor:
     """A release on the local disk whose files another release may share."""
 
-    def __init__(self, release: str | None) -> None:
-        self.entries = file_list.read_list(get_local_list_path(release)) if release else {}
-        self.directory = layout.LOCAL_RELEASES_DIR / (release or "")
+    def __init__(self, root: Path, release: str | None) -> None:
+        self.root = root
+        self.entries = file_list.read_list(get_local_list_path(root, release)) if release else {}
+        self.directory = layout.get_local_dir(root) / (release or "")
         self.completed_at = Path(f"{self.directory}.json").stat().st_ctime_ns if self.entries else 0
         self.originals = writable.locate_originals(self.directory) if self.entries else {}
         self.replaced_folders = tuple(self.originals)
@@ -63,7 +64,7 @@ def build_tree(
         def open_source(source: Path) -> Path:
             return source if source.is_dir() else _unpack(source, Path(scratch, source.name))
 
-        with preserve_change_detection():
+        with preserve_change_detection(donor.root):
             for path, entry in entries.items():
                 target = f"{into}/{path}"
                 if stat.S_ISDIR(entry.mode):
@@ -91,7 +92,7 @@ def _unpack(archive: Path, into: Path) -> Path:
 
 
 @contextmanager
-def preserve_change_detection() -> Generator[None]:
+def preserve_change_detection(root: Path) -> Generator[None]:
     """Keep unchanged releases from looking changed after links to their files were added or removed.
 
     That renews the files' ctime, which :mod:`webha_node.site.code_repair` compares with that of the release's metadata.
@@ -103,7 +104,7 @@ def preserve_change_detection() -> Generator[None]:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
         )
-        for metadata in layout.LOCAL_RELEASES_DIR.glob("*.json")
+        for metadata in layout.get_local_dir(root).glob("*.json")
     }
     unchanged = [metadata for metadata, search in searches.items() if not search.communicate()[0]]
     try:

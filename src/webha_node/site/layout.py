@@ -23,11 +23,12 @@ from typing import Any
 
 from webha_node.site import apps
 from webha_node.system.files import write_atomically
+from webha_node.system.sites import get_site_path
 
 RELEASES_DIR = ".webha-releases"
 CURRENT_LINK = ".webha-current"
 RELEASE_MARKER_FILE = ".webha-release"
-LOCAL_RELEASES_DIR = Path("/var/lib/webha/site")  # holds the releases on the node's local disk
+LOCAL_RELEASES_DIR = Path("/var/lib/webha/site")  # holds the first site's releases on the node's local disk
 LOCAL_SUFFIX = "-local"
 BUNDLED_SHARED_DIR = ".sites"  # the release's own version of the shared directory, moved aside
 # Entries of Drupal core that a flat layout has at its top, in addition to those of the next release. Since Drupal 11.4,
@@ -40,6 +41,11 @@ DRUPAL_CORE_NAMES = frozenset(
 
 class LayoutError(Exception):
     """A problem that prevents a release from being unpacked or activated."""
+
+
+def get_local_dir(root: str | Path) -> Path:
+    """Return the directory on the node's local disk that holds the releases of the site in the folder ``root``."""
+    return get_site_path(LOCAL_RELEASES_DIR, root)
 
 
 def detect_app(release_dir: Path) -> apps.App:
@@ -64,7 +70,7 @@ def get_release_dir(root: Path, release: str) -> Path:
     """Return the directory of a release; raise LayoutError if the release name is invalid."""
     if "/" in release or release.startswith("."):
         raise LayoutError(f"{release!r} is not a valid name of a release of the site")
-    return LOCAL_RELEASES_DIR / release if release.endswith(LOCAL_SUFFIX) else root / RELEASES_DIR / release
+    return get_local_dir(root) / release if release.endswith(LOCAL_SUFFIX) else root / RELEASES_DIR / release
 
 
 def get_code_dir(root: Path, release: str | None) -> Path:
@@ -77,7 +83,7 @@ def get_current_release(root: Path) -> str | None:
     try:
         link_target = (root / CURRENT_LINK).readlink()
         return (
-            link_target.relative_to(LOCAL_RELEASES_DIR).parts[0] if link_target.is_absolute() else link_target.parts[1]
+            link_target.relative_to(get_local_dir(root)).parts[0] if link_target.is_absolute() else link_target.parts[1]
         )
     except FileNotFoundError:
         return None

@@ -57,7 +57,7 @@ def get_list_path(root: Path, release: str) -> Path:
 def is_on_local_disk(root: Path, release: str) -> bool:
     """Return True if the release is complete on the local disk and matches the one on the volume."""
     try:
-        local_metadata = json.loads((layout.LOCAL_RELEASES_DIR / f"{release}.json").read_text())
+        local_metadata = json.loads((layout.get_local_dir(root) / f"{release}.json").read_text())
     except (FileNotFoundError, ValueError):
         return False
     try:
@@ -72,10 +72,10 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
     It is stored as a difference if it is similar to the release ``base``. ``known`` has checksums that need not be
     computed again. The local copy is marked as complete.
     """
-    release_dir, archive = layout.LOCAL_RELEASES_DIR / release, get_archive_path(root, release)
+    release_dir, archive = layout.get_local_dir(root) / release, get_archive_path(root, release)
     threading.Thread(target=os.sync).start()  # flush the release's files early, to shorten the sync below
     entries = file_list.scan_directory(release_dir, known)
-    base_entries = file_list.read_list(hard_links.get_local_list_path(base)) if base else {}
+    base_entries = file_list.read_list(hard_links.get_local_list_path(root, base)) if base else {}
     changed = {
         path: entry._replace(is_in_base=False)
         for path, entry in entries.items()
@@ -89,29 +89,33 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
         leftover.unlink(missing_ok=True)
     if is_difference:
         entries |= changed
-        _pack(root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}", [release, *(f"{release}/{path}" for path in changed)])
+        _pack(
+            root,
+            root / RELEASES_DIR / f"{release}{CHANGES_SUFFIX}",
+            [release, *(f"{release}/{path}" for path in changed)],
+        )
         archive.hardlink_to(get_archive_path(root, base))
     else:
         if base and shutil.disk_usage(root).free < 2 * get_archive_path(root, base).stat().st_size:
             raise LayoutError(
                 f"{root} has too little free space for a new archive of the release: free some, and run this again"
             )
-        _pack(archive, [release, *(f"{release}/{path}" for path in entries)])
+        _pack(root, archive, [release, *(f"{release}/{path}" for path in entries)])
     encoded = file_list.encode_list(entries)
-    for path in (get_list_path(root, release), hard_links.get_local_list_path(release)):
+    for path in (get_list_path(root, release), hard_links.get_local_list_path(root, release)):
         path.touch(mode=0o600)
         path.write_bytes(encoded)
     digest = hashlib.sha256(encoded).hexdigest() if is_difference else files.compute_sha256(archive)
     os.sync()
-    _mark_complete(release, digest)
+    _mark_complete(root, release, digest)
     return digest
 
 
-def _pack(archive: Path, paths: list[str]) -> None:
+def _pack(root: Path, archive: Path, paths: list[str]) -> None:
     partial_path = archive.with_name(f".{archive.name}.part")
     partial_path.unlink(missing_ok=True)
     partial_path.touch(mode=0o600)
-    command = (*PACK_COMMAND, partial_path, "-C", layout.LOCAL_RELEASES_DIR, "--no-recursion", "--null", "-T", "-")
+    command = (*PACK_COMMAND, partial_path, "-C", layout.get_local_dir(root), "--no-recursion", "--null", "-T", "-")
     try:
         process = subprocess.run(command, input=os.fsencode("\0".join(paths)), capture_output=True, check=False)
         if process.returncode != 0:
@@ -136,34 +140,34 @@ def ensure_local_copy(root: Path, release: str) -> None:
 
     A lock admits one process at a time. Raises LayoutError.
     """
-    with lock_local_disk():
+    with lock_local_disk(root):
         if not is_on_local_disk(root, release):
             _install_from_volume(root, release)
 
 
 @contextmanager
-def lock_local_disk() -> Generator[None]:
+def lock_local_disk(root: Path) -> Generator[None]:
     """Hold the lock for adding a release to the local disk. What this or earlier work leaves incomplete is removed."""
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
-    layout.LOCAL_RELEASES_DIR.mkdir(parents=True, exist_ok=True)
-    with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
+    layout.get_local_dir(root).mkdir(parents=True, exist_ok=True)
+    with (layout.get_local_dir(root) / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        _remove_incomplete_directories()
+        _remove_incomplete_directories(root)
         try:
             yield
         finally:
-            _remove_incomplete_directories()
+            _remove_incomplete_directories(root)
 
 
-def _remove_incomplete_directories() -> None:
-    served = (layout.LOCAL_RELEASES_DIR / "www").resolve().name
+def _remove_incomplete_directories(root: Path) -> None:
+    served = (layout.get_local_dir(root) / "www").resolve().name
     unmarked = [
         path
-        for path in layout.LOCAL_RELEASES_DIR.glob(f"*{LOCAL_SUFFIX}")
+        for path in layout.get_local_dir(root).glob(f"*{LOCAL_SUFFIX}")
         if path.name != served and not Path(f"{path}.json").exists()
     ]
-    if leftovers := [*layout.LOCAL_RELEASES_DIR.glob(".*.part"), *unmarked]:
-        with hard_links.preserve_change_detection():
+    if leftovers := [*layout.get_local_dir(root).glob(".*.part"), *unmarked]:
+        with hard_links.preserve_change_detection(root):
             for path in leftovers:
                 Path(f"{path}{file_list.SUFFIX}").unlink(missing_ok=True)
                 shutil.rmtree(path, ignore_errors=True)
@@ -171,7 +175,7 @@ def _remove_incomplete_directories() -> None:
 
 def remove_local_copies(root: Path, releases: Iterable[str]) -> None:
     """Remove releases from this node's disk, except the current one."""
-    with lock_local_disk():  # which removes their directories in the end
+    with lock_local_disk(root):  # which removes their directories in the end
         for release in set(releases) - {layout.get_current_release(root)}:
             if release.endswith(LOCAL_SUFFIX):
                 Path(f"{layout.get_release_dir(root, release)}.json").unlink(missing_ok=True)
@@ -194,18 +198,18 @@ def _install_from_volume(root: Path, release: str) -> None:
             f"{archive} is missing, and the site's release {release} is not on this node's disk: run tasks/site.py "
             "with its archive"
         )
-    partial_dir, release_dir = layout.LOCAL_RELEASES_DIR / f".{release}.part", layout.LOCAL_RELEASES_DIR / release
+    partial_dir, release_dir = layout.get_local_dir(root) / f".{release}.part", layout.get_local_dir(root) / release
     partial_dir.mkdir()
     digest = _build_from_difference(root, release, partial_dir) if changes else _extract_and_hash(archive, partial_dir)
-    (layout.LOCAL_RELEASES_DIR / f"{release}.json").unlink(missing_ok=True)
-    hard_links.get_local_list_path(release).unlink(missing_ok=True)
+    (layout.get_local_dir(root) / f"{release}.json").unlink(missing_ok=True)
+    hard_links.get_local_list_path(root, release).unlink(missing_ok=True)
     if get_list_path(root, release).exists():
-        shutil.copy(get_list_path(root, release), hard_links.get_local_list_path(release))
+        shutil.copy(get_list_path(root, release), hard_links.get_local_list_path(root, release))
     os.sync()  # a power failure must not leave empty files in a release that is marked as complete
     set_aside(release_dir)
     (partial_dir / release).rename(release_dir)
     partial_dir.rmdir()
-    _mark_complete(release, digest)
+    _mark_complete(root, release, digest)
 
 
 def set_aside(release_dir: Path) -> None:
@@ -217,9 +221,9 @@ def set_aside(release_dir: Path) -> None:
 def _build_from_difference(root: Path, release: str, folder: Path) -> str:
     """Build the release in ``folder``, with links to the newest one on this disk. Return its list's SHA-256."""
     encoded = get_list_path(root, release).read_bytes()
-    complete = [path.stem for path in layout.LOCAL_RELEASES_DIR.glob("*.json") if path.with_suffix("").is_dir()]
-    lists = {name: path for name in complete if (path := hard_links.get_local_list_path(name)).exists()}
-    donor = hard_links.Donor(max(lists, key=lambda name: lists[name].stat().st_mtime, default=None))
+    complete = [path.stem for path in layout.get_local_dir(root).glob("*.json") if path.with_suffix("").is_dir()]
+    lists = {name: path for name in complete if (path := hard_links.get_local_list_path(root, name)).exists()}
+    donor = hard_links.Donor(root, max(lists, key=lambda name: lists[name].stat().st_mtime, default=None))
     (folder / release).mkdir()
     entries, archives = file_list.decode_list(encoded), list_archives(root, release)
     for path, target in hard_links.build_tree(entries, folder / release, donor, archives):
@@ -245,5 +249,5 @@ def _extract_and_hash(file: Path, folder: Path) -> str:
     return digest.hexdigest()
 
 
-def _mark_complete(release: str, digest: str) -> None:
-    files.write_atomically(layout.LOCAL_RELEASES_DIR / f"{release}.json", json.dumps({CHECKSUM_KEY: digest}))
+def _mark_complete(root: Path, release: str, digest: str) -> None:
+    files.write_atomically(layout.get_local_dir(root) / f"{release}.json", json.dumps({CHECKSUM_KEY: digest}))

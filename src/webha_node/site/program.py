@@ -34,8 +34,9 @@ from webha_node.site import (
 )
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
-from webha_node.site.model import Site
+from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
+from webha_node.sql import database
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.web import apache
 
@@ -46,16 +47,16 @@ LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any 
 Values = Site
 
 
-def main(site: Site) -> None:
+def main(first_site: Site) -> None:
     """Run the action that the JSON request on standard input names."""
-    application = Application(site)
     try:
         request = protocol.decode_request(sys.stdin.read(), PER_NODE_ACTIONS | LOCKED_ACTIONS)
+        application = Application(select_site(first_site, request.site))
         if type(request) in PER_NODE_ACTIONS:
-            PER_NODE_ACTIONS[type(request)](application, **vars(request))
+            PER_NODE_ACTIONS[type(request)](application, **request.arguments)
             return
         with lock_releases(application.root):
-            LOCKED_ACTIONS[type(request)](application, **vars(request))
+            LOCKED_ACTIONS[type(request)](application, **request.arguments)
     except (*change.CHANGE_ERRORS, tarfile.TarError) as error:
         exit_with_error(error)
 
@@ -179,6 +180,10 @@ def serve_current_release(application: Application) -> None:
     apache.empty_page_cache()
 
 
+def check_front_page(application: Application) -> None:
+    print(application.describe_page_failure())
+
+
 def repair_code(application: Application) -> None:
     """Undo changes to this node's copy of the release, and print where the changed files were moved, if anywhere."""
     print(code_repair.repair_current_release(application.root) or "")
@@ -220,9 +225,13 @@ def export_site(application: Application) -> None:
 
 
 def rebuild_caches(application: Application) -> None:
-    """Discard all of the site's caches after a restore, which may also have removed writable folders."""
+    """Discard all of the site's caches after a restore, which may also have removed writable folders.
+
+    A staging site has none before its first copy.
+    """
     create_writable_folders(application)
-    application.rebuild_caches(layout.get_current_release(application.root) or "")
+    if not application.site.further_name or database.run_sql(f"SHOW TABLES FROM `{application.site.database}`"):
+        application.rebuild_caches(layout.get_current_release(application.root) or "")
 
 
 def run_drush(application: Application, words: list[str]) -> None:
@@ -244,14 +253,15 @@ def print_change_result(application: Application, entry: Journal, requested: boo
 
 
 # Actions that all nodes run at the same time, each for itself, without the cluster-wide lock.
-PER_NODE_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.ServeCurrentRelease: serve_current_release,
     protocol.FetchRelease: fetch_local_release,
     protocol.RemoveLocalCopies: remove_local_copies,
+    protocol.CheckFrontPage: check_front_page,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
 }
-LOCKED_ACTIONS: dict[type[protocol.Request], Callable[..., None]] = {
+LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.AddRelease: add_release,
     protocol.ActivateFirstRelease: activate_first_release,
     protocol.ActivateRelease: activate_release,

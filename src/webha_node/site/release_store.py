@@ -22,6 +22,7 @@ from webha_node.system.files import create_files_as
 # Creating a file on the volume takes a dozen round trips, so several are written at once
 # (docs/decisions/0005-docroot.md).
 WRITER_THREADS = 8
+COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
 _MAX_BUFFERED_FILES = 50 * WRITER_THREADS  # files held in memory at a time; those above the next limit are streamed
 _MAX_BUFFERED_FILE_BYTES = 1 << 18
 
@@ -43,7 +44,7 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     local_releases.remove_incomplete_archives(root)
     if base:
         local_releases.ensure_local_copy(root, base)
-    with local_releases.lock_local_disk():
+    with local_releases.lock_local_disk(root):
         _unpack_and_complete(root, archive, release_dir, metadata, base)
 
 
@@ -75,7 +76,8 @@ def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata:
     shutil.rmtree(release_dir, ignore_errors=True)
     partial_dir.rename(release_dir)
     layout.link_shared_paths(root, release)
-    copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
+    if COPY_KEY not in metadata:
+        copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
     if is_local:
         digest = local_releases.publish_to_volume(root, release, known, base)
         metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
@@ -96,7 +98,7 @@ def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
 
 def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) -> file_list.FileList:
     """Build the release from the uploaded files and those of the release ``base``, and return its list of files."""
-    donor = hard_links.Donor(base)
+    donor = hard_links.Donor(root, base)
     with TemporaryDirectory(".part", ".uploaded-", partial_dir.parent) as uploaded:
         native_tar.unpack_archive(archive, Path(uploaded))
         entries = file_list.decode_list(Path(uploaded, file_list.UPLOADED_NAME).read_bytes())

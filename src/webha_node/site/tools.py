@@ -1,4 +1,4 @@
-"""The command lines of the programs that work on the site, such as wp-cli. They run as the web server's user."""
+"""The command lines of the programs that work on the site, such as wp-cli. They run as the site's user."""
 
 import os
 import pwd
@@ -9,8 +9,9 @@ from pathlib import Path
 from webha_node.site import drush_runner, layout
 from webha_node.site.model import Site
 from webha_node.system.refusal import ChangeRefusedError
+from webha_node.system.sites import get_site_path
 from webha_node.system.sql import SOCKET_PATH
-from webha_node.web.account import RUN_AS_WEB_SERVER, WEB_SERVER_USER
+from webha_node.web.account import find_account
 
 OWN_WP_CLI = "vendor/wp-cli/wp-cli/php/boot-fs.php"  # vendor/bin/wp is a shell script that runs it
 WP_CLI_DIR = "/var/cache/webha-wp-cli"
@@ -33,19 +34,20 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
     """
     (program, *arguments), release_dir = words, layout.get_code_dir(Path(site.root), release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    account = find_account(site.root)
     environment = {name: value for name, value in os.environ.items() if name in ("PATH", "TERM")}
-    environment |= {"HOME": pwd.getpwnam(WEB_SERVER_USER).pw_dir, "USER": WEB_SERVER_USER, "LANG": "C.UTF-8"}
-    argv = (*RUN_AS_WEB_SERVER, *words)
+    environment |= {"HOME": pwd.getpwnam(account.user).pw_dir, "USER": account.user, "LANG": "C.UTF-8"}
+    argv = (*account.run_as, *words)
     if program == "drush":
         if (drush := drush_runner.find_drush(release_dir)) is None:
             raise ChangeRefusedError(drush_runner.DRUSH_MISSING_MESSAGE)
-        argv = drush_runner.build_drush_command(drush, served_dir, site.vip, [f"--uri={url}", *arguments])
+        argv = drush_runner.build_drush_command(account, drush, served_dir, site.vip, [f"--uri={url}", *arguments])
     elif program == "wp":
         script = str(release_dir / OWN_WP_CLI) if (release_dir / OWN_WP_CLI).is_file() else wp_cli
         if not Path(script).is_file():
             raise ChangeRefusedError("wp-cli is neither in the site's code nor on this node: run tasks/site.py")
         argv = (
-            *RUN_AS_WEB_SERVER,
+            *account.run_as,
             "php",
             "-d",
             "memory_limit=512M",
@@ -55,13 +57,13 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
         )
     elif program == "sql":
         login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
-        argv = (*RUN_AS_WEB_SERVER, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)
-        environment["MYSQL_PWD"] = _read_database_password()
+        argv = (*account.run_as, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)
+        environment["MYSQL_PWD"] = _read_database_password(get_site_path(DATABASE_PASSWORD_PATH, site.root))
     return Command(argv, release_dir, environment)
 
 
-def _read_database_password() -> str:
+def _read_database_password(path: Path) -> str:
     try:
-        return DATABASE_PASSWORD_PATH.read_text(encoding="utf-8").partition("\n")[2].removesuffix("\n")
+        return path.read_text(encoding="utf-8").partition("\n")[2].removesuffix("\n")
     except FileNotFoundError:
-        raise ChangeRefusedError(f"{DATABASE_PASSWORD_PATH} is missing: run deploy.py") from None
+        raise ChangeRefusedError(f"{path} is missing: run deploy.py") from None

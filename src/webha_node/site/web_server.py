@@ -3,7 +3,9 @@
 from pathlib import Path
 
 from webha_node.site import layout, local_releases, webroot
+from webha_node.system.sites import add_label, get_site_path
 from webha_node.web import apache, fpm
+from webha_node.web.account import find_account
 
 SERVED_RELEASE_FILE = Path("/run/webha/site.release")  # the release that this node's web server was last switched to
 
@@ -16,7 +18,8 @@ def follow_current_release(root: Path) -> None:
     release = layout.get_current_release(root)
     if local_releases.needs_local_copy(root, release):
         local_releases.ensure_local_copy(root, release or "")
-    if release is None or (SERVED_RELEASE_FILE.exists() and SERVED_RELEASE_FILE.read_text() == release):
+    served_file = get_site_path(SERVED_RELEASE_FILE, root)
+    if release is None or (served_file.exists() and served_file.read_text() == release):
         webroot.update_document_root(root)
     else:
         reload_with_current_release(root)
@@ -29,11 +32,11 @@ def reload_with_current_release(root: Path) -> None:
     Requests in progress finish with the code that they started with.
     """
     webroot.update_document_root(root)
-    fpm.clear_code_caches()
+    fpm.clear_code_caches(add_label(fpm.HEALTH_SOCKET, find_account(root).label))
     apache.reload_apache()
 
 
 def record_served_release(root: Path, release: str | None = None) -> None:
     """Record which release this node's web server serves, by default the volume's current release."""
     SERVED_RELEASE_FILE.parent.mkdir(exist_ok=True)
-    SERVED_RELEASE_FILE.write_text(release or layout.get_current_release(root) or "")
+    get_site_path(SERVED_RELEASE_FILE, root).write_text(release or layout.get_current_release(root) or "")

@@ -22,9 +22,9 @@ LINK_DIRS_NAME = ".www"  # next to that symlink; holds one directory of symlinks
 HTACCESS_COPIES_NAME = ".htaccess-copies"  # next to that symlink; holds one file per release
 
 
-def get_document_root() -> Path:
-    """Return the path of the symlink that is the web server's DocumentRoot."""
-    return layout.LOCAL_RELEASES_DIR / LINK_NAME
+def get_document_root(root: str | Path = "") -> Path:
+    """Return the symlink that is the DocumentRoot of the site in the folder ``root``, by default the first site."""
+    return layout.get_local_dir(root) / LINK_NAME
 
 
 def update_document_root(root: Path) -> None:
@@ -34,9 +34,9 @@ def update_document_root(root: Path) -> None:
     """
     release = layout.get_current_release(root)
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
-    link_dirs = layout.LOCAL_RELEASES_DIR / LINK_DIRS_NAME
+    link_dirs = layout.get_local_dir(root) / LINK_DIRS_NAME
     link_dirs.mkdir(parents=True, exist_ok=True)
-    with (layout.LOCAL_RELEASES_DIR / ".lock").open("w") as lock:
+    with (layout.get_local_dir(root) / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         target = root
         if release is not None and release.endswith(layout.LOCAL_SUFFIX):
@@ -44,12 +44,12 @@ def update_document_root(root: Path) -> None:
             with suppress(layout.LayoutError):  # a deploy or update reports this, and the site must still be served
                 writable.link_folders(root, release)
             _sync_symlinks(target, _adapt_htaccess(root, release, dict(list_link_targets(root, release))))
-        if not get_document_root().is_symlink() or get_document_root().readlink() != target:
-            layout.replace_symlink(get_document_root(), str(target))
+        if not get_document_root(root).is_symlink() or get_document_root(root).readlink() != target:
+            layout.replace_symlink(get_document_root(root), str(target))
         for link_dir in link_dirs.iterdir():
             if link_dir != target:
                 _remove_link_directory(link_dir, target)
-                (layout.LOCAL_RELEASES_DIR / HTACCESS_COPIES_NAME / link_dir.name).unlink(missing_ok=True)
+                (layout.get_local_dir(root) / HTACCESS_COPIES_NAME / link_dir.name).unlink(missing_ok=True)
 
 
 def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
@@ -74,7 +74,7 @@ def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[
     text = htaccess.adapt_top_level_file(original, template, app)
     if text is None:
         return others
-    copy = layout.LOCAL_RELEASES_DIR / HTACCESS_COPIES_NAME / release
+    copy = layout.get_local_dir(root) / HTACCESS_COPIES_NAME / release
     if _read_text(copy) != text:
         copy.parent.mkdir(exist_ok=True)
         write_atomically(copy, text)

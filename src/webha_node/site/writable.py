@@ -17,7 +17,8 @@ from webha_node.site import layout
 from webha_node.site.apps import App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, LayoutError
 from webha_node.site.state_folders import STATE_DIR
-from webha_node.web.account import WEB_SERVER_USER
+from webha_node.system.sites import get_site_path
+from webha_node.web.account import find_account
 
 CONFIG_PATH = Path("/etc/webha/writable-folders.json")
 KINDS = ("public", "private", "cache", "backups")
@@ -28,10 +29,10 @@ RECORDS_DIR = f"{BUNDLED_SHARED_DIR}/.writable"
 _ORIGINAL = "original"
 
 
-def read_folders() -> dict[str, str]:
+def read_folders(root: Path) -> dict[str, str]:
     """Return the kind of each folder, by its path relative to the served directory."""
     try:
-        return dict(json.loads(CONFIG_PATH.read_text())["folders"])
+        return dict(json.loads(get_site_path(CONFIG_PATH, root).read_text())["folders"])
     except FileNotFoundError:
         return {}
 
@@ -50,7 +51,7 @@ def create_folders(root: Path, release: str) -> None:
     """
     release_dir = layout.get_release_dir(root, release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
-    for folder, kind in read_folders().items():
+    for folder, kind in read_folders(root).items():
         link, target = _locate_link(release_dir, served_dir, folder), root / get_volume_path(app, folder, kind)
         record_dir = _get_record_dir(release_dir, folder)
         source = record_dir / _ORIGINAL if record_dir.is_dir() else link
@@ -60,7 +61,7 @@ def create_folders(root: Path, release: str) -> None:
             former_target.rename(target)
         brings_files = kind in BACKED_UP_KINDS and source == link and source.is_dir()
         if not target.is_dir() or (brings_files and not any(target.iterdir())):
-            _copy_for_web_server(source, target)
+            _copy_for_site(source, target, find_account(root).user)
     link_folders(root, release)
 
 
@@ -69,7 +70,7 @@ def link_folders(root: Path, release: str) -> None:
 
     This accesses the volume only if something is missing. Raises LayoutError or OSError.
     """
-    release_dir, folders = layout.get_release_dir(root, release), read_folders()
+    release_dir, folders = layout.get_release_dir(root, release), read_folders(root)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     for folder in set(list_linked_folders(release_dir)) - folders.keys():
         link, record_dir = _locate_link(release_dir, served_dir, folder), _get_record_dir(release_dir, folder)
@@ -129,13 +130,13 @@ def _create_parents(path: Path) -> None:
         parent.chmod(0o755)
 
 
-def _copy_for_web_server(source: Path, target: Path) -> None:
+def _copy_for_site(source: Path, target: Path, owner: str) -> None:
     """Create ``target`` with a copy of the files in ``source``, if that exists. It appears only when it is complete."""
     staging_dir = target.with_name(f".{target.name}.part")
     shutil.rmtree(staging_dir, ignore_errors=True)
     if source.is_dir():
         shutil.copytree(source, staging_dir, symlinks=True)
     staging_dir.mkdir(exist_ok=True)
-    subprocess.run(["chown", "-RP", f"{WEB_SERVER_USER}:", staging_dir], check=True)
+    subprocess.run(["chown", "-RP", f"{owner}:", staging_dir], check=True)
     staging_dir.chmod(0o2775)
     staging_dir.rename(target)

@@ -1,4 +1,4 @@
-"""Temporary logins with the site's own database account, for programs run as the web server.
+"""Temporary logins with the site's own database account, for programs run as the site.
 
 The database objects that such a program creates belong to that account and have its privileges.
 """
@@ -14,7 +14,7 @@ from webha_node.sql import database
 from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sql import build_client_command, hash_native_password
-from webha_node.web.account import RUN_AS_WEB_SERVER
+from webha_node.web.account import Account
 
 # A password hash of an account. An account that uses another authentication method has none.
 _PASSWORD_HASH_PATTERN = re.compile(r"\*[0-9A-F]{40}")
@@ -35,8 +35,8 @@ class Login:
 
 
 @contextmanager
-def open_temporary_login(account: str) -> Generator[Login]:
-    """Yield a login for ``account`` that uses a temporary, random second password.
+def open_temporary_login(account: str, runner: Account) -> Generator[Login]:
+    """Yield a login for ``account`` that uses a temporary, random second password. Its client runs as ``runner``.
 
     If this process is killed, the second password remains, unknown to anyone, until the next deploy removes it. Raises
     ChangeError if the account has no password at all.
@@ -51,7 +51,7 @@ def open_temporary_login(account: str) -> Generator[Login]:
     password = secrets.token_hex(20)
     _set_password_hashes(account, (*existing_hashes, hash_native_password(password)))
     try:
-        command = (*RUN_AS_WEB_SERVER, *build_client_command(account), "--sandbox", "--default-character-set=utf8mb4")
+        command = (*runner.run_as, *build_client_command(account), "--sandbox", "--default-character-set=utf8mb4")
         yield Login(command, {**os.environ, "MYSQL_PWD": password})
     finally:
         _set_password_hashes(account, existing_hashes)

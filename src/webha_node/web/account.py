@@ -1,13 +1,52 @@
-"""The Unix account under which the site's code runs."""
+"""The Unix account under which a site's code runs: Apache's own, or one per site if there are several."""
 
-WEB_SERVER_USER = "www-data"  # owns the uploads
-# The command is killed when this process ends for any reason, so a rollback never starts while the command is still
-# changing the database.
-RUN_AS_WEB_SERVER = (
-    "setpriv",
-    f"--reuid={WEB_SERVER_USER}",
-    f"--regid={WEB_SERVER_USER}",
-    "--init-groups",
-    "--pdeathsig=KILL",
-    "--",
-)
+import pwd
+from dataclasses import dataclass
+from pathlib import Path
+
+from webha_node.system import sites
+
+WEB_SERVER_USER = "www-data"
+SITE_USER_PREFIX = "webha-"
+# A site's outermost folders belong to Apache's user and the site's group, so nobody else can enter them.
+FENCE_MODE = 0o550
+
+
+@dataclass(frozen=True)
+class Account:
+    """The account of the site named ``label``, or Apache's if that is empty."""
+
+    label: str = ""
+
+    @property
+    def user(self) -> str:
+        """The name of the user, and of its group. It owns the uploads."""
+        return f"{SITE_USER_PREFIX}{self.label}" if self.label else WEB_SERVER_USER
+
+    @property
+    def config_dir(self) -> Path:
+        """The directory with the configuration of a site that has an account of its own."""
+        return sites.CONFIG_DIR / self.label
+
+    @property
+    def run_as(self) -> tuple[str, ...]:
+        """The words that run a command under this account, with its settings for PHP.
+
+        The command is killed when this process ends for any reason, so a rollback never starts while the command is
+        still changing the database.
+        """
+        switch = ("setpriv", f"--reuid={self.user}", f"--regid={self.user}", "--init-groups", "--pdeathsig=KILL", "--")
+        return (*switch, "env", f"PHP_INI_SCAN_DIR=:{self.config_dir}/cli") if self.label else switch
+
+
+APACHE_ACCOUNT = Account()
+
+
+def find_account(root: str | Path) -> Account:
+    """Return the account of the site in the folder ``root``. Only the first site may lack one of its own."""
+    own = Account(sites.get_site_name(root))
+    try:
+        pwd.getpwnam(own.user)
+    except KeyError:
+        return Account(sites.get_further_name(root))
+    return own

@@ -10,7 +10,10 @@ import struct
 from contextlib import suppress
 from pathlib import Path
 
+from webha_node.system import sites
+
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
+SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
 _TIMEOUT_SECONDS = 20.0
@@ -19,7 +22,10 @@ _TIMEOUT_SECONDS = 20.0
 def list_units() -> list[str]:
     """Return the installed PHP-FPM units that have this project's pools; none under mod_php."""
     versions = sorted(path.parts[3] for path in Path("/etc/php").glob("*/fpm/pool.d/webha.conf"))
-    return [f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()]
+    return [
+        *(f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()),
+        *(sites.add_label(SITE_UNIT, folder.name) for folder in sorted(sites.CONFIG_DIR.glob("*"))),
+    ]
 
 
 def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAGE) -> None:

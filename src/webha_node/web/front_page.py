@@ -4,6 +4,7 @@ import http.client
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from subprocess import CompletedProcess
 
 from webha_node.system.commands import run
@@ -12,6 +13,7 @@ from webha_node.web.apache import CACHE_BYPASS_COOKIE
 PORTS = {"http": 80, "https": 443}
 REQUEST_TIMEOUT_SECONDS = 30  # for the first page with empty caches
 MAX_REDIRECTS = 5
+LOGIN_FILE = "login.curlrc"  # in a staging site's configuration directory
 _CURL_CONNECTION_REFUSED = 7
 
 
@@ -21,6 +23,7 @@ class Page:
 
     status: int
     text: str = ""
+    state: str = ""  # why a 503 was sent, as prepend.php or Apache has labelled it
 
     @property
     def is_served(self) -> bool:
@@ -28,26 +31,27 @@ class Page:
         return 0 < self.status < http.client.INTERNAL_SERVER_ERROR
 
 
-def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1") -> Page:
+def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1", login: Path | None = None) -> Page:
     """Request the front page of the first of the site's ``hosts`` from the node at ``address``.
 
     A redirect proves little, because it is sent before the page is rendered, so those among ``hosts`` are followed on
     the same node. If only a proxy offers HTTPS, the request is sent as that proxy would send it. A redirect that leads
-    elsewhere or in a circle is returned.
+    elsewhere or in a circle is returned. ``login`` is a configuration file of curl with a user and a password.
     """
     site_url = re.compile(rf"https?://({'|'.join(map(re.escape, hosts))})(:80|:443)?([/?]|$)", re.IGNORECASE)
     page, url = Page(0), f"http://{hosts[0]}/"
+    options = ("--config", str(login)) if login else ()
     for _attempt in range(MAX_REDIRECTS + 1):
         scheme, _, rest = url.partition(":")
         headers = ("-H", "X-Forwarded-Proto: https") if scheme.lower() == "https" else ()
-        result = _run_curl(url, address, *headers)
+        result = _run_curl(url, address, *options, *headers)
         if headers and result.returncode == _CURL_CONNECTION_REFUSED:
-            result = _run_curl(f"http:{rest}", address, *headers)
+            result = _run_curl(f"http:{rest}", address, *options, *headers)
         if result.returncode:
             return Page(0, result.stderr.strip())
         body, _, last_line = result.stdout.rpartition("\n")
-        status, _, url = last_line.partition(" ")
-        page = Page(int(status), body[:300].strip())
+        status, url, state = last_line.split("\t", 2)
+        page = Page(int(status), body[:300].strip(), state)
         if not site_url.match(url):
             break
     return page
@@ -57,6 +61,6 @@ def _run_curl(url: str, address: str, *options: str) -> CompletedProcess[str]:
     return run(
         *("curl", "-q", "--noproxy", "*", "-sSkg", "-m", str(REQUEST_TIMEOUT_SECONDS), "-b", CACHE_BYPASS_COOKIE),
         *("--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
-        *("-w", "\n%{http_code} %{redirect_url}", *options, url),
+        *("-w", "\n%{http_code}\t%{redirect_url}\t%header{x-webha-state}", *options, url),
         seconds=REQUEST_TIMEOUT_SECONDS + 5,
     )

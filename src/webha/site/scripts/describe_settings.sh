@@ -8,6 +8,7 @@
 # $INCLUDED: the name of the file that a foreign settings file should include
 # $CLOSED: the statement that closes the site during its installation
 # $MARKER: the name of the release marker
+# $OWN_USER: the site's user, if it has one of its own
 timeout 10 ls "$ROOT/sites/default" >/dev/null 2>&1
 [ $? != 124 ] || exit 1
 app='' file=$ROOT/sites/default/settings.php
@@ -28,6 +29,8 @@ fi
 [ -z "$app" ] || echo "app $app"
 [ -e "$ROOT/$MARKER" ] || ! ls "$ROOT"/.webha-ready.* >/dev/null 2>&1 || echo unmarked
 cd "$ROOT" 2>/dev/null || exit 0
+user=www-data
+! getent passwd "$OWN_USER" >/dev/null || user=$OWN_USER
 find -H index.php core wp wp-admin wp-includes "$file" -maxdepth 0 ! -type l \
-  '(' -user www-data -o -group www-data -perm -g+w -o -perm -o+w ')' -printf 'writable %p\n' 2>/dev/null |
+  '(' -user "$user" -o -group "$user" -perm -g+w -o -perm -o+w ')' -printf 'writable %p\n' 2>/dev/null |
   sed "s,$ROOT/,," || :

@@ -65,7 +65,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
     if not needs_action(decide_import(volumes.get(host.name), read_site_state(where), what, path.checksum)):
         return
     active_node = _find_active_node(volumes)
-    all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS), f"{SCRATCH_DIR}/webha-import-{what}"
+    all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), f"{SCRATCH_DIR}/webha-import-{what}"
 
     uploads = path if isinstance(path, UploadsArchive) else None
     request = protocol.ImportFile(
@@ -124,7 +124,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
         raise shell.RefusedError("there is no site to export: run tasks/status.py")
     if folder.exists():
         raise shell.RefusedError(f"{folder} already exists on the control machine: name another one, --data to=FOLDER")
-    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
+    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def export_and_download() -> None:
         remote_path = all_nodes.call_program(active_node, protocol.ExportSite()).strip().splitlines()[-1]
@@ -165,7 +165,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     if line is None:
         raise shell.RefusedError('no drush command was given; say what to run: --data run="status"')
     active_node = _find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
-    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS)
+    all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def run_drush() -> None:
         try:

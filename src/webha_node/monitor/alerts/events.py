@@ -46,6 +46,7 @@ OTHER_DELAY_SECONDS = {
     "disk-full": (25.0, 60.0),
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
+    "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
     "brick-away": (60.0, 300.0),
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR_SECONDS, HOUR_SECONDS),
@@ -66,7 +67,7 @@ ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY
 # Problems of the whole cluster: each is one topic, whichever node reports it.
 CLUSTER_WIDE_CODES = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
-    *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme"),
+    *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme", "site-failing"),
     *("fence-failed", "fence-device", "node-fenced"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve

@@ -96,6 +96,7 @@ _TRANSLATIONS = {
     "code address-shared": ("another machine has the address, too", "otra máquina tiene también la dirección"),
     "code maintenance": ("maintenance mode is on", "el modo de mantenimiento está activo"),
     "code table-lock": ("a table lock stalls writes", "un bloqueo de tabla detiene las escrituras"),
+    "code site-failing": ("a further site fails", "un sitio adicional falla"),
     "code overload": ("overloaded", "sobrecargado"),
     "code fence-failed": ("a lost node could not be fenced", "no se pudo aislar un nodo perdido"),
     "code fence-device": ("a fence device does not work", "un dispositivo de aislamiento no funciona"),

@@ -14,8 +14,14 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
+from webha_node.site.application import Application
+from webha_node.site.model import Site, list_further_sites
+from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
+from webha_node.system import sites
 from webha_node.system.commands import capture_stdout, run
+from webha_node.system.vip import is_vip_local
 from webha_node.web.apache import fetch_served_certificate
+from webha_node.web.front_page import LOGIN_FILE
 
 T = TypeVar("T")
 # The directories that hold the system, the database, the logs and the volume.
@@ -115,17 +121,46 @@ def count_pending_heals(brick: str) -> int | None:
 
 def read_backup_record(root: str) -> Mapping[str, object]:
     """Return the cluster's record of its restore points; raise OSError if the volume is not mounted."""
-    if not Path(root).is_mount():
+    if not Path(sites.get_volume_mount(root)).is_mount():
         raise FileNotFoundError(f"{root} is not mounted")
     return record.read_backup_state(Path(root, consistency.CONTROL_DIR_NAME))
 
 
-def is_overloaded(now: float) -> bool:
-    """Return True if Apache recently turned a visitor away; ``now`` is the Unix time."""
+def is_overloaded(now: float, label: str = "") -> bool:
+    """Return True if the site with this account label recently turned a visitor away; ``now`` is the Unix time."""
     try:
-        return now - OVERLOAD_MARKER.stat().st_mtime < OVERLOAD_SECONDS
+        return now - get_overload_marker(label).stat().st_mtime < OVERLOAD_SECONDS
     except OSError:
         return False
+
+
+def get_overload_marker(label: str) -> Path:
+    return sites.add_label(OVERLOAD_MARKER.parent, label) / OVERLOAD_MARKER.name
+
+
+def list_overloaded_sites(now: float) -> tuple[str, ...]:
+    """Return the overloaded sites of a cluster that has several."""
+    return tuple(folder.name for folder in sorted(sites.CONFIG_DIR.glob("*")) if is_overloaded(now, folder.name))
+
+
+def find_failing_sites(active_address: str) -> dict[str, str]:
+    """Return why each failing further site fails. Only the active node checks them."""
+    return {
+        site.name: failure
+        for site in (list_further_sites() if is_vip_local(active_address) else ())
+        if (failure := Application(site).describe_page_failure()) and _has_data(site)
+    }
+
+
+def _has_data(site: Site) -> bool:
+    """Return False for a staging site that awaits its first copy."""
+    is_staging = (sites.CONFIG_DIR / site.name / LOGIN_FILE).exists()
+    return not is_staging or Path(site.root, IMPORT_RECORD_FILE).exists()
+
+
+def read_further_backup_records() -> dict[str, Mapping[str, object]]:
+    """Return each further site's record of its restore points; raise OSError if the volume is not mounted."""
+    return {site.name: read_backup_record(site.root) for site in list_further_sites()}
 
 
 def list_failed_units() -> tuple[str, ...] | None:

@@ -18,7 +18,13 @@ from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.fencing import FencingState, query_fencing_state
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
-from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
+from webha_node.monitor.problems import (
+    MonitorSnapshot,
+    compute_record_age,
+    find_problems,
+    find_unverifiable_codes,
+    is_donor_message,
+)
 from webha_node.monitor.state import Measurements, Problem
 from webha_node.monitor.watch import checks
 from webha_node.monitor.watch.checks import PeriodicCheck
@@ -80,6 +86,8 @@ class NodeMonitor:
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)
         self.units = PeriodicCheck(checks.list_failed_units, 60)
         self.restore_points = PeriodicCheck(lambda: checks.read_backup_record(values.root), 60)
+        self.further_restore_points = PeriodicCheck(checks.read_further_backup_records, 60)
+        self.failing_sites = PeriodicCheck(lambda: checks.find_failing_sites(values.vip), 60)
         self.certificate_expiry = PeriodicCheck(
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
@@ -97,8 +105,10 @@ class NodeMonitor:
         """Start the threads for the checks that apply to this node and for sending alerts."""
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
             check.start()
+        self.failing_sites.start()
         if self.values.point_age:
             self.restore_points.start()
+            self.further_restore_points.start()
         if self.values.https:
             self.certificate_expiry.start()
         if self.values.fencing:
@@ -115,6 +125,7 @@ class NodeMonitor:
         )
         galera_status = readiness_report.galera if readiness_report is not None else {}
         size = galera_status.get("wsrep_cluster_size", "")
+        overloaded_sites = checks.list_overloaded_sites(now)
         measurements = Measurements(
             ready=None if readiness_report is None else readiness_report.score == 1000,  # noqa: PLR2004 (webha-ready's)
             holds_vip=vip.is_vip_local(values.vip),
@@ -130,11 +141,11 @@ class NodeMonitor:
             bricks_up=None if bricks is None else bricks[0],
             bricks=len(values.nodes) if bricks is None else bricks[1],
             files_to_heal=self.heal.get_latest_result(),
-            restore_point_age=_compute_record_age(backup_record, "last", "when", now),
-            drill_age=_compute_record_age(backup_record, "drill", "at", now),
+            restore_point_age=compute_record_age(backup_record, "last", "when", now),
+            drill_age=compute_record_age(backup_record, "drill", "at", now),
             certificate_expires=self.certificate_expiry.get_latest_result(),
             disk_free=self.disks.get_latest_result() or {},
-            overloaded=checks.is_overloaded(now),
+            overloaded=checks.is_overloaded(now) or bool(overloaded_sites),
         )
         away = () if members is None else tuple(node for node in values.nodes if node not in members.members)
         self.departures.update_from_log()
@@ -159,6 +170,9 @@ class NodeMonitor:
             table_lock=find_table_lock() if (measurements.galera_flow_control_paused or 0) > STALLED_FRACTION else "",
             slow_node=slow_node.read_slow_node(),
             evicted_node=eviction.read_evicted_node(),
+            overloaded_sites=overloaded_sites,
+            failing_sites=self.failing_sites.get_latest_result(),
+            further_points=self.further_restore_points.get_latest_result(),
         )
 
     def _is_site_served(
@@ -240,14 +254,6 @@ def can_serve_site(readiness_report: ReadinessReport | None) -> bool | None:
     return not any(
         check in SERVING_CHECKS and not is_donor_message(message) for check, message in readiness_report.wrong.items()
     )
-
-
-def _compute_record_age(backup_record: object, entry_name: str, time_field: str, now: float) -> float | None:
-    entry = backup_record.get(entry_name) if isinstance(backup_record, dict) else None
-    if not isinstance(entry, dict) or (entry.get("why") and entry_name == "drill"):
-        return None
-    timestamp = entry.get(time_field)
-    return round(max(0.0, now - timestamp), 1) if isinstance(timestamp, (int, float)) else None
 
 
 def main(values: Values) -> None:

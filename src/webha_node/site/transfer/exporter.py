@@ -73,7 +73,7 @@ def _pack_code(root: Path, path: Path) -> None:
     for link in app.own:
         if (source := root / app.shared / app.links[link]).exists():
             _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{link}"))
-    for folder, kind in writable.read_folders().items():
+    for folder, kind in writable.read_folders(root).items():
         source = root / writable.get_volume_path(app, folder, kind)
         if kind in writable.BACKED_UP_KINDS and source.is_dir() and any(source.iterdir()):
             _append_to_tar(tar_path, source, os.path.normpath(f"{served_prefix}/{folder}"))

@@ -12,7 +12,7 @@ import re
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from webha_node.site import apps, layout, progress, release_store
@@ -24,7 +24,7 @@ from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
-from webha_node.web.account import WEB_SERVER_USER
+from webha_node.web.account import find_account
 
 IMPORT_RECORD_FILE = ".webha-releases/imported.json"
 # The session settings that mysqldump writes first. Dumps without them (--compact, DBeaver) still rely on them: 0 stays
@@ -71,11 +71,20 @@ def record_import(root: Path, kind: str, checksum: str) -> None:
     write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
 
 
-def import_database(application: Application, database_name: str, path: Path, checksum: str) -> None:
+def begin_import(database_name: str) -> None:
+    """Empty the database, and mark it as being imported into."""
+    database.drop_all_objects(database_name)
+    database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
+
+
+def import_database(
+    application: Application, database_name: str, path: Path, checksum: str, adapt: Callable[[], None] | None = None
+) -> None:
     """Import a gzipped dump into the empty database, run pending updates, and print a summary.
 
     The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
-    database, and its views, triggers and routines later run with that account's privileges. Raises ChangeError.
+    database, and its views, triggers and routines later run with that account's privileges. ``adapt`` may change the
+    data before the site's code works with it. Raises ChangeError.
     """
     if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
         raise ChangeRefusedError(
@@ -85,9 +94,8 @@ def import_database(application: Application, database_name: str, path: Path, ch
         raise ChangeRefusedError(
             f"the database {database_name} is not empty any more, and a dump can only be imported into an empty one"
         )
-    database.drop_all_objects(database_name)
-    database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
-    with open_temporary_login(application.site.user) as login:
+    begin_import(database_name)
+    with open_temporary_login(application.site.user, find_account(application.root)) as login:
         value_warnings = _load_foreign_dump(database_name, path, login)
         sequences.convert_tables_to_sequences(database_name)
         messages = [
@@ -99,6 +107,8 @@ def import_database(application: Application, database_name: str, path: Path, ch
     if (app := detect_current_app(application.root)).family == apps.WORDPRESS.name:
         tables = database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
         messages += table_prefix.adopt_prefix(application.root, app, tables)
+    if adapt:
+        adapt()
     release = layout.get_current_release(application.root) or ""
     check = application.check_database(release)
     if check.wrong:
@@ -120,17 +130,17 @@ def import_uploads(
     ``files`` is the expected number of files. If a different number arrives on the volume, none is imported and
     ChangeError is raised. Raises LayoutError if a member of the archive points outside its directory.
     """
-    uploads_dir = root / detect_current_app(root).uploads
+    uploads_dir, owner = root / detect_current_app(root).uploads, find_account(root).user
     staging_dir = uploads_dir.with_name(UPLOADS_STAGING_DIR)
     if private:
         uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
         uploads_dir.mkdir(mode=0o750, exist_ok=True)
         # The first release may have brought some of them, owned by root.
-        subprocess.run(["chown", "-RP", f"{WEB_SERVER_USER}:", uploads_dir], check=True)
+        subprocess.run(["chown", "-RP", f"{owner}:", uploads_dir], check=True)
     shutil.rmtree(staging_dir, ignore_errors=True)
     staging_dir.mkdir()
     try:
-        release_store.unpack_archive(archive, staging_dir, WEB_SERVER_USER, links=False)
+        release_store.unpack_archive(archive, staging_dir, owner, links=False)
         unpacked_count = sum(len(names) for _, _, names in os.walk(staging_dir))
         if files is not None and unpacked_count != files:
             raise ChangeError(

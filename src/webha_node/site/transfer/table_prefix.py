@@ -8,7 +8,7 @@ from pathlib import Path
 from webha_node.site.apps import App
 from webha_node.system.files import rewrite_keeping_permissions
 from webha_node.system.refusal import ChangeError
-from webha_node.web.account import WEB_SERVER_USER
+from webha_node.web.account import find_account
 
 LOCAL_SETTINGS_FILE = "wp-config.local.php"
 SETTINGS_FILES = (".env", ".env.local", LOCAL_SETTINGS_FILE)  # in the shared directory; a later one takes precedence
@@ -57,7 +57,7 @@ def adopt_prefix(root: Path, app: App, tables: Collection[str]) -> list[str]:
     if not text:
         path.touch()
         path.chmod(0o640)
-        shutil.chown(path, group=WEB_SERVER_USER)
+        shutil.chown(path, group=find_account(root).user)
     opening_tag = "<?php\n" if not text or text.endswith("?>") else "\n"
     rewrite_keeping_permissions(path, f"{text}{opening_tag}$table_prefix = '{prefix}'; // of the imported dump\n")
     return [f"the dump's table prefix {prefix} is now set in {path}"]

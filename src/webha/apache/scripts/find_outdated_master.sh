@@ -1,0 +1,19 @@
+#!/bin/sh
+# Define find_due_action(), which prints what the PHP-FPM of the site $1 needs: "restart", "reload" or nothing.
+# PHP-FPM rewrites its PID file on each reload.
+# $CONFIG_DIR: the parent of the sites' configuration directories
+# $UNIT_DIR: the directory of the units
+# $UNIT: a site's unit, with NAME for its name
+# $PID_FILE: a site's PID file, likewise
+find_due_action() {
+  unit=${UNIT%%NAME*}$1${UNIT##*NAME} pid_file=${PID_FILE%%NAME*}$1${PID_FILE##*NAME}
+  if [ ! -e "$UNIT_DIR/$unit" ]; then
+    return
+  elif [ ! -e "$pid_file" ] || [ ! -L "/run/systemd/units/invocation:$unit" ] ||
+    [ ! -e "$UNIT_DIR/multi-user.target.wants/$unit" ] || [ -n "$(find "$UNIT_DIR/$unit" -newer "$pid_file")" ]; then
+    echo restart
+  elif [ -n "$(find "$CONFIG_DIR/$1" /etc/php/*/fpm/conf.d /etc/php/*/fpm/php.ini /etc/php/*/mods-available \
+    ! -type d ! -name '*.json' -newer "$pid_file" 2>/dev/null)" ]; then
+    echo reload
+  fi
+}

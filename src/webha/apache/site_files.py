@@ -1,0 +1,84 @@
+"""The files that a site needs on every node in order to run under an account of its own."""
+
+import json
+from dataclasses import asdict
+
+from webha.apache import manifest, php, staging
+from webha.apache.handler import WebTier
+from webha.apache.mail import render_mail_files
+from webha.ground import render
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component
+from webha.machine.logs import build_tmpfiles_command
+from webha.machine.operations import File
+from webha.machine.sizing import Sizes
+from webha.secrets.mail import read_mail_settings
+from webha.settings.schema import Settings
+from webha.site.manifest import TWIG_CACHE
+from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
+from webha_node.site import layout, writable
+from webha_node.site.model import DESCRIPTION_FILE, Site
+from webha_node.system.sites import CONFIG_DIR, add_label
+from webha_node.web import fpm
+from webha_node.web.account import Account
+
+LAUNCHER_FILE = "php-fpm"  # in the site's configuration directory
+_TMPFILES = "/etc/tmpfiles.d/webha-site.conf"
+_GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
+
+
+def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]:
+    """Return a site's PHP-FPM with its settings, and its mail command. Raises ValueError."""
+    site, sizes = data.site, sizes.for_site(data.site_name)
+    label, folder, tmpfiles = site.name, site.account.config_dir, add_label(_TMPFILES, site.name)
+    unit = render.render(
+        "apache/site-fpm.service.j2",
+        label=label,
+        launcher=folder / LAUNCHER_FILE,
+        create_folders=build_tmpfiles_command(tmpfiles),
+        block_outbound=folder / staging.OUTBOUND_SCRIPT if site.staging_of else None,
+    )
+    directories = render.render(
+        "apache/site-tmpfiles.conf.j2",
+        user=site.account.user,
+        local_dir=layout.get_local_dir(site.root),
+        runtime=add_label(manifest.PHP_RUNTIME_DIR, label),
+        twig_cache=add_label(TWIG_CACHE, label),
+        gates=[add_label(path, label) for path in _GATES],
+    )
+    return [
+        *php.render_site_php_settings(data),
+        php.render_prepend_script(data, tier, sizes),
+        *(
+            staging.render_staging_files(site)
+            if site.staging_of
+            else render_mail_files(read_mail_settings(data), site.account)
+        ),
+        File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
+        File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
+        File(tmpfiles, directories),
+        File(f"{UNIT_DIR}/{add_label(fpm.SITE_UNIT, label)}", unit),
+    ]
+
+
+def render_site_description(data: Settings) -> File:
+    """Return the file from which the node programs learn of a further site."""
+    site = Site(**data.site.storage, vip=data.site_address, hosts=data.site.hosts)
+    content = {"": f"{MANAGED_HEADER} (tasks/drupal.py)", "site": asdict(site)}
+    return File(f"{data.site.account.config_dir}/{DESCRIPTION_FILE}", f"{json.dumps(content, indent=1)}\n")
+
+
+def build_site_part(name: str) -> Component:
+    """Return what the Apache step installs for a site with its own account. The account itself is not part of it."""
+    apache_files = [
+        f"/etc/apache2/{kind}-{state}/{add_label(file, name)}.conf"
+        for kind, file in (("sites", "webha"), ("conf", manifest.PROTECTION_CONF))
+        for state in ("enabled", "available")
+    ]
+    labelled = (_TMPFILES, manifest.PHP_RUNTIME_DIR, TWIG_CACHE, str(writable.CONFIG_PATH), *_GATES)
+    return Component(
+        f"PHP-FPM and virtual hosts of the site {name}",
+        # The configuration directory comes last, because it tells the next run that something is left.
+        files=(*apache_files, *(add_label(path, name) for path in labelled), str(Account(name).config_dir)),
+        units=(add_label(fpm.SITE_UNIT, name),),
+        folders=(str(CONFIG_DIR),),
+    )

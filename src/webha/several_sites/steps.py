@@ -1,0 +1,94 @@
+"""Give each site its own account and PHP-FPM, before and after Apache turns to them."""
+
+from pyinfra.context import host
+
+from webha.apache import files, fpm, manifest, php, site_services, staging
+from webha.apache.handler import WebTier
+from webha.apache.site_files import render_site_files
+from webha.apache.validation import build_php_validator
+from webha.layers.lists import list_site_parts
+from webha.machine import operations as machine
+from webha.machine import validation
+from webha.machine.sizing import Sizes
+from webha.programs.values import build_program_files
+from webha.reset.operations import remove_part
+from webha.run import context, summary, survey
+from webha.settings.schema import Settings
+from webha.site import fences, preflight
+
+
+def start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
+    """Add the operations that start each site's PHP-FPM, and that take removed sites off the node."""
+    uids = {site.name: site.uid for site in data.sites}
+    preflight.require_site_in_releases(data)
+    survey.run_preflight_check(
+        lambda states: [
+            f"{node}: {problem}"
+            for node, state in states.items()
+            for problem in (site_services.find_account_problems(state, uids) if state else ())
+        ],
+        site_services.SiteServices(),
+    )
+
+    # Earlier versions of the programs would not know the accounts.
+    machine.managed_files(
+        name="Apache: programs for several sites", files=build_program_files(context.load_inventory_nodes())
+    )
+
+    site_services.site_accounts(name="Apache: a Unix account for each site", uids=uids)
+
+    fences.begin_handover(
+        name="Apache: first site's new account reaches its files",
+        root=data.volume_mount,
+        app=data.site.app.name,
+        shares_files=context.is_first_node(),
+    )
+
+    for name in host.loop(tier.removed_sites):  # type: ignore[no-untyped-call]
+        for _, part in host.loop(list_site_parts(name)):  # type: ignore[no-untyped-call]
+            remove_part(name=f"Apache: {part.name} removed", part=part)
+        summary.add_final_note(
+            f"The site {name} is no longer served. Its data stays until you run tasks/erase_site.py --data site={name}"
+        )
+
+    site_files = []
+    for settings in context.iterate_sites():
+        site_files += context.call_or_abort(render_site_files, settings, tier, sizes)
+        validation.validate_config(
+            name=f"Apache ({settings.site_name}): PHP accepts its settings",
+            file=php.render_site_php_settings(settings)[0],
+            trial=build_php_validator(debian),
+        )
+
+    machine.managed_files(name="Apache: each site's PHP-FPM and mail", files=site_files)
+
+    site_services.site_masters(name="Apache: each site's PHP-FPM runs")
+
+    machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
+
+
+def finish_site_services(data: Settings, debian: int) -> None:
+    """Add the operations that follow once Apache sends each site's requests to its own PHP-FPM."""
+    fences.fence_first_site(
+        name="Apache: first site's files belong to its account",
+        root=data.volume_mount,
+        app=data.site.app.name,
+        _if=context.is_first_node,
+    )
+
+    site_services.leave_web_group(name="Apache: first site has only its own group")
+
+    site_services.site_masters(name="Apache: each site's PHP-FPM has its final groups")
+
+    fpm.reload_fpm(name="Apache: Debian's PHP-FPM serves only the health page", debian=debian)
+
+    for settings in context.iterate_sites():
+        site, step = settings.site, f"Apache ({settings.site_name})"
+        if site.staging_of:
+            machine.unit(name=f"{step}: outbound block stays current", unit=site.get_path(staging.TIMER))
+        elif site.further_name:
+            remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
+
+    if not data.site_mail_user:
+        paths = [manifest.get_site_file(manifest.MAIL_PASSWORD_PATH, site.account) for site in data.sites]
+        machine.remove_managed_files(name="Apache: the sites' unused mail passwords removed", paths=paths)

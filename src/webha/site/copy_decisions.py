@@ -1,0 +1,94 @@
+"""Decisions about copying one site to another, and about erasing a site."""
+
+from collections.abc import Collection, Mapping
+
+from webha.ground.verdict import Action, Verdict, refuse
+from webha.settings.schema import Settings
+from webha.settings.types import SITE_NAME_VALIDATOR
+from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
+from webha.site.state import ReleaseState, SiteState
+from webha_node.site.layout import LOCAL_SUFFIX
+from webha_node.site.model import Site
+from webha_node.system.sites import FIRST_SITE
+
+
+def select_origin_and_target(data: Settings) -> tuple[Settings, Settings]:
+    """Return the settings of the sites in the options ``origin`` and ``to``. Raises ValueError."""
+    for name in (data.origin, data.to):
+        if not isinstance(name, str) or name not in data.by_site:
+            raise ValueError(f"there is no site {name!r}: name two of {', '.join(data.by_site)} (further_sites)")
+    origin, target = data.by_site[data.origin], data.by_site[data.to]
+    if origin is target:
+        raise ValueError(f"{data.to} cannot be copied to itself: name two different sites")
+    if origin.site.app is not target.site.app:
+        raise ValueError(
+            f"{data.origin} is a {origin.site.app.title} site, but {data.to} is a {target.site.app.title} site: "
+            "name two sites of the same application"
+        )
+    return origin, target
+
+
+def validate_overwrite(target: Settings) -> None:
+    """Raise ValueError unless the site's data may be replaced: it is a staging site, or saved and confirmed."""
+    if target.site.staging_of:
+        return
+    if target.backup_target is None:
+        raise ValueError(
+            f"{target.site_name} is not a staging site, so it needs a restore point before it is overwritten: set "
+            "backup_target and run deploy.py. To copy only the code, run tasks/promote.py"
+        )
+    if target.confirm != target.cluster_name:
+        raise ValueError(
+            f"{target.site_name} is not a staging site, and this replaces its database and uploads. To go on, repeat "
+            f"with --data confirm={target.cluster_name}; it is saved as a restore point first. To copy only the code, "
+            "run tasks/promote.py"
+        )
+
+
+def decide_copy(
+    origin: str, volume: ReleaseState | None, site: SiteState | None, targets: Mapping[str, ReleaseState | None]
+) -> Verdict:
+    """Decide whether the site ``origin`` can be copied now. ``targets`` are the target's releases on each node."""
+    known = [target for target in targets.values() if target is not None]
+    if volume is None or site is None or site.tables is None or len(known) < len(targets):
+        return refuse("cannot read the volume or the database on all nodes: run tasks/status.py")
+    if sum(target.holds for target in known) != 1:
+        return refuse(NO_ACTIVE_NODE_MESSAGE)
+    if volume.running is None or known[0].running is None:
+        return refuse("both sites must be deployed first: run deploy.py")
+    if site.importing or not site.is_installed or volume.unfinished:
+        return refuse(f"{origin} is empty, or a change to it was interrupted: see tasks/status.py")
+    return Verdict(Action.CHANGE, "asked for")
+
+
+def choose_release_name(release: str, current_release: str | None) -> str:
+    """Return the name for a copy of ``release``, which is stored like the target's ``current_release``."""
+    return release.removesuffix(LOCAL_SUFFIX) + LOCAL_SUFFIX * (current_release or "").endswith(LOCAL_SUFFIX)
+
+
+def select_site_to_erase(data: Settings, name: object, still_served: Collection[str]) -> Site:
+    """Return the location of the site ``name``. Raises ValueError unless it is out of use and this is confirmed."""
+    if name == FIRST_SITE:
+        raise ValueError("the first site cannot be erased alone: tasks/reset.py erases the cluster")
+    if not isinstance(name, str) or not SITE_NAME_VALIDATOR.fits(name):
+        raise ValueError("name the site to erase with --data site=NAME")
+    site = data.locate_further_site(name)
+    if name in (*data.by_site, *still_served) or site.database in (other.database for other in data.sites):
+        raise ValueError(f"the site {name} is still in use: remove it from further_sites, and run deploy.py first")
+    if data.confirm != data.cluster_name:
+        raise ValueError(
+            f"this permanently erases the database and the files of the site {name}: to go on, repeat with "
+            f"--data confirm={data.cluster_name}"
+        )
+    return site
+
+
+def decide_erasure(where: Site, site: SiteState | None) -> Verdict:
+    """Decide whether a further site's data is erased."""
+    if site is None or not site.mounted or site.code is None or not site.primary:
+        return refuse("cannot read the volume or the database: run tasks/status.py")
+    if site.database and not site.made:
+        return refuse(f"the database {where.database} was not made by pyinfra-webha: dump it, and drop it yourself")
+    if site.code == "none" and not site.database:
+        return refuse(f"the cluster has no data of a site {where.name}: check the name")
+    return Verdict(Action.CHANGE, "asked for")

@@ -1,0 +1,100 @@
+"""Operations that close a site's folders on the volume to other sites.
+
+When a cluster gets further sites, the first site's files pass from Apache's user to the site's own. For that time the
+new user is in Apache's group, so that the old and the new PHP workers can both work.
+"""
+
+from pyinfra.context import host
+
+from webha.ground import shell
+from webha.ground.scripts import load_script
+from webha.machine.facts import Directories
+from webha.machine.operations import Commands
+from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.site.apps import APPS
+from webha_node.site.ownership import list_inner_fences
+from webha_node.system import sites
+from webha_node.web.account import FENCE_MODE, WEB_SERVER_USER, Account
+
+_FIRST_USER = Account(sites.FIRST_SITE).user
+_REQUIRE_ACCOUNT_SCRIPT = (
+    'getent group "$1" >/dev/null || { echo "refused: the account $1 is missing: run tasks/apache.py" >&2; exit 1; }'
+)
+
+
+def _list_open_folders(paths: tuple[str, ...], user: str) -> list[str]:
+    """Return those of ``paths`` that exist and are not fenced for ``user``."""
+    states = read_or_refuse(Directories, f"cannot read {paths[0]}: run tasks/status.py", paths=paths)
+    return [path for path in paths if states[path] not in (None, f"{FENCE_MODE:o} {WEB_SERVER_USER}:{user}")]
+
+
+def _list_first_site_folders(root: str, app: str) -> tuple[str, ...]:
+    return tuple(f"{root}/{name}" for name in list_inner_fences(APPS[app]))
+
+
+@operation()
+def begin_handover(root: str, app: str, *, shares_files: bool) -> Commands:
+    """Let the first site's new user work with files that still belong to Apache's user.
+
+    Does nothing if the volume has no site, or if the handover is complete.
+
+    + root: mount point of the volume
+    + app: name of the application
+    + shares_files: true on one node, which makes the site's directories writable for Apache's group
+
+    Example::
+
+        begin_handover(root="/var/www/html/drupal", app="drupal", shares_files=True)
+    """
+    folders = _list_open_folders(_list_first_site_folders(root, app), _FIRST_USER)
+    if not folders:
+        host.noop("no file of the first site awaits its new owner")
+        return
+    yield shell.build_command("usermod", "-aG", WEB_SERVER_USER, _FIRST_USER)
+    if shares_files:  # not as root, which the site's symlinks could lead elsewhere
+        find = (
+            f'find "$@" -type d -user {WEB_SERVER_USER} ! -perm -g=rwx ! -perm {FENCE_MODE:o} -exec chmod g+rwx {{}} +'
+        )
+        yield shell.build_script(f"cd /; runuser -u {WEB_SERVER_USER} -- {find} 2>/dev/null || :", *folders)
+
+
+@operation()
+def fence_first_site(root: str, app: str) -> Commands:
+    """Give the first site's files to its own user, and close its folders to other sites. Run this on one node only.
+
+    + root: mount point of the volume
+    + app: name of the application
+
+    Example::
+
+        fence_first_site(root="/var/www/html/drupal", app="drupal")
+    """
+    folders = _list_first_site_folders(root, app)
+    if not _list_open_folders(folders, _FIRST_USER):
+        host.noop("the first site's folders are closed to other sites")
+        return
+    script = load_script("site/fence_first_site", ROOT=root, MODE=f"{FENCE_MODE:o}", FOLDERS=" ".join(folders))
+    yield shell.build_script(f"{_REQUIRE_ACCOUNT_SCRIPT}\n{script}", _FIRST_USER)
+
+
+@operation()
+def further_site_folder(root: str) -> Commands:
+    """Ensure that a further site has its folder on the volume, closed to other sites. Run this on one node only.
+
+    + root: the site's folder
+
+    Example::
+
+        further_site_folder(root="/var/www/html/drupal/.webha-further/shop")
+    """
+    user, volume = Account(sites.get_site_name(root)).user, sites.get_volume_mount(root)
+    state = read_or_refuse(Directories, f"cannot read {root}: run tasks/status.py", paths=(root,))[root]
+    if state == f"{FENCE_MODE:o} {WEB_SERVER_USER}:{user}":
+        host.noop(f"{root} is closed to other sites")
+        return
+    yield shell.build_script(
+        f"{_REQUIRE_ACCOUNT_SCRIPT}\n"
+        'mountpoint -q "$2" || { echo "refused: the volume is not mounted at $2: run tasks/gluster.py" >&2; exit 1; }\n'
+        f'install -d -m 755 "${{3%/*}}"; install -d -m {FENCE_MODE:o} -o {WEB_SERVER_USER} -g "$1" "$3"',
+        *(user, volume, root),
+    )

@@ -1,0 +1,1 @@
+"""Copy one site of the cluster to another: its release, or also its database and uploads."""

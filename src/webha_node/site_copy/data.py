@@ -1,0 +1,95 @@
+"""Replace a site's database and uploads by a consistent copy of another site's. This runs on the active node."""
+
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+from webha_node import protocol
+from webha_node.backup import consistency, record
+from webha_node.backup.restore import restore_directory
+from webha_node.backup.staging import BACKUP_WORK_DIR, StagingArea
+from webha_node.site import apps, journal, layout, ownership, web_server, writable
+from webha_node.site.application import Application, UpdateCommands, block_pages_during_restore
+from webha_node.site.model import Site
+from webha_node.site.transfer import importer
+from webha_node.system.refusal import ChangeError
+from webha_node.web.account import find_account
+
+SNAPSHOT_DIR = BACKUP_WORK_DIR / "copy"
+# Each site keeps these files in its shared directory, because they hold its passwords and API keys.
+SETTINGS_PATTERNS = ("/*/settings*.php", "/wp-config*.php", "/bedrock-config.php", "/.env*", "/webha.php")
+
+
+@contextmanager
+def take_snapshot(site: Site, node: str, brick: Path, volume: str) -> Iterator[Path]:
+    """Yield a folder with the site's files and its compressed dump, taken as for a restore point."""
+    shutil.rmtree(SNAPSHOT_DIR, ignore_errors=True)
+    area = StagingArea(Path(site.root), brick, volume, site.database, node, SNAPSHOT_DIR, (f"/{layout.RELEASES_DIR}",))
+    try:
+        area.precopy_volume()
+        label = find_account(site.root).label
+        if why := consistency.take_consistent_snapshot(
+            SNAPSHOT_DIR, lambda: True, area.take_snapshot, area.discard_dump, label
+        ):
+            print(f"note: the copy's database and files are from slightly different moments: {why}")
+        area.wait_for_dump()
+        subprocess.run(("gzip", "-1", SNAPSHOT_DIR / record.DUMP_FILE_NAME), check=True)
+        yield SNAPSHOT_DIR
+    finally:
+        area.discard_dump()
+        shutil.rmtree(SNAPSHOT_DIR, ignore_errors=True)
+
+
+def replace_data(source: Site, target: Site, snapshot: Path, request: protocol.CopyData) -> None:
+    """Give the target the snapshot's data and the copied release. Its pages answer 503 meanwhile."""
+    application, root, files = Application(target), Path(target.root), snapshot / record.FILES_DIR_NAME
+    app = layout.detect_app(layout.get_release_dir(root, request.new_release))
+    ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
+    with block_pages_during_restore(root):
+        application.wait_for_open_requests()
+        importer.begin_import(target.database)
+        restore_directory(files / app.shared, root / app.shared, SETTINGS_PATTERNS)
+        _forget_former_state(root, app)
+        writable.create_folders(root, request.new_release)
+        layout.switch_release(root, request.new_release)
+        web_server.follow_current_release(root)
+        rewrite_urls = partial(_rewrite_wordpress_urls, application, source, request)
+        importer.import_database(
+            application,
+            target.database,
+            snapshot / f"{record.DUMP_FILE_NAME}.gz",
+            f"copy of {source.name}",
+            rewrite_urls if app.family == apps.WORDPRESS.name else None,
+        )
+    application.reload_web_server()
+    try:
+        application.wait_for_front_page(closed=True)
+    except ChangeError as error:
+        raise ChangeError(f"the copy is complete, but {error}") from error
+
+
+def _forget_former_state(root: Path, app: apps.App) -> None:
+    """Remove the caches and the means of a rollback, which belong to the data that is being replaced."""
+    for path in (*(root / layout.RELEASES_DIR).glob("*.sql.gz"), root / layout.RELEASES_DIR / journal.FILE_NAME):
+        path.unlink(missing_ok=True)
+    for folder, kind in writable.read_folders(root).items():
+        if kind == "cache":
+            shutil.rmtree(root / writable.get_volume_path(app, folder, kind), ignore_errors=True)
+
+
+def build_url_pattern(hosts: list[str]) -> str:
+    """Return a regular expression for these host names in a URL, which may be escaped for JSON or in another URL."""
+    return rf"(?<=//|\\/\\/|%2F%2F)(?:{'|'.join(map(re.escape, hosts))})(?!\.?[\w-])"
+
+
+def _rewrite_wordpress_urls(application: Application, source: Site, request: protocol.CopyData) -> None:
+    """Replace the source's names by the target's. wp-cli corrects the lengths in serialized values."""
+    line = (
+        f"wp search-replace '{build_url_pattern(source.hosts.split())}' {application.site.hosts.split()[0]} "
+        "--regex --regex-flags=i --regex-delimiter='#' --all-tables --skip-columns=guid --skip-plugins --skip-themes"
+    )
+    application.run_command(request.new_release, line, UpdateCommands(url=request.url, wp_cli=request.wp_cli))

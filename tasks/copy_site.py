@@ -1,0 +1,49 @@
+"""Make one site a copy of another: its code, database and uploads.
+
+The copy keeps its own settings files, and WordPress's stored URLs are rewritten. A site that is not staging is saved as
+a restore point first.
+
+Options:
+    --data origin=FROM        the site to copy (required)
+    --data to=TO              the site to overwrite (required)
+    --data confirm=CLUSTER    the cluster's name, to overwrite a site that is not staging
+
+See docs/several-sites.md.
+"""
+
+from webha.machine import operations as machine
+from webha.programs.values import build_program_files
+from webha.run import context
+from webha.site import copies, copy_decisions, operations, update_commands
+
+if context.is_cluster_node():
+    nodes = context.start_run()
+    names = [node.name for node in nodes]
+    origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
+    context.call_or_abort(copy_decisions.validate_overwrite, target)
+
+    machine.managed_files(name="Copy: programs on the nodes", files=build_program_files(nodes))
+
+    if context.is_first_node():
+        if target.site.app.family == "wordpress":
+            update_commands.supply_wp_cli(
+                name="Copy: wp-cli on the nodes",
+                source=target.wp_cli_phar,
+                checksum=target.wp_cli_checksum,
+                release=None,
+                nodes=names,
+                where=origin.site,
+            )
+
+        copies.copy_site(
+            name=f"Copy: {origin.site_name} to {target.site_name}",
+            origin=origin.site,
+            target=target.site,
+            nodes=names,
+            commands=update_commands.read_update_commands(target),
+            save_first=not target.site.staging_of,
+        )
+
+        operations.prune_releases(
+            name="Copy: old releases removed", keep=target.site.releases_to_keep, nodes=names, where=target.site
+        )

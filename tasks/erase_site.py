@@ -1,0 +1,24 @@
+"""Erase the database and the files of a site that was removed from further_sites.
+
+Options:
+    --data site=NAME          the site to erase (required)
+    --data confirm=CLUSTER    the cluster's name, to confirm that its data is erased
+
+See docs/several-sites.md.
+"""
+
+from webha.apache.site_services import remove_site_accounts
+from webha.apache.tier import read_web_tier
+from webha.run import context
+from webha.site import copies, copy_decisions
+
+if context.is_cluster_node():
+    context.start_run()
+    data = context.get_settings()
+    site = context.call_or_abort(
+        copy_decisions.select_site_to_erase, data, context.get_site_option(), read_web_tier(data).removed_sites
+    )
+
+    remove_site_accounts(name=f"Erase {site.name}: Unix account", sites=[site.name])
+
+    copies.erase_further_site(name=f"Erase {site.name}: database and files", where=site, _if=context.is_first_node)
