@@ -18,6 +18,7 @@ from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
 from webha.status.screen import print_report_and_exit, require_writable_files
+from webha.status.site_queries import add_further_sites
 from webha.status.state import ExpectedStack
 from webha_node.monitor.page.markup import render_status_page
 
@@ -46,10 +47,10 @@ node_states = survey.collect_from_nodes(
     acme=data.https == "acme",
     folders=list_served_writable_folders(data),
     peers=True,
-    further=tuple((further.site, list_served_writable_folders(further)) for further in list(data.by_site.values())[1:]),
 )
 
 if node_states is not None:
+    node_states = add_further_sites(node_states, data)
     expected = ExpectedStack(tuple(node.name for node in nodes), data)
     status_report = build_report(node_states, expected)
     if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe

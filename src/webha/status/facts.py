@@ -120,7 +120,6 @@ class Status(ParallelProbe[NodeStatus]):
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
     + peers: whether to ask which other node is slow or evicted
-    + further: each further site, with its ``folders``
 
     Example::
 
@@ -160,7 +159,6 @@ class Status(ParallelProbe[NodeStatus]):
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
         peers: bool = False,
-        further: tuple[tuple[Site, tuple[tuple[str, str], ...]], ...] = (),
     ) -> str:
         """Return the script that runs all status queries in parallel, or just those in ``only``.
 
@@ -219,8 +217,6 @@ class Status(ParallelProbe[NodeStatus]):
         if folders is not None:
             queries["web tier"] = WebConfiguration().command()
             queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders)
-        for site, site_folders in further:
-            queries |= site_queries.build_further_site_queries(site, brick, site_folders, backup)
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
@@ -329,7 +325,6 @@ class Status(ParallelProbe[NodeStatus]):
                 htaccess=web_tier.htaccess or "access" if web_tier else None,
             ),
             site=site_queries.parse_site_status(answers),
-            further=site_queries.parse_further_sites(answers),
             vip=VipStatus(
                 held=answers["holds"].text != "0" if answers["holds"].ok and answers["holds"].text.isdigit() else None,
                 page=parse_or_none(parse_page_response, answers["page"]),

@@ -7,7 +7,7 @@ from webha.apache import folder_guards
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
 from webha.site.served_files import describe_code_files
-from webha.status.state import ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
+from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
 from webha_node.site.htaccess import describe_ignored_directives
 from webha_node.system.sites import add_label
 from webha_node.web.fpm import SITE_UNIT
@@ -35,7 +35,7 @@ def check_each_site(
         for problem in layer.problems:
             node, _, rest = problem.partition(": ")
             problems.append(f"{node}: site {name}: {rest}" if node in expected.names else f"site {name}: {problem}")
-    return LayerStatus("; ".join(states), tuple(problems), tuple(notes))
+    return LayerStatus(SITE_SEPARATOR.join(states), tuple(problems), tuple(notes))
 
 
 def _view_site(status: NodeStatus, further_name: str) -> NodeStatus:

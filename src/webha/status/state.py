@@ -24,6 +24,7 @@ from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover
 
 JOURNAL_LINES = 3  # journal entries shown in the report
+SITE_SEPARATOR = " | "  # between the sites' parts of a layer's state, each of which gets a line on the screen
 SLOW_NODE_SECONDS = 1.0  # latency at which a node counts as slow; 0.1 s is normal while all other queries run
 
 
@@ -210,7 +211,9 @@ class Report(JsonSerializable):
         for name, problems in shown.items():
             layer = self.layers[name]
             verdict = "healthy" if layer.healthy else "PROBLEM" if problems else "partial"
-            lines.append(f"{name:8} {verdict}  {layer.state}".rstrip())
+            first_state, *further_states = layer.state.split(SITE_SEPARATOR)
+            lines.append(f"{name:8} {verdict}  {first_state}".rstrip())
+            lines += [f"{'':16}  {state}" for state in further_states]
             lines += [f"{'':17}  - {problem}" for problem in problems]
             lines += [f"{'':17}  note: {note}" for note in layer.notes]
         if self.lock.held or not (diagnosis and diagnosis.absent):
