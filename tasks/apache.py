@@ -10,7 +10,7 @@ from webha.apache import files, fpm, limits, manifest, php, virtual_hosts
 from webha.apache import operations as apache
 from webha.apache.mail import render_mail_files
 from webha.apache.tier import announce_upgrade, read_web_tier
-from webha.apache.validation import TLS_VALIDATOR, build_fpm_validator, build_php_validator
+from webha.apache.validation import TLS_VALIDATOR, build_php_validator
 from webha.cluster.facts import Cluster
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.layers.lists import get_packages_by_layer
@@ -26,10 +26,10 @@ from webha.run import context, summary, survey
 from webha.secrets.certificates import parse_pem_certificates
 from webha.secrets.decisions import describe_missing_issuer
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
-from webha.several_sites import steps as site_steps
 from webha.site import preflight, writable_folders
 from webha.upkeep import operations as upkeep
 from webha.upkeep.decisions import find_active_nodes, find_out_of_service_nodes, sort_nodes_for_update
+from webha.web_tier import steps as php_steps
 
 if context.is_cluster_node():
     nodes = context.start_run()
@@ -69,14 +69,13 @@ if context.is_cluster_node():
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
     )
 
-    if not data.has_site_accounts:
+    if data.has_site_accounts:
+        php_steps.start_site_services(data, tier, sizes, debian)
+    else:
         fpm.create_state_folders(
             name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
         )
 
-    if data.has_site_accounts:
-        machine.managed_files(name="Apache: PHP settings", files=[web_php_ini, cli_php_ini])
-    else:
         machine.managed_files(
             name="Apache: PHP settings, health page, resource agent",
             files=[
@@ -91,21 +90,8 @@ if context.is_cluster_node():
     if not data.site_mail_user:
         machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
 
-    if tier.is_fpm:
-        pools, drop_in = php.render_fpm_files(data, debian, sizes)
-        validation.validate_config(
-            name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian)
-        )
-
-        machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
-
-        machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
-
-    # With site accounts, Debian's PHP-FPM goes on serving the first site until Apache has turned to that site's own.
-    if data.has_site_accounts:
-        site_steps.start_site_services(data, tier, sizes, debian)
-    elif tier.is_fpm:
-        fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
+    if tier.is_fpm and not data.has_site_accounts:
+        php_steps.run_debian_fpm(data, sizes, debian)
 
     if certificate:
         certificate_file = machine.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
@@ -169,7 +155,7 @@ if context.is_cluster_node():
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
     if data.has_site_accounts:
-        site_steps.finish_site_services(data, debian)
+        php_steps.finish_site_services(data, sizes, debian)
 
     # The nodes link these folders only now that Apache protects them.
     machine.managed_files(

@@ -19,6 +19,6 @@ if context.is_cluster_node():
         copy_decisions.select_site_to_erase, data, context.get_site_option(), read_web_tier(data).removed_sites
     )
 
-    remove_site_accounts(name=f"Erase {site.name}: Unix account", sites=[site.name])
-
     copies.erase_further_site(name=f"Erase {site.name}: database and files", where=site, _if=context.is_first_node)
+
+    remove_site_accounts(name=f"Erase {site.name}: Unix account", sites=[site.name])

@@ -24,6 +24,7 @@ from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
+from webha.settings.further_sites import ALL_SITES
 from webha.site import fences, installation, preflight
 
 data = context.get_settings()
@@ -60,12 +61,21 @@ if context.is_cluster_node():
                 _if=context.is_first_node,
             )
 
+    if requested_site in (None, ALL_SITES) and len(data.sites) > 1 and data.backup_target:
+        operations.require_restore_points(
+            name="Restore: every site has a restore point",
+            sites=data.sites,
+            until=selection.get("until", ""),
+            _if=context.is_first_node,
+        )
+
+    for settings in context.iterate_sites(requested_site):
         operations.restore_backup(
-            name=f"{step}: data from the repository",
+            name=f"{settings.site.name_step('Restore')}: data from the repository",
             wish=selection,
             target=data.backup_target,
             nodes=names,
-            where=site,
+            where=settings.site,
             confirmed=data.confirm == data.cluster_name,
             before=data.before,
             cluster=data.cluster_name,

@@ -19,7 +19,9 @@ from webha.run import context, summary
 from webha.secrets import rotation
 
 data = context.get_settings()
-part = context.call_or_abort(rotation.validate_rotation_part, data.part, data.https)
+context.validate_settings()
+passwords = [site.get_secret_name("drupal_db_password") for site in data.sites]
+part = context.call_or_abort(rotation.validate_rotation_part, data.part, data.https, passwords)
 
 if context.is_cluster_node():
     nodes = context.start_run()

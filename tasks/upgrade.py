@@ -52,6 +52,7 @@ if context.is_cluster_node():
             nodes=names,
             to=target_codename,
             where=location,
+            further=data.sites[1:],
             safe=data.backup_target is not None or data.confirm == data.cluster_name,
             cluster=data.cluster_name,
             dry=data.dry,

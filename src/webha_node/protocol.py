@@ -209,16 +209,16 @@ class CopyRequest(OneSiteRequest):
     program = "copy"
     source: str  # the name of the site that is copied
     release: str  # the release that the source runs
-    new_release: str  # the name of its copy
 
 
 class CopyRelease(CopyRequest, verb="release"):
-    """Store another site's release next to the current one."""
+    """Store another site's release next to the current one, and print the copy's name."""
 
 
 class CopyData(CopyRequest, verb="data"):
     """Replace the database and the uploads by another site's, and switch to the copy of its release."""
 
+    new_release: str
     url: str
     wp_cli: str
 
@@ -257,6 +257,12 @@ class Restore(BackupRequest, verb="restore"):
     table: str = ""  # restore only this table
     path: str = ""  # restore only this path below the docroot
     until: str = ""  # roll the database forward to the start of this second, using the binary logs
+
+
+class CheckRestorePoint(BackupRequest, verb="check-point"):
+    """Fail unless the site has a restore point, from before ``until`` if that is given."""
+
+    until: str = ""
 
 
 class RunDrill(BackupRequest, verb="drill"):

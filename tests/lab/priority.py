@@ -32,6 +32,7 @@ MODULES = (
         "attack",
         "site",
         "daily_work",
+        "several_sites",
         "single_server",
     ),
     *(

@@ -15,6 +15,7 @@ from webha.ground.manifest import UNIT_DIR
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import fpm
 from webha_node.web.account import SITE_USER_PREFIX, WEB_SERVER_USER, Account
@@ -28,7 +29,9 @@ _VARIABLES = {
     "UNIT": add_label(fpm.SITE_UNIT, "NAME"),
     "PID_FILE": add_label(SITE_PID_FILE, "NAME"),
 }
-_FIND_OUTDATED_FUNCTION = load_script("apache/find_outdated_master", UNIT_DIR=UNIT_DIR, **_VARIABLES)
+_FIND_OUTDATED_FUNCTION = load_script(
+    "apache/find_outdated_master", UNIT_DIR=UNIT_DIR, LOCAL_DIR=LOCAL_RELEASES_DIR, **_VARIABLES
+)
 
 
 @dataclass(frozen=True)

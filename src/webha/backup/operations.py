@@ -319,6 +319,23 @@ def restore_backup(
 
 
 @operation()
+def require_restore_points(sites: Iterable[Site], until: str = "") -> Commands:
+    """Fail unless each site has a restore point, so that a restore of several does not stop halfway.
+
+    Run this on one node only. It never changes anything.
+
+    + sites: the sites to restore
+    + until: the time that the restore points must precede, if any
+
+    Example::
+
+        require_restore_points(sites=[Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal")])
+    """
+    for site in sites:
+        yield build_program_call(protocol.CheckRestorePoint(until), site.root)
+
+
+@operation()
 def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
     """Clear the site's caches after a restore, once the site has this cluster's settings.
 

@@ -10,7 +10,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
-from webha.ground.inventory import Node, find_inventory_problems
+from webha.ground.inventory import Node, find_inventory_problems, list_site_hostnames
 from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
@@ -232,6 +232,13 @@ def load_inventory_nodes() -> tuple[Node, ...]:
         for node in get_cluster_hosts()
     )
     errors = find_inventory_problems(cluster_nodes, data.vip, int(data.vip_netmask), data.vip_interface)
+    if data.further_sites and not errors:
+        own_names = {name.lower() for name in list_site_hostnames(cluster_nodes, "", None, "")}
+        errors = [
+            f"the site {site.name} has the name {name}, which leads to a node and so to the first site: choose another"
+            for site in data.sites[1:]
+            for name in sorted(own_names.intersection(site.hosts.lower().split()))
+        ]
     if errors:
         raise PyinfraError("; ".join(errors))
     return cluster_nodes
@@ -258,6 +265,8 @@ def validate_settings() -> None:
         _route_overrides(host_data), command_line.get_raw_cli_data()
     )
     errors = errors or conflicts.find_setting_conflicts(get_settings())
+    if not errors and (site := get_site_option()) is not None and override_data.keys() & set(further_sites.SITE_KEYS):
+        call_or_abort(partial(get_settings().select_sites, allow_all=True), site)  # or they would reach the first site
     errors += [
         f"{option} is not supported: run without it, {reason}"
         for option, reason in _UNSUPPORTED_OPTIONS.items()

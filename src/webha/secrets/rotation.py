@@ -37,11 +37,13 @@ class Stage:
     steps: tuple[str, ...]
 
 
-def validate_rotation_part(part: str | None, https: str = "acme") -> str:
+def validate_rotation_part(
+    part: str | None, https: str = "acme", passwords: Iterable[str] = ("drupal_db_password",)
+) -> str:
     """Validate and return ``part``, the kind of secret to rotate.
 
     Raise ValueError if it is missing or unknown, if that secret comes from an environment variable, or if it does not
-    exist with this value of the setting ``https``.
+    exist with this value of the setting ``https``. ``passwords`` are the names of the sites' database passwords.
     """
     if part not in ROTATABLE_PARTS:
         raise ValueError(
@@ -52,9 +54,9 @@ def validate_rotation_part(part: str | None, https: str = "acme") -> str:
             f'https is "{https}", so the nodes order no certificate: use --data part=certificates for a self-signed '
             "one, or run tasks/apache.py with a new one of your own"
         )
-    if part == "database" and credentials.get_secret_from_env("drupal_db_password"):
+    if part == "database" and (name := next(filter(credentials.get_secret_from_env, passwords), None)):
         raise ValueError(
-            "the site's database password comes from WEBHA_DRUPAL_DB_PASSWORD: set a new one there and run "
+            f"the site's database password comes from WEBHA_{name.upper()}: set a new one there and run "
             "tasks/drupal.py, which keeps the old one valid until every node has the new one"
         )
     return part

@@ -6,6 +6,7 @@ from pyinfra.context import host
 
 from webha.galera.facts import SQL_COMMAND
 from webha.ground import shell
+from webha.ground.verdict import Action
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -31,8 +32,7 @@ def _plan_copy(
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=target.root, vip=target.vip)
     origin_volume = host.get_fact(SiteReleases, root=origin.root, vip=origin.vip)
     needs_action(copy_decisions.decide_copy(origin.name, origin_volume, read_site_state(origin), volumes))
-    release = copy_decisions.choose_release_name(origin_volume.running, volumes[host.name].running)
-    return volumes, protocol.CopyRelease(origin.name, origin_volume.running, release)
+    return volumes, protocol.CopyRelease(origin.name, origin_volume.running)
 
 
 def _find_node(volumes: Mapping[str, ReleaseState], *, is_active: bool) -> str:
@@ -70,18 +70,16 @@ def copy_site(
         if save_first:
             point = all_nodes.call_program(active_node, protocol.CreateRestorePoint([BEFORE_RESTORE_TAG])).split()[-1]
             add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
-        all_nodes.call_program(_find_node(volumes, is_active=False), request)
-        if request.new_release.endswith(LOCAL_SUFFIX):
-            all_nodes.call_program_on_all(volumes, protocol.FetchRelease(request.new_release))
-        data_request = protocol.CopyData(**request.arguments, url=commands.url, wp_cli=commands.wp_cli)
+        release = all_nodes.call_program(_find_node(volumes, is_active=False), request).split()[-1]
+        if release.endswith(LOCAL_SUFFIX):
+            all_nodes.call_program_on_all(volumes, protocol.FetchRelease(release))
+        data_request = protocol.CopyData(request.source, request.release, release, commands.url, commands.wp_cli)
         output = all_nodes.call_program(active_node, data_request)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         for line in output.splitlines():
             if line and not line.startswith(_PAUSE_ATTEMPT_PREFIX):
                 add_final_note(line)
-        add_final_note(
-            f"{target.name} is a copy of {origin.name}, with the release {request.new_release}: {commands.url}"
-        )
+        add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {commands.url}")
 
     yield from run_or_refuse(copy_on_nodes)
 
@@ -90,7 +88,7 @@ def copy_site(
 def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: UpdateCommands) -> Commands:
     """Update a site to the release that another one runs. Run this on one node only.
 
-    No data is copied. A failed update is rolled back. Does nothing if the release is already active.
+    No data is copied. A failed update is rolled back.
 
     + origin: the site whose release is tested
     + target: the site to update
@@ -107,14 +105,21 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
         )
     """
     volumes, request = _plan_copy(origin, target, nodes)
-    verdict = decide_activation(volumes, read_site_state(target), request.new_release, None)
-    if not needs_action(verdict):
-        return
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, target.root)
-    activation = protocol.ActivateRelease(request.new_release, "", **vars(commands))
-    change = apply_release_change(verdict, volumes, activation, request.new_release, all_nodes)
-    if (yield from run_or_refuse(lambda: all_nodes.call_program(_find_node(volumes, is_active=False), request))):
-        yield from change
+    site = read_site_state(target)
+    needs_action(decide_activation(volumes, site, "", None))  # refuses before anything is copied
+    all_nodes, output = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, target.root), list[str]()
+
+    def copy_release() -> None:
+        output.append(all_nodes.call_program(_find_node(volumes, is_active=False), request))
+
+    if (yield from run_or_refuse(copy_release)):
+        release = output[0].split()[-1]
+        verdict = decide_activation(volumes, site, release, None)
+        if verdict.action == Action.NOTHING:
+            add_final_note(f"{target.name} already runs the release {release}")
+        else:
+            activation = protocol.ActivateRelease(release, "", **vars(commands))
+            yield from apply_release_change(verdict, volumes, activation, release, all_nodes)
 
 
 @operation()

@@ -7,7 +7,6 @@ from webha.settings.schema import Settings
 from webha.settings.types import SITE_NAME_VALIDATOR
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
 from webha.site.state import ReleaseState, SiteState
-from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
 from webha_node.system.sites import FIRST_SITE
 
@@ -59,11 +58,6 @@ def decide_copy(
     if site.importing or not site.is_installed or volume.unfinished:
         return refuse(f"{origin} is empty, or a change to it was interrupted: see tasks/status.py")
     return Verdict(Action.CHANGE, "asked for")
-
-
-def choose_release_name(release: str, current_release: str | None) -> str:
-    """Return the name for a copy of ``release``, which is stored like the target's ``current_release``."""
-    return release.removesuffix(LOCAL_SUFFIX) + LOCAL_SUFFIX * (current_release or "").endswith(LOCAL_SUFFIX)
 
 
 def select_site_to_erase(data: Settings, name: object, still_served: Collection[str]) -> Site:

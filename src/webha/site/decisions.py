@@ -6,6 +6,7 @@ from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.site.apps import APPS
+from webha_node.system.sites import get_further_name
 
 IMPORT_INTERRUPTED_MESSAGE = (
     "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
@@ -147,7 +148,7 @@ def find_data_conflicts(
     foreign_site = next((site for site in sites.values() if site is not None and site.has_foreign_tables), None)
     if foreign_site is not None and not is_managed:
         messages.append(FOREIGN_TABLES_MESSAGE.format(foreign_site.tables))
-    messages += find_app_mismatches(sites, app) + find_manual_changes(sites, root, app)
+    messages += find_app_mismatches(sites, app, root) + find_manual_changes(sites, root, app)
     if confirm is not None and any(site is not None and site.has_lost_tables for site in sites.values()):
         messages.append(LOST_TABLES_MESSAGE.format(confirm))
     foreign_nodes = [
@@ -161,7 +162,7 @@ def find_data_conflicts(
     return messages
 
 
-def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str) -> list[str]:
+def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str, root: str = "") -> list[str]:
     """Return a message if the volume holds an application other than the configured ``app``.
 
     Nodes that do not report an application are ignored.
@@ -169,10 +170,14 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str) -> list
     other_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None} - {
         app
     }
+    remedy = (
+        f"(remove it from further_sites, run deploy.py, and then tasks/erase_site.py --data site={further_name})"
+        if (further_name := get_further_name(root))
+        else "(tasks/reset.py --data confirm=CLUSTER --data layer=vip,drupal), which also erases any further sites"
+    )
     return [
         f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be "
-        "converted: restore app, or erase the site and its database "
-        "(tasks/reset.py --data confirm=CLUSTER --data layer=vip,drupal)"
+        f"converted: restore app, or erase the site and its database {remedy}"
         for other_app in sorted(other_apps)
     ]
 

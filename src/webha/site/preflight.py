@@ -4,7 +4,7 @@ from functools import partial
 
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.run import context, survey
+from webha.run import context, summary, survey
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.decisions import find_app_mismatches, find_data_conflicts
@@ -15,7 +15,7 @@ from webha_node.system.sites import FIRST_SITE
 def require_same_application(data: Settings) -> None:
     """Stop the run if the volume holds an application other than the configured one."""
     survey.run_preflight_check(
-        lambda sites: _name_site(data, find_app_mismatches(sites, data.site.app.name)),
+        lambda sites: _name_site(data, find_app_mismatches(sites, data.site.app.name, data.site.root)),
         SiteInstallation(),
         **data.site.storage,
     )
@@ -60,6 +60,11 @@ def require_clear_restore(data: Settings, requested: object, *, is_partial: bool
     if is_bare and requested not in (None, ALL_SITES, FIRST_SITE):
         raise PyinfraError(
             "the cluster has no first site, and cannot serve without it: restore all sites (--data site=all)"
+        )
+    if is_bare and requested == FIRST_SITE and data.further_sites:
+        summary.add_final_note(
+            f"Not restored: {', '.join(data.further_sites)}. Run tasks/restore.py --data site=NAME for each before the "
+            "next deploy, which would install new, empty sites."
         )
     if is_partial or not is_bare:
         context.call_or_abort(partial(data.select_sites, allow_all=not is_partial), requested)

@@ -52,7 +52,14 @@ def repair_python() -> Commands:
 
 @operation()
 def assert_ready_for_upgrade(
-    nodes: Iterable[str], to: str, where: Site, *, safe: bool, cluster: str, dry: bool = False
+    nodes: Iterable[str],
+    to: str,
+    where: Site,
+    *,
+    safe: bool,
+    cluster: str,
+    dry: bool = False,
+    further: Iterable[Site] = (),
 ) -> Commands:
     """Fail unless all nodes can be upgraded to the given Debian release.
 
@@ -64,6 +71,7 @@ def assert_ready_for_upgrade(
     + safe: whether a restore point will be made, or the user has confirmed going without one
     + cluster: name of the cluster, shown in the message that asks for that confirmation
     + dry: whether to list the nodes that need the upgrade at the end of the run
+    + further: the further sites, whose Drupal versions count too
 
     Example::
 
@@ -76,11 +84,15 @@ def assert_ready_for_upgrade(
         )
     """
     names = to_tuple(nodes)
-    sites = get_fact_from_hosts(SiteInstallation, names, root=where.root, database=where.database, user=where.user)
+    sites = [
+        state
+        for site in (where, *further)
+        for state in get_fact_from_hosts(SiteInstallation, names, **site.storage).values()
+    ]
     verdict = release_checks.decide_release_upgrade(
         get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to),
         to,
-        drupal=[site.version for site in sites.values() if site is not None],
+        drupal=[site.version for site in sites if site is not None],
         safe=safe,
         cluster=cluster,
     )

@@ -14,6 +14,7 @@ from webha_node.backup import consistency, record, repository, staging
 from webha_node.backup.repository import BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.site.model import Site, select_site
+from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
 from webha_node.system import sites, sql, vip
 from webha_node.system.commands import wait_until
 from webha_node.web.account import find_account
@@ -227,9 +228,8 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
     return str(summary["point"])
 
 
-def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) -> dict[str, object]:
-    staging_area, folder = values.staging_area, values.control_dir
-    for path in folder.glob("*.*"):  # left over from a node that died
+def _prepare_repository(control_dir: Path) -> None:
+    for path in control_dir.glob("*.*"):  # left over from a node that died
         if path.name != record.STATE_FILE_NAME:
             path.unlink(missing_ok=True)
     if not repository.is_initialized():
@@ -239,6 +239,11 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             "tasks/backup.py"
         )
     repository.remove_stale_locks()
+
+
+def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) -> dict[str, object]:
+    staging_area, folder = values.staging_area, values.control_dir
+    _prepare_repository(folder)
     snapshot_times: list[float] = []
 
     def take_snapshot() -> None:
@@ -262,6 +267,8 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             "the site's release kept changing while its files were copied: "
             "run tasks/backup.py again when the update has finished"
         )
+    if IMPORT_MARKER_TABLE in backup_record.rows and not tags:
+        raise BackupError("an import or a copy into the site is unfinished: finish it, then run tasks/backup.py")
     unverified_flags = [
         flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
     ]

@@ -99,6 +99,7 @@ ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.CheckRepository: print_repository_exists,
     protocol.ListRestorePoints: print_restore_points,
     protocol.Restore: run_restore,
+    protocol.CheckRestorePoint: restore.require_restore_point,
     protocol.SaveBinlogs: binlog.run_scheduled_binlog_backup,
     protocol.RunDrill: run_immediate_drill,
     protocol.RunScheduledDrill: drill.run_scheduled_drill,

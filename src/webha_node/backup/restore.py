@@ -84,15 +84,7 @@ def restore_from_repository(values: Values, request: Restore) -> None:
         )
     with hold_backup_lock(values):
         repository.remove_stale_locks()
-        # If this cluster has no restore points, use those of other clusters: the site is being moved.
-        points = repository.list_restore_points(values.cluster, values.tag) or repository.list_restore_points(
-            None, values.tag
-        )
-        if not points and values.site.further_name:
-            raise BackupRefusedError(
-                f"the backup repository has no restore point of the site {values.site.name}: to restore the other "
-                "sites, take it out of further_sites for now"
-            )
+        points = _list_site_points(values)
         point = select_restore_point(points, request.point, until_timestamp)
         summary = (
             _restore_from_point(values, request, point)
@@ -100,6 +92,26 @@ def restore_from_repository(values: Values, request: Restore) -> None:
             else _restore_to_point_in_time(values, request, points, until_timestamp)
         )
     print(summary)
+
+
+def require_restore_point(values: Values, until: str = "") -> None:
+    """Raise BackupError unless the site has a restore point, from before ``until`` if that is given."""
+    select_restore_point(
+        _list_site_points(values), "latest", point_in_time.parse_timestamp(until) if until else math.inf
+    )
+
+
+def _list_site_points(values: Values) -> list[RestorePoint]:
+    """Return the site's restore points. If this cluster has none, those of others count: the site is being moved."""
+    points = repository.list_restore_points(values.cluster, values.tag) or repository.list_restore_points(
+        None, values.tag
+    )
+    if not points and values.site.further_name:
+        raise BackupRefusedError(
+            f"the backup repository has no restore point of the site {values.site.name}: to restore the other sites, "
+            "take it out of further_sites for now"
+        )
+    return points
 
 
 def _restore_to_point_in_time(

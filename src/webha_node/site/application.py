@@ -31,16 +31,22 @@ PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 
 
 @contextmanager
-def block_pages_during_restore(root: Path) -> Generator[None]:
-    """Make the site's pages on this node answer 503 until the context exits or this process dies."""
+def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Generator[None]:
+    """Make the site's pages on this node answer 503 until the context exits or this process dies.
+
+    With ``until_success``, a failure leaves them blocked, until a later attempt succeeds or the node reboots.
+    """
     pid_file = get_site_path(RESTORE_PID_FILE, root)
     files.ensure_readable_directory(pid_file.parent)
-    pid_file.write_text(str(os.getpid()))
+    pid_file.write_text("1" if until_success else str(os.getpid()))
     pid_file.chmod(0o644)
     try:
         yield
-    finally:
-        pid_file.unlink()
+    except BaseException:
+        if not until_success:
+            pid_file.unlink()
+        raise
+    pid_file.unlink()
 
 
 @dataclass(frozen=True)

@@ -32,12 +32,13 @@ from webha_node.site import (
     web_server,
     writable,
 )
-from webha_node.site.application import Application, UpdateCommands
+from webha_node.site.application import RESTORE_PID_FILE, Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
+from webha_node.system.sites import get_site_path
 from webha_node.web import apache
 
 LOCK_FILE = ".lock"
@@ -177,7 +178,15 @@ def fetch_local_release(application: Application, release: str) -> None:
 def serve_current_release(application: Application) -> None:
     """Switch this node's web server to the current release, and empty its page cache."""
     web_server.follow_current_release(application.root)
+    unblock_pages_after_failed_copy(application)
     apache.empty_page_cache()
+
+
+def unblock_pages_after_failed_copy(application: Application) -> None:
+    """Open the site on a node where a copy failed, once another node has replaced the data."""
+    pid_file = get_site_path(RESTORE_PID_FILE, application.root)
+    if pid_file.exists() and pid_file.read_text() == "1" and not importer.is_importing(application.site.database):
+        pid_file.unlink()
 
 
 def check_front_page(application: Application) -> None:

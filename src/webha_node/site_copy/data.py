@@ -4,7 +4,7 @@ import re
 import shutil
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from webha_node.site import apps, journal, layout, ownership, web_server, writab
 from webha_node.site.application import Application, UpdateCommands, block_pages_during_restore
 from webha_node.site.model import Site
 from webha_node.site.transfer import importer
+from webha_node.sql.database import DatabaseError
 from webha_node.system.refusal import ChangeError
 from webha_node.web.account import find_account
 
@@ -49,8 +50,9 @@ def replace_data(source: Site, target: Site, snapshot: Path, request: protocol.C
     application, root, files = Application(target), Path(target.root), snapshot / record.FILES_DIR_NAME
     app = layout.detect_app(layout.get_release_dir(root, request.new_release))
     ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
-    with block_pages_during_restore(root):
-        application.wait_for_open_requests()
+    with block_pages_during_restore(root, until_success=True):
+        with suppress(DatabaseError):  # the data of a request that takes this long is replaced anyway
+            application.wait_for_open_requests()
         importer.begin_import(target.database)
         restore_directory(files / app.shared, root / app.shared, SETTINGS_PATTERNS)
         _forget_former_state(root, app)

@@ -37,6 +37,6 @@ def main(values: Values) -> None:
                 with data.take_snapshot(source, values.name, Path(values.brick), values.volume) as snapshot:
                     data.replace_data(source, target, snapshot, request)
             else:
-                release.copy_release(source, request.release, target, request.new_release)
+                print(release.copy_release(source, request.release, target))
     except (*change.CHANGE_ERRORS, BackupError, tarfile.TarError) as error:
         exit_with_error(error)

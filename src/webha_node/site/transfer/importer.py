@@ -71,6 +71,10 @@ def record_import(root: Path, kind: str, checksum: str) -> None:
     write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
 
 
+def is_importing(database_name: str) -> bool:
+    return _count_tables(database_name, IMPORT_MARKER_TABLE) > 0
+
+
 def begin_import(database_name: str) -> None:
     """Empty the database, and mark it as being imported into."""
     database.drop_all_objects(database_name)
@@ -90,7 +94,7 @@ def import_database(
         raise ChangeRefusedError(
             f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py"
         )
-    if _count_tables(database_name) > 0 and _count_tables(database_name, IMPORT_MARKER_TABLE) == 0:
+    if _count_tables(database_name) > 0 and not is_importing(database_name):
         raise ChangeRefusedError(
             f"the database {database_name} is not empty any more, and a dump can only be imported into an empty one"
         )

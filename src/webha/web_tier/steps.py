@@ -1,11 +1,12 @@
-"""Give each site its own account and PHP-FPM, before and after Apache turns to them."""
+"""Start Debian's PHP-FPM, and with further sites one for each site, before and after Apache turns to them."""
 
 from pyinfra.context import host
 
 from webha.apache import files, fpm, manifest, php, site_services, staging
 from webha.apache.handler import WebTier
+from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files
-from webha.apache.validation import build_php_validator
+from webha.apache.validation import build_fpm_validator, build_php_validator
 from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
 from webha.machine import validation
@@ -15,6 +16,18 @@ from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
+
+
+def run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
+    """Add the operations that make Debian's PHP-FPM run this project's pools."""
+    pools, drop_in = php.render_fpm_files(data, debian, sizes)
+    validation.validate_config(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian))
+
+    machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
+
+    machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
+
+    fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
 
 def start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
@@ -67,7 +80,7 @@ def start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int
     machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
 
 
-def finish_site_services(data: Settings, debian: int) -> None:
+def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     """Add the operations that follow once Apache sends each site's requests to its own PHP-FPM."""
     fences.fence_first_site(
         name="Apache: first site's files belong to its account",
@@ -78,9 +91,14 @@ def finish_site_services(data: Settings, debian: int) -> None:
 
     site_services.leave_web_group(name="Apache: first site has only its own group")
 
-    site_services.site_masters(name="Apache: each site's PHP-FPM has its final groups")
+    # Until now, Debian's PHP-FPM had to remain able to serve the first site. It keeps the health page.
+    machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian, is_fpm=True))
 
-    fpm.reload_fpm(name="Apache: Debian's PHP-FPM serves only the health page", debian=debian)
+    run_debian_fpm(data, sizes, debian)
+
+    site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
+
+    reload_apache(name="Apache: no change is pending", health_port=data.health_port)
 
     for settings in context.iterate_sites():
         site, step = settings.site, f"Apache ({settings.site_name})"
