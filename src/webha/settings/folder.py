@@ -55,6 +55,7 @@ MANUAL_PAGES = (
     "security.md",
     "data.md",
     "manual-changes.md",
+    "several-sites.md",
     "failover.md",
     "failures.md",
     "performance.md",
