@@ -6,6 +6,7 @@ further_sites goes through the same steps.
 
 from webha.apache.fpm import create_state_folders
 from webha.apache.site_files import render_site_description
+from webha.apache.site_services import local_release
 from webha.galera import operations as galera
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -109,7 +110,7 @@ if context.is_cluster_node():
         )
 
         if site.further_name:
-            releases.local_release(name=f"{step}: code on each node's disk", root=site.root)
+            local_release(name=f"{step}: code on each node's disk", root=site.root)
         elif data.has_site_accounts:
             fences.fence_first_site(
                 name=f"{step}: closed to other sites", root=site.root, app=app.name, _if=context.is_first_node

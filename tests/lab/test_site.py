@@ -120,7 +120,7 @@ def test_site_returns_503_only_while_a_database_restore_is_running() -> None:
     )
     restoring = (
         "import os\nfrom webha_node.site.application import block_pages_during_restore\n"
-        f"with block_pages_during_restore(): os.system({request!r})"
+        f"with block_pages_during_restore({DOCROOT!r}): os.system({request!r})"
     )
     assert on(active, f"chmod 770 /run/webha; PYTHONPATH={NODE_ARCHIVE} python3 -c {quote(restoring)}") == "503 10"
     assert (

@@ -55,7 +55,19 @@ def frame_answers(answers: dict[str, str | tuple[str, int]]) -> str:
 
 
 RESOURCES = {"total memory": "2014208", "cores": "2", "database sizes": ""}
-NO_WEB_TIER = {"deployed": ("", 1), "choices": "", "apache runs": ("", 1), "switching": ("", 1), "stale fpm": ""}
+NO_WEB_TIER = {
+    "deployed": ("", 1),
+    "choices": "",
+    "apache runs": ("", 1),
+    "switching": ("", 1),
+    "stale fpm": "",
+    "sites": "",
+}
+NO_SITE_SERVICES = {"users": "root:0:root", "groups": "www-data:33:", "due": "", "apache": "2.4.72-1"}
+FURTHER_SITES = {
+    "blog": {"app": "wordpress", "server_name": "blog.example.org", "server_aliases": ["b.example.org"]},
+    "test": {"staging_of": "main", "server_name": "test.example.org", "staging_allow": ["api.example.org", "::1"]},
+}
 # The answers of SiteFiles, WritableLinks and CronMinutes for a site that has nothing of the kind.
 PLAIN_SITE = ({"scripts": "", "code": "", "writable": ""}, {"links": ""}, {"cron": ""}, {"first": ""})
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
@@ -111,6 +123,8 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                     },
                     "@@webha-begin total memory": frame_answers(RESOURCES),
                     "@@webha-begin stale fpm": frame_answers(NO_WEB_TIER),
+                    "@@webha-begin due": frame_answers(NO_SITE_SERVICES),
+                    "@@webha-begin told": read_capture(BARE[0], "releases"),
                     "@@webha-begin flags": frame_answers(
                         {"configuration": "", "flags": "has_watchdog", "module": "softdog"}
                     ),

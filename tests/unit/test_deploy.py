@@ -11,7 +11,7 @@ from webha.reset import decisions as reset
 
 from .captured_facts import BARE, read_capture
 from .lock.runs import encoded, run
-from .prepared import RUNS, get_cached_plan, prepare
+from .prepared import FURTHER_SITES, RUNS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 LAYERS = [
@@ -118,12 +118,22 @@ def test_galera_join_and_config_activation_are_planned_as_a_separate_step_for_ea
 
 
 DUMP = str(Path(__file__).parent / "site" / "mysql8.sql")
+SITE_OPTIONS = {
+    "tasks/copy_site.py": {"further_sites": FURTHER_SITES, "origin": "main", "to": "test"},
+    "tasks/promote.py": {"further_sites": FURTHER_SITES, "origin": "test", "to": "main"},
+    "tasks/erase_site.py": {"site": "gone", "confirm": "hacloud"},
+}
 
 
 @pytest.mark.parametrize("task", TASKS)
 def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
     data = {"openstack_cloud": "lab", "part": "ca", "database": DUMP, "node": NAMES[0]}
-    assert prepare(f"tasks/{task}.py", **data, sbd_nodes=list(NAMES) if task == "sbd" else []).operations
+    assert prepare(
+        f"tasks/{task}.py",
+        **data,
+        **SITE_OPTIONS.get(f"tasks/{task}.py", {}),
+        sbd_nodes=list(NAMES) if task == "sbd" else [],
+    ).operations
 
 
 def test_openstack_operations_run_last_and_are_the_only_ones_on_the_control_machine():
@@ -192,7 +202,14 @@ LOCKED = RUNS.replace("\n\n@@webha-end lock 3", f"\n{encoded(run().file_content)
 def test_cluster_lock_of_another_run_blocks_the_deploy_and_every_node_task(task):
     """The OpenStack task is exempt, because it changes nothing on a node."""
     with pytest.raises(PyinfraError, match=r"nothing was changed on any node:\n    a run of ana@control from /srv/ha"):
-        prepare(task, runs=LOCKED, confirm="hacloud", part="ca", database=DUMP, node=NAMES[0])
+        prepare(
+            task,
+            runs=LOCKED,
+            part="ca",
+            database=DUMP,
+            node=NAMES[0],
+            **{"confirm": "hacloud", **SITE_OPTIONS.get(task, {})},
+        )
 
 
 def test_openstack_and_status_tasks_ignore_the_cluster_lock():

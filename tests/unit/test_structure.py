@@ -65,8 +65,8 @@ def test_modules_with_pure_decision_logic_do_not_import_pyinfra():
         }, path
 
 
-FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above")
-ABOVE = ("cli", "console", "programs", "recover", "replace", "reset", "status", "web_tier")
+FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above", "web_tier")
+ABOVE = ("cli", "console", "programs", "recover", "replace", "reset", "status")
 
 
 def floor(package):

@@ -10,7 +10,7 @@ from webha.fencing.sbd import render_sbd_config
 from webha.ground.render import render
 from webha_node.site.apps import APPS
 
-from .prepared import SECRETS, get_cached_plan, prepare
+from .prepared import FURTHER_SITES, SECRETS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
@@ -29,6 +29,7 @@ def rendered():
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
+        ("apache", ("apache/site-", "apache/staging"), {"further_sites": FURTHER_SITES}),
         ("fencing", "fencing/", {"fencing": {name: {"agent": "fence_pve", "plug": name} for name in NAMES}}),
         ("sbd", "fencing/", {"sbd_nodes": list(NAMES)}),
         ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),

@@ -10,11 +10,17 @@ from webha_node import PROGRAMS
 from .prepared import get_cached_plan
 from .stubs import NAMES, ROOT
 
-UNITS = [path for path in (ROOT / "templates").rglob("*.service.j2") if "User=" not in path.read_text()]
+# The units in templates/apache run PHP-FPM and nft for single sites, and none of this project's programs.
+UNITS = [
+    path
+    for path in (ROOT / "templates").rglob("*.service.j2")
+    if "User=" not in path.read_text() and path.parent.name != "apache"
+]
 # These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {
     "console",
+    "copy",
     "logs",
     "release",
     "site",

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from pyinfra.context import host
 
+from webha.apache.facts import Webroot
 from webha.apache.manifest import SITE_PID_FILE
 from webha.apache.site_files import LAUNCHER_FILE
 from webha.ground import probe, shell
@@ -15,6 +16,8 @@ from webha.ground.manifest import UNIT_DIR
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.remote import build_program_call
+from webha_node import protocol
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import fpm
@@ -24,13 +27,14 @@ from webha_node.web.account import SITE_USER_PREFIX, WEB_SERVER_USER, Account
 MIN_APACHE_VERSION = (2, 4, 67)
 _ACCOUNT_COMMENT = "pyinfra-webha site"
 _UNREADABLE = "cannot read the sites' accounts and services: check 'getent passwd' and systemctl on this node"
-_VARIABLES = {
-    "CONFIG_DIR": CONFIG_DIR,
-    "UNIT": add_label(fpm.SITE_UNIT, "NAME"),
-    "PID_FILE": add_label(SITE_PID_FILE, "NAME"),
-}
+_UNIT = add_label(fpm.SITE_UNIT, "NAME")
 _FIND_OUTDATED_FUNCTION = load_script(
-    "apache/find_outdated_master", UNIT_DIR=UNIT_DIR, LOCAL_DIR=LOCAL_RELEASES_DIR, **_VARIABLES
+    "apache/find_outdated_master",
+    CONFIG_DIR=CONFIG_DIR,
+    UNIT_DIR=UNIT_DIR,
+    UNIT=_UNIT,
+    PID_FILE=add_label(SITE_PID_FILE, "NAME"),
+    LOCAL_DIR=LOCAL_RELEASES_DIR,
 )
 
 
@@ -162,9 +166,7 @@ def site_masters() -> Commands:
     if not due:
         host.noop("every site's PHP-FPM runs the configuration on disk")
         return
-    script = load_script(
-        "apache/activate_masters", LAUNCHER=LAUNCHER_FILE, CONFIG_DIR=CONFIG_DIR, UNIT=_VARIABLES["UNIT"]
-    )
+    script = load_script("apache/activate_masters", LAUNCHER=LAUNCHER_FILE, CONFIG_DIR=CONFIG_DIR, UNIT=_UNIT)
     yield shell.build_script(f"{_FIND_OUTDATED_FUNCTION}\n{script}", *due)
 
 
@@ -184,3 +186,21 @@ def leave_web_group() -> Commands:
     yield shell.build_script(
         'touch "$1"; gpasswd -d "$2" "$3"', f"{account.config_dir}/fpm.conf", account.user, WEB_SERVER_USER
     )
+
+
+@operation()
+def local_release(root: str) -> Commands:
+    """Ensure that this node serves a further site's code from its own disk, as a new machine does not.
+
+    Its readiness waits only for the first site's code.
+
+    + root: the site's folder on the volume
+
+    Example::
+
+        local_release(root="/var/www/html/drupal/.webha-further/shop")
+    """
+    if host.get_fact(Webroot, root=root) != root:
+        host.noop("the code is on this node's disk")
+    else:
+        yield build_program_call(protocol.ServeCurrentRelease(), root)

@@ -7,20 +7,19 @@ from webha.ground import render
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component
 from webha.machine.operations import File
 from webha.secrets.credentials import get_or_create_secret
-from webha.secrets.htpasswd import get_or_create_hash
+from webha.secrets.htpasswd import STAGING_PASSWORD_NAME, STAGING_USER, get_or_create_hash
 from webha.settings.configured_site import ConfiguredSite
 from webha_node.system.sites import add_label
 from webha_node.web.account import Account
 from webha_node.web.front_page import LOGIN_FILE
 
-USER, PASSWORD_NAME = "staging", "staging_password"
 OUTBOUND_SCRIPT = "block-outbound"  # in the site's configuration directory
 SERVICE, TIMER = "webha-staging.service", "webha-staging.timer"  # labelled with the site's name
 
 
 def render_staging_files(site: ConfiguredSite) -> list[File]:
     """Return the files that only a staging site has. Raises ValueError if its password cannot be used."""
-    label, folder, secret = site.name, site.account.config_dir, site.get_secret_name(PASSWORD_NAME)
+    label, folder, secret = site.name, site.account.config_dir, site.get_secret_name(STAGING_PASSWORD_NAME)
     header, script = f"# {MANAGED_HEADER} (tasks/apache.py).\n", f"{folder}/{OUTBOUND_SCRIPT}"
     password_hash = get_or_create_hash(secret, f"{secret}.htpasswd")
     quoted_password = get_or_create_secret(secret).replace("\\", "\\\\").replace('"', '\\"')
@@ -34,10 +33,10 @@ def render_staging_files(site: ConfiguredSite) -> list[File]:
     )
     sendmail = render.render("apache/staging-sendmail.sh.j2", label=label)
     service = render.render("apache/staging.service.j2", label=label, block_outbound=script)
-    users = f"{header}{USER}:{password_hash}\n"
+    users = f"{header}{STAGING_USER}:{password_hash}\n"
     return [
         File(add_label(manifest.STAGING_HTPASSWD_PATH, label), users, mode="640", owner="root:www-data"),
-        File(f"{folder}/{LOGIN_FILE}", f'{header}user = "{USER}:{quoted_password}"\n', mode="600"),
+        File(f"{folder}/{LOGIN_FILE}", f'{header}user = "{STAGING_USER}:{quoted_password}"\n', mode="600"),
         File(script, rules, mode="700"),
         File(manifest.get_site_file(manifest.SENDMAIL_PATH, site.account), sendmail, mode="755"),
         File(f"{UNIT_DIR}/{add_label(SERVICE, label)}", service),

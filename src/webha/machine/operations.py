@@ -5,6 +5,7 @@ pyinfra's own ``files.put`` writes in place, goes through a world-readable file 
 (docs/decisions/0003-files-packages-units.md). Each operation here does one thing, and compares the current state first.
 """
 
+import re
 from base64 import b64encode
 from collections.abc import Generator, Iterable, Mapping
 from dataclasses import dataclass, field
@@ -318,7 +319,7 @@ def remove_obsolete_programs(known: Iterable[str]) -> Commands:
     """
     installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}: run 'ls -l' on both there")
     # The files of single sites are removed with their site.
-    current_paths = {*to_tuple(known), *(path for path in installed if "@" in path)}
+    current_paths = {*to_tuple(known), *(path for path in installed if re.search(r"@\w", path))}
     units = [
         path.rpartition("/")[2] for path in installed if path.startswith(f"{UNIT_DIR}/") and path not in current_paths
     ]

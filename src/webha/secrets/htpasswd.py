@@ -4,6 +4,7 @@ import bcrypt
 
 from webha.secrets import credentials, keys
 
+STAGING_USER, STAGING_PASSWORD_NAME = "staging", "staging_password"
 _MAX_PASSWORD_BYTES = 72  # bcrypt's limit
 _BCRYPT_COST = 8  # 2^8 rounds: a wrong guess costs a node 20 ms, less than serving a page of the site
 

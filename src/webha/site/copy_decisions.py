@@ -34,13 +34,13 @@ def validate_overwrite(target: Settings) -> None:
     if target.backup_target is None:
         raise ValueError(
             f"{target.site_name} is not a staging site, so it needs a restore point before it is overwritten: set "
-            "backup_target and run deploy.py. To copy only the code, run tasks/promote.py"
+            "backup_target and run deploy.py. To copy only the code, use webha promote"
         )
     if target.confirm != target.cluster_name:
         raise ValueError(
             f"{target.site_name} is not a staging site, and this replaces its database and uploads. To go on, repeat "
             f"with --data confirm={target.cluster_name}; it is saved as a restore point first. To copy only the code, "
-            "run tasks/promote.py"
+            "use webha promote"
         )
 
 
@@ -63,7 +63,9 @@ def decide_copy(
 def select_site_to_erase(data: Settings, name: object, still_served: Collection[str]) -> Site:
     """Return the location of the site ``name``. Raises ValueError unless it is out of use and this is confirmed."""
     if name == FIRST_SITE:
-        raise ValueError("the first site cannot be erased alone: tasks/reset.py erases the cluster")
+        raise ValueError(
+            "the first site cannot be erased alone: tasks/reset.py --data confirm=CLUSTER erases the cluster"
+        )
     if not isinstance(name, str) or not SITE_NAME_VALIDATOR.fits(name):
         raise ValueError("name the site to erase with --data site=NAME")
     site = data.locate_further_site(name)

@@ -11,9 +11,7 @@ from webha_node.system.sites import get_further_name
 IMPORT_INTERRUPTED_MESSAGE = (
     "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
 )
-INTERRUPTED_COPY_MESSAGE = (
-    "an import or a copy into it was interrupted: run tasks/import_site.py or tasks/copy_site.py again"
-)
+INTERRUPTED_COPY_MESSAGE = "an import or a copy into it was interrupted: repeat that command"
 FOREIGN_TABLES_MESSAGE = (
     "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, "
     "if they are your site's, put its settings.php in place first"

@@ -10,7 +10,6 @@ from typing import Any
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.apache.facts import Webroot
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.ownership import RELEASE_MARKER
@@ -296,24 +295,6 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str], root: st
             protocol.ServeCurrentRelease(),
         )
     )
-
-
-@operation()
-def local_release(root: str) -> Commands:
-    """Ensure that this node serves a further site's code from its own disk, as a new machine does not.
-
-    Its readiness waits only for the first site's code.
-
-    + root: the site's folder on the volume
-
-    Example::
-
-        local_release(root="/var/www/html/drupal/.webha-further/shop")
-    """
-    if host.get_fact(Webroot, root=root) != root:
-        host.noop("the code is on this node's disk")
-    else:
-        yield build_program_call(protocol.ServeCurrentRelease(), root)
 
 
 @operation()

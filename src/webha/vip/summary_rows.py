@@ -1,7 +1,7 @@
 """The rows of a deploy's final summary that say where the site is."""
 
-from webha.apache import staging
 from webha.secrets import credentials, keys, status_page
+from webha.secrets.htpasswd import STAGING_PASSWORD_NAME, STAGING_USER
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 
@@ -28,7 +28,7 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
 def _describe_login(site: ConfiguredSite) -> str:
     if not (site.staging_of or site.app.login):
         return ""
-    user, secret = (staging.USER, staging.PASSWORD_NAME) if site.staging_of else (site.admin, "drupal_admin_password")
+    user, secret = (STAGING_USER, STAGING_PASSWORD_NAME) if site.staging_of else (site.admin, "drupal_admin_password")
     return f" as {user}, {credentials.describe_password_location(site.get_secret_name(secret))}"
 
 

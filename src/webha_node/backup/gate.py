@@ -48,7 +48,7 @@ def close_gate(timeout: float, label: str = "") -> ClosedGate | None:
     return closed_gate
 
 
-def _open_lock_file(path: Path, label: str) -> IO[str]:
+def _open_lock_file(path: Path, label: str = "") -> IO[str]:
     if label:  # the site's PHP-FPM unit has created it, for that site alone
         return add_label(path, label).open()
     files.ensure_readable_directory(path.parent)  # a request that cannot open the lock file bypasses the gate

@@ -37,18 +37,21 @@ FAULTS = {
     "a node drops out": Fault(drops=True),
 }
 LIMITS = {"--limit without nodes": "control", "--limit one node": NAMES[0]}  # only pyinfra has this option
+STAGING = shlex.quote('further_sites={"test": {"staging_of": "main", "server_name": "test.example.org"}}')
 # The arguments of a command are those of its example, unless they are given here.
 ARGUMENTS = {
     "deploy": "",
     "import": "--files uploads.tar",
     "update": "--site-source release.tar.gz",
+    "copy": f"main test --data {STAGING}",
+    "promote": f"test main --data {STAGING}",
     "upgrade": "",
     "recover": "--off nodoha2,nodoha3 --confirm hacloud",
 }
 # The job of these commands is a node program. The job of the others begins with their first change.
 PROGRAM_COMMANDS = (
     *("alert", "import", "update", "rollback", "export", "drush", "restore", "drill", "upgrade", "restart"),
-    "maintenance",
+    *("maintenance", "copy", "promote"),
 )
 SETTINGS = {
     "vip": "10.0.0.250",

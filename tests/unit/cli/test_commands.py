@@ -78,7 +78,7 @@ def test_webha_passes_options_and_quoted_arguments_unchanged_to_the_tool(
     folder.create_project_folder(tmp_path)
     monkeypatch.chdir(tmp_path)
     calls = []
-    monkeypatch.setattr(tools, "run_tool", lambda _cluster, words: calls.append(words) or 42)
+    monkeypatch.setattr(tools, "run_tool", lambda _cluster, words, **_: calls.append(words) or 42)
     assert CliRunner().invoke(cli, [tool, "--data", "https=off", *words]).exit_code == 42
     assert calls == [(tool, *words)]
 

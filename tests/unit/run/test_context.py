@@ -18,7 +18,9 @@ def use_inventory(monkeypatch):
 
     def set_up(groups, **data):
         hosts_by_group = {group: [HOSTS[name] for name in names] for group, names in groups.items()}
-        inventory = SimpleNamespace(get_group=lambda name, default=None: hosts_by_group.get(name, default))
+        inventory = SimpleNamespace(
+            get_group=lambda name, default=None: hosts_by_group.get(name, default), get_override_data=dict
+        )
         monkeypatch.setattr(context, "inventory", inventory)
         monkeypatch.setattr(context, "host", SimpleNamespace(name=NAMES[1], data=SimpleNamespace(dict=lambda: data)))
         return context

@@ -9,7 +9,7 @@ import pytest
 from webha.ground.inventory import Node
 from webha.secrets import certificates, credentials, keys, rotation
 from webha.secrets.decisions import find_foreign_ca_problems
-from webha.settings.schema import find_invalid_value_problems
+from webha.settings.schema import Settings, find_invalid_value_problems
 
 NODES = tuple(Node(name, f"10.0.0.{number}", f"{name}.example.org") for number, name in enumerate(("a", "b", "c"), 1))
 SETTINGS = SimpleNamespace(
@@ -18,6 +18,7 @@ SETTINGS = SimpleNamespace(
     gluster_tls=True,
     https="self-signed",
     certificate_names=["www.example.org", "10.0.0.250"],
+    sites=Settings({}).sites,
 )
 
 

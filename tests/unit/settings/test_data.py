@@ -193,7 +193,7 @@ ANYTHING |= st.lists(ANYTHING, max_size=2) | st.dictionaries(st.text(max_size=3)
 def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_never_crashes(key, value):
     """No value causes a traceback, and the message names the key and the allowed values."""
     problems = find_invalid_value_problems({key: value})
-    shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
+    shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, (str, list, tuple, dict)) else repr(value)
     assert (
         problems == []
         if VALIDATORS[key].fits(value)

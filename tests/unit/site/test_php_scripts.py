@@ -11,6 +11,7 @@ from webha.settings.schema import Settings
 from webha.site import settings_files as written
 from webha_node.site import drush_runner
 from webha_node.site.apps import DRUPAL, WORDPRESS
+from webha_node.web.account import APACHE_ACCOUNT
 
 from ..prepared import prepare
 
@@ -99,7 +100,7 @@ def test_site_url_uses_https_with_certificate_files_and_http_if_self_signed(http
 
 def test_drush_uri_defaults_to_the_virtual_ip_unless_one_is_given():
     def list_uri_options(*arguments):
-        line = drush_runner.build_drush_command(Path("/d"), Path("/srv"), "10.0.0.250", arguments)
+        line = drush_runner.build_drush_command(APACHE_ACCOUNT, Path("/d"), Path("/srv"), "10.0.0.250", arguments)
         return [argument for argument in line if argument.startswith("--uri")]
 
     assert list_uri_options("--uri=https://www.example.org/", "user:login") == ["--uri=https://www.example.org/"]

@@ -2,6 +2,7 @@
 
 import os
 import stat
+from pathlib import Path
 
 import pytest
 
@@ -15,7 +16,7 @@ def test_pid_file_that_blocks_pages_during_a_database_restore_is_world_readable_
     marker = tmp_path / "site.restoring"
     monkeypatch.setattr(application, "RESTORE_PID_FILE", marker)
     tmp_path.chmod(mode)
-    with application.block_pages_during_restore():
+    with application.block_pages_during_restore(Path("/srv")):
         assert marker.read_text() == str(os.getpid())
         assert tmp_path.stat().st_mode & stat.S_IXOTH
         assert marker.stat().st_mode & stat.S_IROTH

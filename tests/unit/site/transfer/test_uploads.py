@@ -14,7 +14,7 @@ from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer import operations
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
 from webha_node.site import program
-from webha_node.site.transfer import importer
+from webha_node.web import account
 
 from .test_operations import FakeNodes, run_operation
 
@@ -147,7 +147,7 @@ def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_no
     """From the archive on the control machine to the volume, with the node's program; only the transfer is faked."""
     root = tmp_path / "volume"
     (root / "sites/default/files").mkdir(parents=True)
-    monkeypatch.setattr(importer, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account
+    monkeypatch.setattr(account, "WEB_SERVER_USER", None)  # nobody but root may give a file to another account
     monkeypatch.setattr(operations, "CACHE_DIR", tmp_path / "cache")
     arriving = tmp_path / "arriving.tar"
     monkeypatch.setattr(
