@@ -19,6 +19,8 @@ from webha.machine import validation
 from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
+from webha.object_cache.manifest import SERVER_PACKAGES
+from webha.object_cache.operations import cache_servers, render_cache_unit
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
@@ -153,6 +155,18 @@ if context.is_cluster_node():
     apache.hand_over_to_pacemaker(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
+
+    if data.cached_sites:
+        machine.packages(name="Apache: object cache's server", names=SERVER_PACKAGES[debian])
+
+        machine.managed_files(
+            name="Apache: object cache's units",
+            files=[render_cache_unit(data.by_site[name].site, size) for name, size in sizes.object_cache_mb.items()],
+        )
+
+        cache_servers(
+            name="Apache: object caches run", sites=list(sizes.object_cache_mb), package=SERVER_PACKAGES[debian]
+        )
 
     if data.has_site_accounts:
         php_steps.finish_site_services(data, sizes, debian)

@@ -7,8 +7,11 @@ further_sites goes through the same steps.
 from webha.apache.fpm import create_state_folders
 from webha.apache.site_files import render_site_description
 from webha.apache.site_services import local_release
+from webha.apache.tier import list_deployed_caches
 from webha.galera import operations as galera
 from webha.machine import operations as machine
+from webha.object_cache.manifest import build_cache_part
+from webha.object_cache.operations import cache_connection
 from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
 from webha.run import context
@@ -24,6 +27,7 @@ from webha_node.site.apps import DRUPAL
 if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in nodes]
+    deployed_caches = list_deployed_caches()
 
     for data in context.iterate_sites(context.get_run_plan().restored_site):
         site, app, step = data.site, data.site.app, data.site.name_step(data.site.app.title)
@@ -131,6 +135,19 @@ if context.is_cluster_node():
             nodes=names,
             _if=context.is_first_node,
         )
+
+        if app.program and (data.object_cache or site.name in deployed_caches):
+            cache_connection(
+                name=f"{step}: caches in {'the object cache' if data.object_cache else 'the database'}",
+                where=site,
+                app=app.name,
+                nodes=names,
+                present=data.object_cache,
+                _if=context.is_first_node,
+            )
+
+        if site.name in deployed_caches and not data.object_cache:
+            remove_part(name=f"{step}: object cache removed", part=build_cache_part(site.name))
 
         releases.report_code_files(
             name=f"{step}: scripts and settings among the code",

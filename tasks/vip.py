@@ -58,6 +58,7 @@ if context.is_cluster_node():
         files=[
             *build_program_files(nodes),
             *files.build_gateway_agent_files(data),
+            *files.build_cache_agent_files(data),
             build_daemon_unit(
                 manifest.READY_UNIT,
                 "ready",

@@ -62,6 +62,7 @@ NO_WEB_TIER = {
     "switching": ("", 1),
     "stale fpm": "",
     "sites": "",
+    "caches": "",
 }
 NO_SITE_SERVICES = {"users": "root:0:root", "groups": "www-data:33:", "due": "", "apache": "2.4.72-1"}
 FURTHER_SITES = {

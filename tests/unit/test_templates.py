@@ -30,6 +30,8 @@ def rendered():
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
         ("apache", ("apache/site-", "apache/staging"), {"further_sites": FURTHER_SITES}),
+        ("apache", "object_cache/", {"object_cache": True}),
+        ("vip", "vip/cache", {"object_cache": True}),
         ("fencing", "fencing/", {"fencing": {name: {"agent": "fence_pve", "plug": name} for name in NAMES}}),
         ("sbd", "fencing/", {"sbd_nodes": list(NAMES)}),
         ("vip", "vip/gateway", {"vip_interface": "eth1", "vip_gateway": "10.0.0.1"}),

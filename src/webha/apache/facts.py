@@ -6,8 +6,10 @@ from webha.apache import state
 from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
+from webha.ground.manifest import UNIT_DIR
 from webha_node.site.webroot import get_document_root
-from webha_node.system.sites import CONFIG_DIR, FIRST_SITE
+from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
+from webha_node.web import object_cache
 from webha_node.web.account import Account
 
 APACHE_PID_FILE = "/run/apache2/apache2.pid"
@@ -24,6 +26,7 @@ _STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
   [ -z "$(find "/etc/php/$v/fpm" "/etc/php/$v/mods-available" -newer "$pid" 2>/dev/null)" ] || echo "$v"
 done"""
 
+_NAME_GROUP = r"\([a-z0-9-]*\)"
 _LIST_SITES_SCRIPT = (
     f"! getent passwd {Account(FIRST_SITE).user} >/dev/null || echo {FIRST_SITE}; "
     f"[ ! -d {CONFIG_DIR} ] || ls {CONFIG_DIR}"
@@ -51,6 +54,7 @@ class WebConfiguration(Probe[WebNode]):
                 "switching": f"[ -e {SWITCH_MARKER} ]",
                 "stale fpm": _STALE_FPM_SCRIPT,
                 "sites": _LIST_SITES_SCRIPT,
+                "caches": f"ls {UNIT_DIR} | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
             }
         )
 
@@ -65,6 +69,7 @@ class WebConfiguration(Probe[WebNode]):
             stale_fpm=tuple(answers["stale fpm"].lines),
             htaccess=choices.get("htaccess"),
             sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
+            cached_sites=tuple(answers["caches"].lines) if "caches" in answers else (),
         )
 
 

@@ -27,6 +27,7 @@ class WebNode(JsonSerializable):
     stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
     htaccess: str | None = None  # None if 0.4.0 or an earlier release has configured Apache
     sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
+    cached_sites: tuple[str, ...] = ()  # the sites that have an object cache
 
 
 @dataclass(frozen=True)

@@ -30,6 +30,12 @@ def announce_upgrade(data: Settings, tier: WebTier) -> None:
         logger.warning(note)
 
 
+def list_deployed_caches() -> list[str]:
+    """Return the sites that have an object cache on any node."""
+    nodes = survey.query_all_nodes(WebConfiguration()).values()
+    return sorted({name for node in nodes if node is not None for name in node.cached_sites})
+
+
 def list_site_accounts() -> list[str]:
     """Return the sites that have a Unix account on any node, including those removed from the settings."""
     nodes = survey.query_all_nodes(WebConfiguration()).values()

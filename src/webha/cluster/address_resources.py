@@ -10,6 +10,9 @@ from webha.vip import manifest
 _ADDRESS_AGENT, _GATEWAY_AGENT = "ocf:heartbeat:IPaddr2", "ocf:webha:gateway"
 # A follower's stickiness is added to the virtual IP's. The sum must stay below any difference in readiness.
 _FOLLOWER_META = {"resource-stickiness": "0"}
+# Both always move together. A mandatory order would also restart the address when the cache is turned on or off.
+_CACHE_ORDER = Order(manifest.CACHE_ORDER, manifest.CACHE_RESOURCE, manifest.VIP_RESOURCE, is_optional=True)
+_CACHE_OPERATIONS = (Operation("start", "60s"), Operation("stop", "60s"), Operation("monitor", "60s", "10s"))
 
 
 def build_desired_cib(settings: Settings, timers: Timers, followers: list[Primitive]) -> DesiredCib:
@@ -28,6 +31,7 @@ def build_desired_cib(settings: Settings, timers: Timers, followers: list[Primit
             Order("WebServer-before-HA_VIP", manifest.WEB_CLONE, manifest.VIP_RESOURCE),
             Preference("HA_VIP-where-ready", manifest.VIP_RESOURCE, "webha-ready"),
             *(Colocation(f"{follower.id}-with-HA_VIP", follower.id, manifest.VIP_RESOURCE) for follower in followers),
+            *([_CACHE_ORDER] if settings.cached_sites else []),
         ),
         gone=(
             *manifest.OBSOLETE_CONSTRAINTS,
@@ -67,7 +71,10 @@ def build_vip_resource(settings: Settings, monitor_interval: str) -> Primitive:
 
 
 def build_follower_resources(settings: Settings, monitor_interval: str) -> list[Primitive]:
-    """Return the configured resources that move with the virtual IP: an IPv6 address, and routes to the gateways."""
+    """Return the configured resources that move with the virtual IP.
+
+    They are an IPv6 address, routes to the gateways, and the agent that empties the object caches.
+    """
     interface, operations = settings.vip_interface or "", _build_operations(settings, monitor_interval)
     followers = []
     if settings.vip6:
@@ -80,10 +87,12 @@ def build_follower_resources(settings: Settings, monitor_interval: str) -> list[
     ):
         if address and gateway:
             followers.append((resource_id, _GATEWAY_AGENT, {"ip": address, "gateway": gateway}))
-    return [
+    resources = [
         Primitive(resource_id, agent, {**parameters, "nic": interface}, operations, meta=_FOLLOWER_META)
         for resource_id, agent, parameters in followers
     ]
+    cache = Primitive(manifest.CACHE_RESOURCE, "ocf:webha:cache", {}, _CACHE_OPERATIONS, meta=_FOLLOWER_META)
+    return [*resources, cache] if settings.cached_sites else resources
 
 
 def _build_operations(settings: Settings, monitor_interval: str) -> tuple[Operation, ...]:

@@ -66,11 +66,15 @@ class Colocation:
 
 @dataclass(frozen=True)
 class Order:
-    """A mandatory constraint that starts ``first`` before ``then`` and stops it after ``then``."""
+    """A constraint that starts ``first`` before ``then`` and stops it after ``then``.
+
+    An optional one applies only if both start at the same time, and not to their stops.
+    """
 
     id: str
     first: str
     then: str
+    is_optional: bool = False
 
 
 @dataclass(frozen=True)
@@ -345,9 +349,8 @@ def build_constraint_element(desired: Constraint) -> ET.Element:
             {"id": desired.id, "score": "INFINITY", "rsc": desired.resource, "with-rsc": desired.with_resource},
         )
     if isinstance(desired, Order):
-        return ET.Element(
-            "rsc_order", {"id": desired.id, "kind": "Mandatory", "first": desired.first, "then": desired.then}
-        )
+        kind = {"kind": "Optional", "symmetrical": "false"} if desired.is_optional else {"kind": "Mandatory"}
+        return ET.Element("rsc_order", {"id": desired.id, **kind, "first": desired.first, "then": desired.then})
     if isinstance(desired, Ban):
         return ET.Element("rsc_location", id=desired.id, rsc=desired.resource, node=desired.node, score="-INFINITY")
     location = ET.Element("rsc_location", {"id": desired.id, "rsc": desired.resource})

@@ -10,6 +10,7 @@ from webha.galera.manifest import RECORD_PURGE_SCRIPT
 from webha.ground.manifest import Component
 from webha.ground.ports import Port
 from webha.layers.table import LAYERS, TABLE
+from webha.object_cache.manifest import SERVER_PACKAGES, build_cache_part
 from webha.settings.schema import Settings
 from webha.site import manifest as site
 from webha_node.system.sites import FIRST_SITE
@@ -28,6 +29,8 @@ def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dic
     packages = {name: tuple(layer.packages(data)) for name, layer in LAYERS.items() if layer.packages}
     unused = {package for handler, package in PHP_HANDLER_PACKAGES.items() if php_handler not in (handler, None)}
     packages["apache"] = tuple(name for name in packages["apache"] if name not in unused - {*data.apache_packages})
+    if php_handler is None:  # the Apache step installs the one for its Debian release
+        packages["apache"] += tuple(SERVER_PACKAGES.values()) * bool(data.cached_sites)
     return packages
 
 
@@ -79,5 +82,9 @@ def list_site_parts(name: str) -> list[tuple[str, Component]]:
         ("drupal", site.build_cron_part(name)),
         ("drupal", site.build_scripts_part(name)),
     ]
-    own_parts = [("apache", build_staging_part(name)), ("apache", build_site_part(name))]
+    own_parts = [
+        ("apache", build_cache_part(name)),
+        ("apache", build_staging_part(name)),
+        ("apache", build_site_part(name)),
+    ]
     return own_parts if name == FIRST_SITE else [*further_parts, *own_parts]

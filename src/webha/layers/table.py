@@ -12,8 +12,10 @@ from webha.ground.exporters import EXPORTERS
 from webha.ground.ports import Port
 from webha.layers.record import Layer, Step
 from webha.metrics import manifest as metrics
+from webha.object_cache.manifest import build_cache_part
 from webha.site import manifest as site
 from webha.vip import manifest as vip
+from webha_node.system.sites import FIRST_SITE
 
 TABLE: tuple[Step, ...] = (
     Step(task="guards"),
@@ -39,7 +41,7 @@ TABLE: tuple[Step, ...] = (
         task="apache",
         packages=apache.list_packages,
         ports=apache.list_ports,
-        parts=lambda debian: (apache.ACME_PART, apache.build_apache_manifest(debian)),
+        parts=lambda debian: (build_cache_part(FIRST_SITE), apache.ACME_PART, apache.build_apache_manifest(debian)),
     ),
     Layer(
         name="cluster",

@@ -46,6 +46,8 @@ class Sizes:
         default_factory=dict
     )  # each site's part of php_workers, if there are several
 
+    object_cache_mb: Mapping[str, int] = field(default_factory=dict)  # by site
+
     def for_site(self, name: str) -> "Sizes":
         return replace(self, php_workers=self.site_workers.get(name, self.php_workers))
 
@@ -75,6 +77,9 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
     if pool == AUTO:
         pool = f"{_POOL_STEP_MB * (1 + max(0, node.ram_mb - 1536) // 4 // _POOL_STEP_MB)}M"
     free_mb = node.ram_mb - _BASE_MB - max(0, _parse_megabytes(str(pool)) - _POOL_STEP_MB)
+    cache_share = min(512, max(32, node.ram_mb // 32 // max(1, len(data.cached_sites))))
+    caches = {settings.site_name: settings.object_cache_mb or cache_share for settings in data.cached_sites}
+    free_mb -= sum(caches.values())
     workers = data.php_workers or max(
         _MIN_WORKERS, min(free_mb // _WORKER_MB, _WORKERS_PER_CORE * node.cores, _MAX_WORKERS)
     )
@@ -95,7 +100,9 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
         workers = min(workers, max(_MIN_WORKERS, free_connections))
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
-    return Sizes(str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS, shares)
+    return Sizes(
+        str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS, shares, caches
+    )
 
 
 def _share_workers(data: Settings, capacity: int, most: int, shortage: str, remedy: str) -> dict[str, int]:
@@ -119,7 +126,7 @@ def describe_sizes(sizes: Sizes, *, is_fpm: bool) -> str:
     return (
         f"{sizes.php_workers} PHP workers{shares and f' ({shares})'}, {apache}, "
         f"{sizes.max_connections or _DEFAULT_CONNECTIONS} database connections, buffer pool {sizes.buffer_pool}"
-    )
+    ) + (f", object cache {sum(sizes.object_cache_mb.values())}M" if sizes.object_cache_mb else "")
 
 
 def _parse_megabytes(size: str) -> int:

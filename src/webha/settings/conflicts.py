@@ -138,6 +138,8 @@ def _find_source_conflicts(settings: Settings) -> list[str]:
         for program, family in (("drush", "drupal"), ("wp", "wordpress"))
         if program in programs and site.app.family != family
     ]
+    if settings.object_cache and not site.app.program:
+        problems.append('object_cache is for Drupal and WordPress, but app is "php": remove it')
     if site.database_commands and not site.app.program:
         problems.append(
             'site_database_commands is set, but a site with app = "php" cannot be closed for them: '

@@ -12,7 +12,7 @@ ALL_SITES = "all"  # a value of the option site
 INHERITED_KEYS = (
     *("app", "site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands", "site_keep"),
     *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
-    *("writable_folders", "php_settings", "apache_rules", "page_cache_public"),
+    *("writable_folders", "php_settings", "apache_rules", "page_cache_public", "object_cache", "object_cache_mb"),
 )
 # Every further site takes these from the first site, unless it has its own.
 SHARED_KEYS = ("drupal_admin_mail", "site_mail_from")

@@ -113,6 +113,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         """True if each site runs under its own Unix account, with its own PHP-FPM."""
         return self.further_sites is not None
 
+    @property
+    def cached_sites(self) -> list["Settings"]:
+        """The settings of the sites that have an object cache."""
+        return [settings for settings in self.by_site.values() if settings.object_cache]
+
     def select_sites(self, requested: object, *, allow_all: bool = False) -> list["Settings"]:
         """Return the settings of the site that the option ``site`` names. Raises ValueError rather than guess."""
         if (allow_all and requested == further_sites.ALL_SITES) or (requested is None and len(self.by_site) == 1):

@@ -95,6 +95,13 @@ class ServiceSettings:
     # False, but an upgrade from 0.4.0 says that such pages are no longer cached.
     page_cache_public: bool | None = None
 
+    # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. The site's code
+    # needs Drupal's redis module, or the plugin Redis Object Cache.
+    object_cache: bool = False
+
+    # The megabytes for that cache. None: a 32nd of the node's memory for all sites together, and 32 to 512 for each.
+    object_cache_mb: Annotated[int, accept_number(16, 100_000)] | None = None
+
     # The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
     # rules. "access": only access rules, and none at the top. None: "all" for a new cluster, unless site_code is
     # "volume", while an existing one keeps its value.

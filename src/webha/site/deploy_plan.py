@@ -28,6 +28,7 @@ from webha.site.source.requested import RequestedRelease, is_stored_locally, res
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
+from webha_node.web import object_cache
 
 
 @dataclass(frozen=True)
@@ -103,6 +104,7 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), site.trusted_hosts),
         "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
         "twig_cache": add_label(TWIG_CACHE, site.account.label),
+        "cache_socket": object_cache.get_socket_path(site.name) if data.object_cache else None,
         "is_staging": site.staging_of is not None,
         "temporary": f"{site.root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,

@@ -115,7 +115,13 @@ def render_optional_files(app: App, root: str, account: Account = APACHE_ACCOUNT
 
 def _complete_variables(variables: Mapping[str, Any], root: str, account: Account) -> dict[str, Any]:
     gates = [add_label(path, account.label) for path in GATE_PATHS]
-    return {"restoring": get_site_path(RESTORING_MARKER, root), "gates": gates, "is_staging": False, **variables}
+    return {
+        "restoring": get_site_path(RESTORING_MARKER, root),
+        "gates": gates,
+        "is_staging": False,
+        "cache_socket": None,
+        **variables,
+    }
 
 
 def _build_secret_file(path: str, text: str, account: Account) -> File:

@@ -1,4 +1,4 @@
-"""The gateway's resource agent, and the files that make MariaDB and apt cooperate with failover."""
+"""The optional resource agents, and the files that make MariaDB and apt cooperate with failover."""
 
 from webha.ground import render
 from webha.ground.manifest import NODE_ARCHIVE, build_program_command
@@ -6,6 +6,7 @@ from webha.machine.operations import File
 from webha.settings.schema import Settings
 from webha.vip import manifest
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
+from webha_node.web import object_cache
 
 
 def build_gateway_agent_files(settings: Settings) -> list[File]:
@@ -15,6 +16,12 @@ def build_gateway_agent_files(settings: Settings) -> list[File]:
         if settings.vip_gateway or settings.vip6_gateway
         else []
     )
+
+
+def build_cache_agent_files(settings: Settings) -> list[File]:
+    """Return the resource agent that empties the object caches, if any site has one."""
+    agent = render.render("vip/cache-agent.sh.j2", sockets=object_cache.get_socket_path("*"))
+    return [File(manifest.CACHE_AGENT_PATH, agent, mode="755")] if settings.cached_sites else []
 
 
 def build_service_hook_files() -> list[File]:

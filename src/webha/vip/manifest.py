@@ -20,9 +20,11 @@ APT_UPGRADE_DROP_IN = get_drop_in_path("apt-daily-upgrade.service")
 APT_CONFIG = "/etc/apt/apt.conf.d/90webha"
 MARIADB_DROP_IN = f"{UNIT_DIR}/mariadb.service.d/webha-vip.conf"
 VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE = vip.VIP6_RESOURCE, "webha-gateway", "webha-gateway6"
-FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE)  # optional; they move with the virtual IP
+CACHE_RESOURCE, CACHE_ORDER = "webha-cache", "webha-cache-before-HA_VIP"
+# These are optional, and move with the virtual IP.
+FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE, CACHE_RESOURCE)
 CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
-GATEWAY_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway"
+GATEWAY_AGENT_PATH, CACHE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway", "/usr/lib/ocf/resource.d/webha/cache"
 
 FAILOVER_SERVICES = Component(
     "readiness, guard and handover",
@@ -31,6 +33,7 @@ FAILOVER_SERVICES = Component(
         APT_UPGRADE_DROP_IN,
         APT_CONFIG,
         GATEWAY_AGENT_PATH,
+        CACHE_AGENT_PATH,
         str(vip.HANDOVER_MARKER_PATH),
         str(vip.FLOATING_IP_PATH),
         *map(str, (eviction.MARKER_PATH, slow_node.REPORT_PATH, stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),

@@ -25,6 +25,7 @@ from webha_node.site.application import block_pages_during_restore
 from webha_node.site.layout import RELEASES_DIR
 from webha_node.sql import database
 from webha_node.system.sql import build_client_command
+from webha_node.web import object_cache
 
 RESTORE_DIR = BACKUP_WORK_DIR / "back"
 RESTORABLE_PARTS = ("all", "database", "files", "settings")
@@ -176,6 +177,7 @@ def _apply_extracted_data(values: Values, request: Restore, folder: Path, backup
         return request.path
     if request.table:
         _restore_table(dump, request.table, database_name)
+        object_cache.empty_cache(root)
         return f"table {request.table}"
     if request.part == "settings":
         shutil.rmtree(RESTORED_SETTINGS_DIR, ignore_errors=True)

@@ -21,7 +21,7 @@ from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sites import get_site_path
-from webha_node.web import front_page
+from webha_node.web import front_page, object_cache
 from webha_node.web.account import find_account
 
 # Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
@@ -34,6 +34,7 @@ PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Generator[None]:
     """Make the site's pages on this node answer 503 until the context exits or this process dies.
 
+    The object cache is emptied before pages are served again.
     With ``until_success``, a failure leaves them blocked, until a later attempt succeeds or the node reboots.
     """
     pid_file = get_site_path(RESTORE_PID_FILE, root)
@@ -41,7 +42,10 @@ def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Ge
     pid_file.write_text("1" if until_success else str(os.getpid()))
     pid_file.chmod(0o644)
     try:
-        yield
+        try:
+            yield
+        finally:
+            object_cache.empty_cache(root)
     except BaseException:
         if not until_success:
             pid_file.unlink()

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from webha_node.site import layout, local_releases, webroot
 from webha_node.system.sites import add_label, get_site_path
-from webha_node.web import apache, fpm
+from webha_node.web import apache, fpm, object_cache
 from webha_node.web.account import find_account
 
 SERVED_RELEASE_FILE = Path("/run/webha/site.release")  # the release that this node's web server was last switched to
@@ -27,12 +27,13 @@ def follow_current_release(root: Path) -> None:
 
 
 def reload_with_current_release(root: Path) -> None:
-    """Point this node's web server at the current release, clear PHP's caches and reload Apache.
+    """Point this node's web server at the current release, clear PHP's and the object cache, and reload Apache.
 
     Requests in progress finish with the code that they started with.
     """
     webroot.update_document_root(root)
     fpm.clear_code_caches(add_label(fpm.HEALTH_SOCKET, find_account(root).label))
+    object_cache.empty_cache(root)
     apache.reload_apache()
 
 

@@ -24,6 +24,7 @@ from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
+from webha_node.web import object_cache
 from webha_node.web.account import find_account
 
 IMPORT_RECORD_FILE = ".webha-releases/imported.json"
@@ -111,8 +112,10 @@ def import_database(
     if (app := detect_current_app(application.root)).family == apps.WORDPRESS.name:
         tables = database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
         messages += table_prefix.adopt_prefix(application.root, app, tables)
+    object_cache.empty_cache(application.root)
     if adapt:
         adapt()
+        object_cache.empty_cache(application.root)
     release = layout.get_current_release(application.root) or ""
     check = application.check_database(release)
     if check.wrong:

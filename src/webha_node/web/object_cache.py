@@ -1,0 +1,31 @@
+"""A site's object cache on this node: a Valkey or Redis that only that site can reach."""
+
+import socket
+from pathlib import Path
+
+from webha_node.system import sites
+from webha_node.system.commands import run
+
+UNIT, RUNTIME_DIR = "webha-cache.service", "/run/webha-cache"  # both are labelled with the site's name
+_TIMEOUT_SECONDS = 5.0
+
+
+def get_socket_path(site: str) -> str:
+    return f"{sites.add_label(RUNTIME_DIR, site)}/cache.sock"
+
+
+def empty_cache(root: str | Path) -> None:
+    """Empty the object cache of the site in the folder ``root``, if it has one. One that does not answer is killed."""
+    site = sites.get_site_name(root)
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(_TIMEOUT_SECONDS)
+        try:
+            connection.connect(get_socket_path(site))
+            connection.sendall(b"FLUSHALL ASYNC\r\n")
+            is_empty = connection.recv(16).startswith(b"+OK")
+        except (FileNotFoundError, ConnectionRefusedError):  # it starts empty
+            return
+        except OSError:
+            is_empty = False
+    if not is_empty:
+        run("systemctl", "kill", "--signal=KILL", sites.add_label(UNIT, site))
