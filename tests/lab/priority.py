@@ -33,6 +33,7 @@ MODULES = (
         "site",
         "daily_work",
         "several_sites",
+        "object_cache",
         "single_server",
     ),
     *(
