@@ -1,7 +1,6 @@
 """The facts and operations that run the sites' object caches, and connect the sites to them."""
 
 from collections.abc import Iterable
-from pathlib import PurePosixPath
 from shlex import quote
 
 from pyinfra.context import host
@@ -45,7 +44,7 @@ def render_cache_unit(site: ConfiguredSite, megabytes: int) -> File:
         "object_cache/webha-cache.service.j2",
         site=site.name,
         user=site.account.user,
-        runtime=add_label(PurePosixPath(object_cache.RUNTIME_DIR).name, site.name),
+        runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
         megabytes=megabytes,
     )

@@ -20,7 +20,9 @@ def build_gateway_agent_files(settings: Settings) -> list[File]:
 
 def build_cache_agent_files(settings: Settings) -> list[File]:
     """Return the resource agent that empties the object caches, if any site has one."""
-    agent = render.render("vip/cache-agent.sh.j2", sockets=object_cache.get_socket_path("*"))
+    agent = render.render(
+        "vip/cache-agent.sh.j2", sockets=object_cache.get_socket_path("*"), marker=manifest.CACHE_MARKER
+    )
     return [File(manifest.CACHE_AGENT_PATH, agent, mode="755")] if settings.cached_sites else []
 
 

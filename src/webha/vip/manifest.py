@@ -25,6 +25,7 @@ CACHE_RESOURCE, CACHE_ORDER = "webha-cache", "webha-cache-before-HA_VIP"
 FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE, CACHE_RESOURCE)
 CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
 GATEWAY_AGENT_PATH, CACHE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway", "/usr/lib/ocf/resource.d/webha/cache"
+CACHE_MARKER = "/run/webha/cache-resource"  # exists while Pacemaker runs that agent on this node
 
 FAILOVER_SERVICES = Component(
     "readiness, guard and handover",
@@ -34,6 +35,7 @@ FAILOVER_SERVICES = Component(
         APT_CONFIG,
         GATEWAY_AGENT_PATH,
         CACHE_AGENT_PATH,
+        CACHE_MARKER,
         str(vip.HANDOVER_MARKER_PATH),
         str(vip.FLOATING_IP_PATH),
         *map(str, (eviction.MARKER_PATH, slow_node.REPORT_PATH, stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),

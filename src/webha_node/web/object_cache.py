@@ -6,12 +6,13 @@ from pathlib import Path
 from webha_node.system import sites
 from webha_node.system.commands import run
 
-UNIT, RUNTIME_DIR = "webha-cache.service", "/run/webha-cache"  # both are labelled with the site's name
+# Both are labelled with the site's name. systemd creates the directory in /run, and removes it when the unit stops.
+UNIT, RUNTIME_DIR_NAME = "webha-cache.service", "webha-cache"
 _TIMEOUT_SECONDS = 5.0
 
 
 def get_socket_path(site: str) -> str:
-    return f"{sites.add_label(RUNTIME_DIR, site)}/cache.sock"
+    return f"/run/{sites.add_label(RUNTIME_DIR_NAME, site)}/cache.sock"
 
 
 def empty_cache(root: str | Path) -> None:
