@@ -362,6 +362,7 @@ def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Command
     elif state.mounted and state.reachable:
         host.noop(f"the volume is mounted at {root}")
     else:
+        client_log = f"/var/log/glusterfs/{root.strip('/').replace('/', '-')}.log"
         unmount_dead = "" if not state.mounted else f"umount -l {root}; "
         yield shell.build_script(
             f'{unmount_dead}{RELOAD_IF_STALE_SCRIPT}; systemctl reset-failed "$1" 2>/dev/null || :', unit
@@ -370,5 +371,5 @@ def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Command
             f"systemctl start {unit!r} && timeout 10 stat -t {root} >/dev/null",
             seconds,
             f"the volume to be mounted at {root}",
-            f"systemctl --no-pager -n 5 status {unit!r}; tail -n 5 /var/log/glusterfs/*drupal*.log",
+            f"systemctl --no-pager -n 5 status {unit!r}; tail -n 5 {client_log!r}",
         )

@@ -141,6 +141,7 @@ def test_dead_gluster_mount_is_lazily_unmounted_and_mounted_again(file_system, d
     outcome = run_mount_volume(make_node_state(mounted=file_system, reachable=False))
     assert ("umount -l /srv/www" in outcome.text) is detached
     assert "systemctl start" in outcome.texts[1]
+    assert "/var/log/glusterfs/srv-www.log" in outcome.texts[1]
 
 
 @pytest.mark.parametrize("file_system", ["ext4", "nfs4"])
