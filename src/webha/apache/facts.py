@@ -54,7 +54,7 @@ class WebConfiguration(Probe[WebNode]):
                 "switching": f"[ -e {SWITCH_MARKER} ]",
                 "stale fpm": _STALE_FPM_SCRIPT,
                 "sites": _LIST_SITES_SCRIPT,
-                "caches": f"ls {UNIT_DIR} | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
+                "caches": f"ls {UNIT_DIR} 2>/dev/null | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
             }
         )
 

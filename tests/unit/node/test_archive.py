@@ -28,7 +28,12 @@ from ..prepared import prepare
 from ..stubs import NAMES
 
 SOURCES = Path(webha_node.__file__).parent
-OPTIONAL_PROGRAMS = {"backup_target": "/srv/backup", "https": "acme", "server_name": "www.example.org"}
+OPTIONAL_PROGRAMS = {
+    "backup_target": "/srv/backup",
+    "https": "acme",
+    "server_name": "www.example.org",
+    "further_sites": {},
+}
 UNIT = "webha-some.service"
 # Runs ``digest`` for each program in a process without the others' modules. Each module is compiled only once.
 DIGEST_SCRIPT = """
@@ -183,6 +188,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "acme",
         "acme-renewal",
         "backup",
+        "copy",
         "departure",
         "docroot-keeper",
         "guard",

@@ -27,7 +27,8 @@ def test_every_request_type_sent_to_a_node_has_a_handler_that_accepts_its_fields
     assert group.program in PROGRAMS
     assert set(HANDLERS[group]) == set(group.__subclasses__())
     for kind, handler in HANDLERS[group].items():
-        inspect.signature(handler).bind("values", **dict.fromkeys(inspect.signature(kind).parameters))
+        request = kind(**dict.fromkeys(inspect.signature(kind).parameters))
+        inspect.signature(handler).bind("values", **getattr(request, "arguments", vars(request)))
 
 
 @pytest.mark.parametrize("group", HANDLERS)

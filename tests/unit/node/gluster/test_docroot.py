@@ -288,7 +288,7 @@ def test_failure_to_switch_apache_to_the_current_site_release_is_logged(node, mo
     monkeypatch.setattr(docroot_service.layout, "get_current_release", get_current_release)
     node.keeper.stat_docroot = node.build_result
     docroot_service.switch_to_current_release(node.keeper)
-    assert "cannot switch to the current release: no link of ours" in capsys.readouterr().out
+    assert "current release of /var/www/html/drupal: no link of ours" in capsys.readouterr().out
 
 
 def test_gluster_repair_expects_no_connection_to_a_node_without_a_brick(node, tmp_path):

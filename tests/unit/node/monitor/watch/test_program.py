@@ -132,6 +132,7 @@ def test_monitor_keeps_reporting_a_problem_while_the_check_that_found_it_returns
     monitor, check, bad, good, code
 ):
     readiness.write_report(ReadinessReport(1000, {}, {}))
+    set_results(monitor, further_restore_points={})
     for result, codes in ((bad, [code]), (None, [code]), (good, [])):
         set_results(monitor, **{check: result})
         assert [problem.code for problem in monitor.update_problems(monitor.collect_snapshot(1000.0), 1000.0)] == codes
