@@ -5,10 +5,10 @@
 # $UNIT: a site's unit, with NAME for its name
 # $LAUNCHER: the script in a site's directory that runs its PHP-FPM
 for name do
-  unit=${UNIT%%NAME*}$name${UNIT##*NAME} action=$(find_due_action "$name")
+  service=${UNIT%%NAME*}$name${UNIT##*NAME} action=$(find_due_action "$name")
   output=$("$CONFIG_DIR/$name/$LAUNCHER" -t 2>&1) || { printf '%s\n' "$output" >&2; exit 1; }
-  systemctl --no-reload -q enable "$unit"
-  [ -z "$action" ] || systemctl "$action" "$unit" || { journalctl -q -n 15 --no-pager -o cat -u "$unit" >&2; exit 1; }
+  systemctl --no-reload -q enable "$service"
+  [ -z "$action" ] || systemctl "$action" "$service" || { journalctl -q -n 15 --no-pager -o cat -u "$service" >&2; exit 1; }
 done
 systemctl daemon-reload
 for name do

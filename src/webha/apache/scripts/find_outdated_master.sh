@@ -8,14 +8,14 @@
 # $LOCAL_DIR: the first site's code, which a reset of one layer may have removed with its fence
 find_due_action() {
   [ "$1" = main ] && code=$LOCAL_DIR || code=$LOCAL_DIR@$1
-  unit=${UNIT%%NAME*}$1${UNIT##*NAME} pid_file=${PID_FILE%%NAME*}$1${PID_FILE##*NAME}
-  if [ ! -e "$UNIT_DIR/$unit" ]; then
+  service=${UNIT%%NAME*}$1${UNIT##*NAME} pid_path=${PID_FILE%%NAME*}$1${PID_FILE##*NAME}
+  if [ ! -e "$UNIT_DIR/$service" ]; then
     return
-  elif [ ! -e "$pid_file" ] || [ ! -L "/run/systemd/units/invocation:$unit" ] ||
-    [ ! -e "$UNIT_DIR/multi-user.target.wants/$unit" ] || [ -n "$(find "$UNIT_DIR/$unit" -newer "$pid_file")" ]; then
+  elif [ ! -e "$pid_path" ] || [ ! -L "/run/systemd/units/invocation:$service" ] ||
+    [ ! -e "$UNIT_DIR/multi-user.target.wants/$service" ] || [ -n "$(find "$UNIT_DIR/$service" -newer "$pid_path")" ]; then
     echo restart
   elif [ "$(stat -c %a "$code" 2>/dev/null)" != 550 ] || [ -n "$(find "$CONFIG_DIR/$1" /etc/php/*/fpm/conf.d /etc/php/*/fpm/php.ini \
-    /etc/php/*/mods-available ! -type d ! -name '*.json' -newer "$pid_file" 2>/dev/null)" ]; then
+    /etc/php/*/mods-available ! -type d ! -name '*.json' -newer "$pid_path" 2>/dev/null)" ]; then
     echo reload
   fi
 }
