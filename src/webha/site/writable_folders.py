@@ -21,20 +21,21 @@ from webha_node.system.sites import get_site_path
 
 _TIMEOUT_SECONDS = 3600  # a new folder starts with a copy of the release's files, which may be large
 # Prints each folder that the release has recorded, with its target if that exists.
-_LIST_SCRIPT = """timeout 10 ls -d {root}/. >/dev/null 2>&1 || exit {code_without_volume}
+_LIST_SCRIPT = """timeout 10 ls -d {root}/. >/dev/null 2>&1 || {{ echo unreachable; exit 0; }}
 [ -L {root}/{current} ] || {{ echo flat; exit 0; }}
 cd -P {root}/{current} 2>/dev/null || exit 0
-for record in $(ls -A {records} ../{records} 2>/dev/null | grep -v ':$'); do
-  folder=$(echo "$record" | sed 's,%2F,/,g')
-  echo "$folder $([ ! -d "$folder" ] || readlink "$folder")"
+for folder in $(ls -A {records} ../{records} 2>/dev/null | sed '/:$/d; s,%2F,/,g'); do
+  printf '%s ' "$folder"
+  {{ [ -d "$folder" ] && readlink "$folder"; }} || echo
 done"""
 
 
 class WritableLinks(Probe[Mapping[str, str] | str]):
-    """The target of each writable folder's symlink in this node's current release, or "flat" if there is no release.
+    """The target of each writable folder's symlink in this node's current release.
+
+    The value is "flat" if there is no release, and "unreachable" if the volume does not answer.
 
     + root: mount point of the volume
-    + needs_volume: False reports no links, instead of an error, if the volume does not answer
 
     Example::
 
@@ -42,15 +43,13 @@ class WritableLinks(Probe[Mapping[str, str] | str]):
         # {"wp-content/cache": "/var/www/html/drupal/.webha-state/writable/wp-content/cache"}
     """
 
-    def command(self, root: str, needs_volume: bool = True) -> str:
-        script = _LIST_SCRIPT.format(
-            root=quote(root), current=CURRENT_LINK, records=writable.RECORDS_DIR, code_without_volume=int(needs_volume)
-        )
+    def command(self, root: str) -> str:
+        script = _LIST_SCRIPT.format(root=quote(root), current=CURRENT_LINK, records=writable.RECORDS_DIR)
         return probe.build_script({"links": script})
 
     def answer(self, answers: probe.Answers) -> Mapping[str, str] | str:
         lines = answers["links"].lines
-        return "flat" if lines == ["flat"] else dict(line.partition(" ")[::2] for line in lines)
+        return lines[0] if lines in (["flat"], ["unreachable"]) else dict(line.partition(" ")[::2] for line in lines)
 
 
 def render_folder_list(folders: Mapping[str, str], root: str = "") -> File:
@@ -70,7 +69,7 @@ def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
 
         unlink_removed_folders(folders={"wp-content/cache": "cache"}, root="/var/www/html/drupal")
     """
-    links = host.get_fact(WritableLinks, root=root, needs_volume=False)
+    links = host.get_fact(WritableLinks, root=root)
     if not isinstance(links, Mapping) or links.keys() <= folders.keys():
         host.noop("no folder was removed")
         return
@@ -108,6 +107,8 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
     if all(links == desired or (links == "flat" and not desired) for links in links_by_node.values()):
         host.noop("the folders are linked")
         return
+    if unreachable := [name for name, links in links_by_node.items() if links == "unreachable"]:
+        raise shell.RefusedError(f"{root} does not answer on {', '.join(unreachable)}: run tasks/status.py")
     if "flat" in links_by_node.values():
         raise shell.RefusedError(
             "writable_folders needs a site that pyinfra-webha deployed, but the site was unpacked by hand: set "
