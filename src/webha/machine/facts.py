@@ -32,7 +32,8 @@ class Files(Probe[dict[str, FileState]]):
                 "files": (
                     f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || '
                     "exit 1; "
-                    f'case $(grep -m1 -noaF {quote(MANAGED_HEADER)} "$f") in [1-5]:*) echo ours;; *) echo other;; esac; '
+                    f'case $(grep -m1 -noaF {quote(MANAGED_HEADER)} "$f") in '
+                    "[1-5]:*) echo ours;; *) echo other;; esac; "
                     'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done'
                 ),
                 "paths": f"printf '%s\\n' {quoted}",

@@ -6,7 +6,7 @@ The site itself is stored on the volume and in the database.
 from dataclasses import replace
 from typing import Any
 
-from webha.gluster.manifest import DOCROOT_MOUNT
+from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
 from webha.ground.manifest import PROGRAM_DIR, Component
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
@@ -76,8 +76,10 @@ def build_cron_part(name: str) -> Component:
 def build_scripts_part(name: str) -> Component:
     """Return a further site's scripts and its copy of the code on a node's disk, which the volume has too."""
     paths = (*APP_SCRIPT_PATHS, DATABASE_PASSWORD_PATH, RESTORING_MARKER, SERVED_RELEASE_FILE, LOCAL_RELEASES_DIR)
+    description = f"{CONFIG_DIR}/{name}/{DESCRIPTION_FILE}"
     return Component(
         f"scripts and code of the site {name}",
-        # Without its description, the mount's service no longer fetches the site's code.
-        files=(f"{CONFIG_DIR}/{name}/{DESCRIPTION_FILE}", *(add_label(str(path), name) for path in paths)),
+        files=(description, *(add_label(str(path), name) for path in paths)),
+        # These fetch the code again for as long as they know the site. Their timer starts them again.
+        stop=f"rm -f {description}; systemctl stop {KEEPER_SERVICE} {FETCH_UNIT} 2>/dev/null || :",
     )
