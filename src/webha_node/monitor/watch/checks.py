@@ -21,6 +21,7 @@ from webha_node.system import sites
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.vip import is_vip_local
 from webha_node.web.apache import fetch_served_certificate
+from webha_node.web.fpm import SITE_UNIT
 from webha_node.web.front_page import LOGIN_FILE
 
 T = TypeVar("T")
@@ -148,8 +149,15 @@ def find_failing_sites(active_address: str) -> dict[str, str]:
     return {
         site.name: failure
         for site in (list_further_sites() if is_vip_local(active_address) else ())
-        if (failure := Application(site).describe_page_failure()) and _has_data(site)
+        if (failure := _describe_failure(site)) and _has_data(site)
     }
+
+
+def _describe_failure(site: Site) -> str:
+    # Apache's answer is the same for a missing PHP-FPM as for an overloaded one.
+    if run("systemctl", "is-active", sites.add_label(SITE_UNIT, site.name)).stdout.strip() in ("inactive", "failed"):
+        return "its PHP-FPM does not run"
+    return Application(site).describe_page_failure()
 
 
 def _has_data(site: Site) -> bool:
