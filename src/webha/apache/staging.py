@@ -1,4 +1,4 @@
-"""What makes a site a staging site on a node: its password, and the blocks on its mail and connections."""
+"""A staging site's password, mail block and outbound connection block on a node."""
 
 from ipaddress import ip_network
 

@@ -1,4 +1,4 @@
-"""What the object cache puts on a node."""
+"""The object cache's packages and unit on a node."""
 
 from webha.ground.manifest import Component
 from webha_node.system.sites import add_label
