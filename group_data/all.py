@@ -295,6 +295,20 @@ object_cache = False
 # The megabytes for that cache. None: a 32nd of the node's memory for all sites together, and 32 to 512 for each.
 object_cache_mb = None
 
+# True: the passive nodes render the anonymous pages of a Drupal or WordPress when the active node's cores are busy.
+# Requires "fpm" and galera_tls.
+render_on_all_nodes = False
+
+# The port on which the nodes pass these pages to each other.
+render_port = 8083
+
+# True: one address gets only a few PHP workers, and its repeated logins are slowed. Requires "fpm". webha init
+# turns this on.
+client_limits = False
+
+# The addresses and networks to which client_limits does not apply.
+client_limits_exempt = []
+
 # The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
 # rules. "access": only access rules, and none at the top. None: "all" for a new cluster, unless site_code is
 # "volume", while an existing one keeps its value.

@@ -23,6 +23,7 @@ from webha.object_cache.manifest import SERVER_PACKAGES
 from webha.object_cache.operations import cache_servers, render_cache_unit
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
+from webha.proxy.manifest import PROXY_PART
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.secrets.certificates import parse_pem_certificates
@@ -31,6 +32,7 @@ from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.site import preflight, writable_folders
 from webha.upkeep import operations as upkeep
 from webha.upkeep.decisions import find_active_nodes, find_out_of_service_nodes, sort_nodes_for_update
+from webha.web_tier import proxy_steps
 from webha.web_tier import steps as php_steps
 
 if context.is_cluster_node():
@@ -47,6 +49,10 @@ if context.is_cluster_node():
         announce_upgrade(data, tier)
     sizes = read_sizes(data, GALERA_CONF_PATH)
     summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
+
+    if data.has_php_proxy or tier.has_unused_proxy:
+        unshared = [name for name, settings in data.by_site.items() if not settings.render_on_all_nodes]
+        proxy_steps.render_on_active_node("Apache", [*unshared, *tier.removed_sites])
 
     machine.packages(
         name="Apache: packages",
@@ -94,6 +100,9 @@ if context.is_cluster_node():
 
     if tier.is_fpm and not data.has_site_accounts:
         php_steps.run_debian_fpm(data, sizes, debian)
+
+    if data.has_php_proxy:
+        proxy_steps.run_proxy(data, nodes, sizes)
 
     if certificate:
         certificate_file = machine.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
@@ -156,12 +165,20 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
+    if tier.has_unused_proxy:
+        remove_part(name="Apache: unused PHP proxy removed", part=PROXY_PART)
+
     if data.cached_sites:
         machine.packages(name="Apache: object cache's server", names=SERVER_PACKAGES[debian])
 
         machine.managed_files(
             name="Apache: object cache's units",
-            files=[render_cache_unit(data.by_site[name].site, size) for name, size in sizes.object_cache_mb.items()],
+            files=[
+                render_cache_unit(
+                    cached.site, sizes.object_cache_mb[cached.site_name], is_shared=cached.render_on_all_nodes
+                )
+                for cached in data.cached_sites
+            ],
         )
 
         cache_servers(

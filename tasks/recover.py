@@ -25,6 +25,7 @@ from webha.gluster.state import get_mount_unit_name
 from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
 from webha.machine import operations as machine
+from webha.proxy.operations import proxy_service
 from webha.recover import operations as recover
 from webha.recover.decisions import parse_node_list
 from webha.recover.preflight import check_survivor
@@ -63,6 +64,9 @@ if context.is_cluster_node():
                     *(build_gluster_key_files(node_keys, context.get_debian_release()) if data.gluster_tls else ()),
                 ],
             )
+
+            if data.shared_sites:
+                proxy_service(name="Recover: PHP proxy has the new keys")
 
         machine.managed_files(
             name="Recover: MariaDB may start alone",

@@ -7,6 +7,7 @@ from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.manifest import UNIT_DIR
+from webha.proxy.manifest import CONFIG_PATH as PROXY_CONFIG_PATH
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import object_cache
@@ -55,6 +56,7 @@ class WebConfiguration(Probe[WebNode]):
                 "stale fpm": _STALE_FPM_SCRIPT,
                 "sites": _LIST_SITES_SCRIPT,
                 "caches": f"ls {UNIT_DIR} 2>/dev/null | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
+                "proxy": f"[ ! -e {PROXY_CONFIG_PATH} ] || echo installed",
             }
         )
 
@@ -70,6 +72,7 @@ class WebConfiguration(Probe[WebNode]):
             htaccess=choices.get("htaccess"),
             sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
             cached_sites=tuple(answers["caches"].lines) if "caches" in answers else (),
+            has_php_proxy="proxy" in answers and bool(answers["proxy"].lines),
         )
 
 

@@ -28,6 +28,7 @@ class WebNode(JsonSerializable):
     htaccess: str | None = None  # None if 0.4.0 or an earlier release has configured Apache
     sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
     cached_sites: tuple[str, ...] = ()  # the sites that have an object cache
+    has_php_proxy: bool = False
 
 
 @dataclass(frozen=True)
@@ -44,6 +45,7 @@ class WebTier:
     htaccess: str = "all"
     is_upgrade: bool = False
     removed_sites: tuple[str, ...] = ()  # set up on a node, but no longer in the settings
+    has_unused_proxy: bool = False  # a node has the PHP proxy, but the settings no longer need it
 
     @property
     def is_fpm(self) -> bool:
@@ -95,7 +97,15 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     deployed_sites = {site for node in nodes.values() if node is not None for site in node.sites}
     _validate_site_accounts(data, deployed_sites, has_fpm=handler == FPM and not to_switch)
     removed_sites = tuple(sorted(deployed_sites - data.by_site.keys()))
-    return WebTier(handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade, removed_sites)
+    if data.has_php_proxy and handler != FPM:
+        key = "client_limits" if data.client_limits else "render_on_all_nodes"
+        raise ValueError(
+            f'{key} needs PHP-FPM, but this cluster uses mod_php: set php_handler = "fpm", or {key} = False'
+        )
+    has_unused_proxy = not data.has_php_proxy and any(node.has_php_proxy for node in nodes.values() if node)
+    return WebTier(
+        handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade, removed_sites, has_unused_proxy
+    )
 
 
 def _validate_site_accounts(data: Settings, deployed_sites: set[str], *, has_fpm: bool) -> None:

@@ -8,6 +8,8 @@ BYPASS_HEADERS = (
     *("Content-Length", "Transfer-Encoding"),
     *("X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override", "X-Original-URL", "X-Rewrite-URL"),
 )
+# Matches the Cookie header of an anonymous visitor, who has at most analytics cookies.
+ANONYMOUS_COOKIES_PATTERN = r"^( *(_ga|_ga_\w+|_gid|_gat\w*|_gcl_\w+|_fbp|_pk_[\w.]+|__utm\w)=[^;,]*(;|$))*$"
 # Requests that differ in one of these headers never share a page.
 KEY_HEADERS = (
     "Accept-Encoding",

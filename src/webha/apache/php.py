@@ -21,9 +21,6 @@ from webha_node.web.account import APACHE_ACCOUNT, Account
 
 # Limits for web requests that would break the installer, updates and drush.
 _WEB_ONLY_SETTINGS = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")
-# The maximum time that a request waits for a worker. Under mod_php a health check can wait just as long, and the
-# readiness check allows it 8 s.
-_FPM_WAIT_SECONDS, _MOD_PHP_WAIT_SECONDS = 5, 3
 
 
 def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
@@ -81,7 +78,7 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         socket=add_label(fpm.SOCKET, account.label),
         queue=max(sizes.php_connections * 9 // 10, sizes.php_workers + 32) if tier.is_fpm else 0,
         workers=sizes.php_workers,
-        wait_seconds=_FPM_WAIT_SECONDS if tier.is_fpm else _MOD_PHP_WAIT_SECONDS,
+        wait_seconds=limits.FPM_WAIT_SECONDS if tier.is_fpm else limits.MOD_PHP_WAIT_SECONDS,
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
@@ -105,6 +102,7 @@ def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:
         health_socket=add_label(fpm.HEALTH_SOCKET, account.label),
         pid_file=add_label(manifest.SITE_PID_FILE, account.label),
         sizes=sizes,
+        has_check_pages=bool(data.shared_sites),
         request_timeout=limits.choose_request_timeout(data.php_settings),
         prepend=manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, account),
     )

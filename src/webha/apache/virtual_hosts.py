@@ -12,7 +12,8 @@ from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusion
 from webha.ground import render
 from webha.ground.inventory import Node, get_cluster_subnet
 from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS, Sizes
-from webha.run.context import call_or_abort
+from webha.proxy.files import list_services
+from webha.run.context import call_or_abort, get_current_node
 from webha.secrets import certificates, keys
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
@@ -23,7 +24,7 @@ from webha_node.monitor.page import live
 from webha_node.site import htaccess, writable
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
-from webha_node.web import fpm
+from webha_node.web import fpm, proxy
 
 _AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
 
@@ -52,6 +53,7 @@ def build_sites_arguments(
             rules=call_or_abort(state.read_owner_rules, settings.apache_rules),
             redirected=custom_chain[0].host_name_patterns if custom_chain else (),
             hsts=call_or_abort(keys.validate_hsts, data.https, data.https_hsts),
+            address=get_current_node(nodes).address,
         )
         protections |= render_server_configuration(settings, tier, sizes)
     return {
@@ -70,13 +72,21 @@ def build_sites_arguments(
 
 
 def render_sites(
-    data: Settings, nodes: Sequence[Node], tier: WebTier, *, rules: str, redirected: Sequence[str], hsts: int | None
+    data: Settings,
+    nodes: Sequence[Node],
+    tier: WebTier,
+    *,
+    rules: str,
+    redirected: Sequence[str],
+    hsts: int | None,
+    address: str = "",
 ) -> dict[str, str]:
     """Return a site's virtual hosts by name. The first site's include those of the health check.
 
     + rules: the text of apache_rules
     + redirected: patterns of the host names that are redirected from port 80 to 443, for your own certificate
     + hsts: the max-age of Strict-Transport-Security, or None
+    + address: this node's address, for render_on_all_nodes
     """
     app, label, webroot = data.site.app, data.site.account.label, get_document_root(data.site.root)
     is_first_site = not data.site.further_name
@@ -118,7 +128,11 @@ def render_sites(
         request_timeout=limits.choose_request_timeout(data.php_settings),
         is_fpm=tier.is_fpm,
         connections=CONNECTIONS_PER_PROCESS,
-        socket=add_label(fpm.SOCKET, label),
+        socket=_get_php_socket(data),
+        has_php_proxy=data.has_php_proxy,
+        login_pattern=limits.LOGIN_PATTERN,
+        anonymous_cookies=page_cache.ANONYMOUS_COOKIES_PATTERN,
+        tunnels={service: proxy.get_tunnel_path(data.site_name, address, service) for service in list_services(data)},
         prepend=manifest.PREPEND_SCRIPT_PATH,
         runtime=manifest.PHP_RUNTIME_DIR,
         cache_seconds=tier.cache_seconds,
@@ -148,13 +162,20 @@ def render_sites(
         "apache/webha-health.conf.j2",
         health_port=data.health_port,
         health_root=manifest.HEALTH_DIR,
-        socket=fpm.HEALTH_SOCKET if tier.is_fpm else None,
+        socket=(proxy if data.has_php_proxy else fpm).HEALTH_SOCKET if tier.is_fpm else None,
+        has_check_pages=bool(data.shared_sites),
         active_port=data.active_url_port,
         active_page=manifest.ACTIVE_PAGE_PATH,
         active_sources=[*(node.address for node in nodes), *format_networks(data.web_sources)],
         checking_proxies=format_networks(data.trusted_proxies) if data.proxy_protocol_checks else (),
     )
     return {"webha": site, "webha-health": health}
+
+
+def _get_php_socket(data: Settings) -> str:
+    if data.has_php_proxy:
+        return proxy.get_socket_path(data.site_name)
+    return add_label(fpm.SOCKET, data.site.account.label)
 
 
 def _list_node_networks(data: Settings, nodes: Sequence[Node]) -> list[str]:
@@ -178,7 +199,7 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         connections=CONNECTIONS_PER_PROCESS,
         threads_per_process=THREADS_PER_PROCESS,
         has_site_accounts=data.has_site_accounts,
-        socket=add_label(fpm.SOCKET, data.site.account.label),
+        socket=_get_php_socket(data),
         request_timeout=limits.choose_request_timeout(data.php_settings),
     )
     protection = render.render(

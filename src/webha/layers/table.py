@@ -13,6 +13,7 @@ from webha.ground.ports import Port
 from webha.layers.record import Layer, Step
 from webha.metrics import manifest as metrics
 from webha.object_cache.manifest import build_cache_part
+from webha.proxy.manifest import PROXY_PART
 from webha.site import manifest as site
 from webha.vip import manifest as vip
 from webha_node.system.sites import FIRST_SITE
@@ -41,7 +42,12 @@ TABLE: tuple[Step, ...] = (
         task="apache",
         packages=apache.list_packages,
         ports=apache.list_ports,
-        parts=lambda debian: (build_cache_part(FIRST_SITE), apache.ACME_PART, apache.build_apache_manifest(debian)),
+        parts=lambda debian: (
+            PROXY_PART,
+            build_cache_part(FIRST_SITE),
+            apache.ACME_PART,
+            apache.build_apache_manifest(debian),
+        ),
     ),
     Layer(
         name="cluster",

@@ -23,7 +23,7 @@ from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, R
 from webha.ground.scripts import load_script
 from webha.machine import apt
 from webha.machine.decisions import is_masked
-from webha.machine.facts import Daemon, Files, ManagedPrograms, Packages, Units
+from webha.machine.facts import INSTALLED_PACKAGES_FILE, Daemon, Files, ManagedPrograms, Packages, Units
 from webha.machine.state import FileState
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.launcher import BYTECODE_CACHE_DIR
@@ -200,6 +200,18 @@ def packages(names: str | Iterable[str]) -> Commands:
         return
     for transaction in apt.plan_transactions(missing):
         yield shell.build_script(apt.INSTALL_SCRIPT, *transaction)
+
+
+def disable_package_service(package: str) -> Commands:
+    """Yield the command that disables the service named like ``package``, if this project installed the package."""
+    name = f"{package}.service"
+    states = read_or_refuse(
+        Units, f"cannot read the state of {name}: run 'systemctl status {name}' there", names=(name,)
+    )
+    if states[name].enabled == "enabled":
+        yield shell.build_script(
+            '! grep -qsx "$1" "$2" || systemctl -q disable --now "$1.service"', package, INSTALLED_PACKAGES_FILE
+        )
 
 
 @operation()

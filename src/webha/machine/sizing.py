@@ -47,6 +47,7 @@ class Sizes:
     )  # each site's part of php_workers, if there are several
 
     object_cache_mb: Mapping[str, int] = field(default_factory=dict)  # by site
+    cores: int = 1
 
     def for_site(self, name: str) -> "Sizes":
         return replace(self, php_workers=self.site_workers.get(name, self.php_workers))
@@ -100,9 +101,8 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
         workers = min(workers, max(_MIN_WORKERS, free_connections))
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
-    return Sizes(
-        str(pool), connections, workers, ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS, shares, caches
-    )
+    threads = ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS
+    return Sizes(str(pool), connections, workers, threads, shares, caches, node.cores)
 
 
 def _share_workers(data: Settings, capacity: int, most: int, shortage: str, remedy: str) -> dict[str, int]:

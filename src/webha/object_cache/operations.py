@@ -9,8 +9,8 @@ from webha.ground import probe, render, shell
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe
 from webha.ground.manifest import UNIT_DIR
-from webha.machine.facts import INSTALLED_PACKAGES_FILE, Files, Units
-from webha.machine.operations import Commands, File
+from webha.machine.facts import Files
+from webha.machine.operations import Commands, File, disable_package_service
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
@@ -39,11 +39,13 @@ _CLIENTS = {
 }
 
 
-def render_cache_unit(site: ConfiguredSite, megabytes: int) -> File:
+def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool = False) -> File:
+    """Return the unit of a site's cache. If ``is_shared``, the PHP proxy may connect to it for the other nodes."""
     text = render.render(
         "object_cache/webha-cache.service.j2",
         site=site.name,
         user=site.account.user,
+        is_shared=is_shared,
         runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
         megabytes=megabytes,
@@ -93,10 +95,7 @@ def cache_servers(sites: Iterable[str], package: str) -> Commands:
     if not outdated:
         host.noop("the object caches run")
         return
-    if read_or_refuse(Units, unreadable, names=(f"{package}.service",))[f"{package}.service"].enabled == "enabled":
-        yield shell.build_script(
-            '! grep -qsx "$1" "$2" || systemctl -q disable --now "$1.service"', package, INSTALLED_PACKAGES_FILE
-        )
+    yield from disable_package_service(package)
     for unit in (add_label(object_cache.UNIT, site) for site in outdated):
         yield shell.build_script(
             'systemctl -q enable "$1"; systemctl restart "$1" || '

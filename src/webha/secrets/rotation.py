@@ -82,13 +82,13 @@ def generate_missing_secrets(nodes: Iterable[Node], settings: Settings) -> None:
 def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: bool) -> tuple[str, ...]:
     """Return the names of the tasks that deploy the rotated secrets.
 
-    ``certificates_change`` is False if only the list of trusted CAs changes, which does not affect Apache.
+    ``certificates_change`` is False if only the list of trusted CAs changes, which does not affect Apache itself.
     """
     if part == "database":
         return ("drupal",)
     used = {
         "galera": settings.galera_tls,
-        "apache": settings.https in _SELF_SIGNED_MODES,
+        "apache": settings.https in _SELF_SIGNED_MODES or bool(settings.shared_sites),
         "gluster": settings.gluster_tls,
     }
     if not any(used.values()):
@@ -96,7 +96,8 @@ def _list_affected_tasks(part: str, settings: Settings, *, certificates_change: 
             "galera_tls and gluster_tls are False and https is not self-signed: no certificate is in use that could "
             "be rotated"
         )
-    return tuple(name for name, is_used in used.items() if is_used and (certificates_change or name != "apache"))
+    used["apache"] &= certificates_change or bool(settings.shared_sites)
+    return tuple(name for name, is_used in used.items() if is_used)
 
 
 @contextmanager

@@ -21,7 +21,7 @@ _PREREQUISITES = {
 
 def find_setting_conflicts(settings: Settings) -> list[str]:
     """Return a message for each combination of settings that cannot work."""
-    checks = (_find_address_conflicts, _find_proxy_conflicts, _find_conflicts_between_sites)
+    checks = (_find_address_conflicts, _find_proxy_conflicts, _find_rendering_conflicts, _find_conflicts_between_sites)
     problems = [*_find_missing_prerequisites(settings), *_find_site_conflicts(settings)]
     problems += [problem for check in checks for problem in check(settings)]
     for name, further in list(settings.by_site.items())[1:]:
@@ -116,6 +116,16 @@ def _find_proxy_conflicts(settings: Settings) -> list[str]:
     return []
 
 
+def _find_rendering_conflicts(settings: Settings) -> list[str]:
+    if not settings.shared_sites:
+        return []
+    if not settings.galera_tls:
+        return ["render_on_all_nodes needs galera_tls = True, whose certificates let only the nodes run PHP"]
+    if settings.render_port in (80, 443, settings.health_port, settings.active_url_port):
+        return [f"render_port is {settings.render_port}, which Apache already uses: choose a free port"]
+    return []
+
+
 def _find_acme_conflicts(settings: Settings) -> list[str]:
     if settings.https != "acme":
         return []
@@ -138,8 +148,11 @@ def _find_source_conflicts(settings: Settings) -> list[str]:
         for program, family in (("drush", "drupal"), ("wp", "wordpress"))
         if program in programs and site.app.family != family
     ]
-    if settings.object_cache and not site.app.program:
-        problems.append('object_cache is for Drupal and WordPress, but app is "php": remove it')
+    problems += [
+        f'{key} is for Drupal and WordPress, but app is "php": remove it'
+        for key in ("object_cache", "render_on_all_nodes")
+        if getattr(settings, key) and not site.app.program
+    ]
     if site.database_commands and not site.app.program:
         problems.append(
             'site_database_commands is set, but a site with app = "php" cannot be closed for them: '

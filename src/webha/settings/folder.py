@@ -26,6 +26,7 @@ INITIAL_SETTINGS = (
     "vip_netmask",
     "server_name",
     "failover",
+    "client_limits",
     "drupal_site_name",
     "drupal_admin_mail",
     "openstack_cloud",
@@ -119,7 +120,7 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
 
 def _render_group_data(settings: Mapping[str, Any]) -> str:
     values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
-    values |= {"failover": NEW_CLUSTER_PROFILE, **settings}
+    values |= {"failover": NEW_CLUSTER_PROFILE, "client_limits": True, **settings}
     assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
     docstring = '"""Your settings. All others have their default: see docs/data.md, or run webha settings."""'
     return f"{docstring}\n\n{assignments}"

@@ -28,6 +28,7 @@ class StagingSettings:
 SITE_KEYS = (
     *("server_name", "server_aliases", "redirect_aliases", "drupal_trusted_hosts", "php_workers", "site_uid"),
     *("drupal_install", "drupal_profile", "drupal_site_name", "drupal_admin", "drupal_cron_minutes"),
+    "render_on_all_nodes",
     *INHERITED_KEYS,
     *SHARED_KEYS,
     *StagingSettings.__annotations__,

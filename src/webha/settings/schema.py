@@ -118,6 +118,16 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         """The settings of the sites that have an object cache."""
         return [settings for settings in self.by_site.values() if settings.object_cache]
 
+    @property
+    def shared_sites(self) -> list["Settings"]:
+        """The settings of the sites whose anonymous pages all nodes render."""
+        return [settings for settings in self.by_site.values() if settings.render_on_all_nodes]
+
+    @property
+    def has_php_proxy(self) -> bool:
+        """True if HAProxy runs between Apache and PHP-FPM."""
+        return self.client_limits or bool(self.shared_sites)
+
     def select_sites(self, requested: object, *, allow_all: bool = False) -> list["Settings"]:
         """Return the settings of the site that the option ``site`` names. Raises ValueError rather than guess."""
         if (allow_all and requested == further_sites.ALL_SITES) or (requested is None and len(self.by_site) == 1):

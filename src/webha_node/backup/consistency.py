@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.backup import gate
+from webha_node.web import proxy
 
 CONTROL_DIR_NAME = ".webha-backup"
 MAX_PAUSE_SECONDS = 1.0  # longest time the gate stays closed, including the wait for running requests
@@ -89,7 +90,8 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
     request_id = uuid.uuid4().hex[:12]
     try:
         (folder / f"{request_id}.shut").touch()
-        answer = _wait_for_answer(folder, request_id, ("ready", "busy"))
+        drain_seconds = proxy.DRAIN_TIMEOUT_SECONDS if Path(proxy.ADMIN_SOCKET).exists() else 0
+        answer = _wait_for_answer(folder, request_id, ("ready", "busy"), drain_seconds)
         if answer == "busy":
             return "a request to the site did not finish in time"
         if answer is None:
@@ -112,8 +114,10 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
             path.unlink(missing_ok=True)
 
 
-def _wait_for_answer(folder: Path, request_id: str, expected_answers: tuple[str, ...]) -> str | None:
-    end = time.monotonic() + ANSWER_TIMEOUT_SECONDS
+def _wait_for_answer(
+    folder: Path, request_id: str, expected_answers: tuple[str, ...], extra_seconds: float = 0
+) -> str | None:
+    end = time.monotonic() + ANSWER_TIMEOUT_SECONDS + extra_seconds
     while time.monotonic() < end:
         file_names = {entry.name for entry in folder.iterdir()}
         for answer in expected_answers:

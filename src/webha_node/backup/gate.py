@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import IO
 
 from webha_node.system import files
-from webha_node.system.sites import add_label
+from webha_node.system.sites import FIRST_SITE, add_label
+from webha_node.web import proxy
 
 RUNTIME_DIR = Path("/run/webha")  # tmpfiles.d creates both lock files at boot
 GATE_LOCK_FILE, INSIDE_LOCK_FILE = RUNTIME_DIR / "pages.gate", RUNTIME_DIR / "pages.inside"
@@ -37,8 +38,11 @@ def close_gate(timeout: float, label: str = "") -> ClosedGate | None:
     """Close the gate and wait for all running requests to finish.
 
     If a request is still running after ``timeout`` seconds, reopen the gate and return None. A site with an account of
-    its own has its own gate, with that account's ``label``.
+    its own has its own gate, with that account's ``label``. Other nodes have no part in this gate, so their pages
+    finish first.
     """
+    if not proxy.drain_pages(label or FIRST_SITE):
+        return None
     gate, inside = _open_lock_file(GATE_LOCK_FILE, label), _open_lock_file(INSIDE_LOCK_FILE, label)
     closed_gate = ClosedGate(gate, inside)
     for file in (gate, inside):

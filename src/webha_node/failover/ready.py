@@ -40,7 +40,7 @@ WRITE_TEST_INTERVAL_SECONDS = 5.0
 REPUBLISH_SECONDS = 10.0
 MAX_RESPONSE_BYTES = 4096
 SHARED_STALL_FACTOR = 6  # Multiplies the timeout. It is finite, because a third node may be healthy.
-PROCESSES_BY_CHECK = {"database": ("mariadbd", "mysqld"), "web server": ("apache2", "php-fpm")}
+PROCESSES_BY_CHECK = {"database": ("mariadbd", "mysqld"), "web server": ("apache2", "php-fpm", "haproxy")}
 GALERA_STATUS_QUERY = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size','wsrep_flow_control_paused_ns')"

@@ -20,8 +20,8 @@ from webha_node.sql import database
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
-from webha_node.system.sites import get_site_path
-from webha_node.web import front_page, object_cache
+from webha_node.system.sites import get_site_name, get_site_path
+from webha_node.web import front_page, object_cache, proxy
 from webha_node.web.account import find_account
 
 # Holds the PID of the process that is restoring the database. Pages on this node answer 503 while it runs.
@@ -41,6 +41,7 @@ def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Ge
     files.ensure_readable_directory(pid_file.parent)
     pid_file.write_text("1" if until_success else str(os.getpid()))
     pid_file.chmod(0o644)
+    proxy.drain_pages(get_site_name(root))
     try:
         try:
             yield

@@ -157,7 +157,6 @@ def activate_first_release(application: Application, release: str) -> None:
     web_server.reload_with_current_release(
         application.root
     )  # after a reset, PHP may still hold the previous site's code
-    web_server.record_served_release(application.root)
 
 
 def create_writable_folders(application: Application) -> None:

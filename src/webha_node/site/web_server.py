@@ -3,8 +3,9 @@
 from pathlib import Path
 
 from webha_node.site import layout, local_releases, webroot
-from webha_node.system.sites import add_label, get_site_path
-from webha_node.web import apache, fpm, object_cache
+from webha_node.system import files
+from webha_node.system.sites import add_label, get_site_name, get_site_path
+from webha_node.web import apache, fpm, object_cache, proxy
 from webha_node.web.account import find_account
 
 SERVED_RELEASE_FILE = Path("/run/webha/site.release")  # the release that this node's web server was last switched to
@@ -19,25 +20,38 @@ def follow_current_release(root: Path) -> None:
     if local_releases.needs_local_copy(root, release):
         local_releases.ensure_local_copy(root, release or "")
     served_file = get_site_path(SERVED_RELEASE_FILE, root)
-    if release is None or (served_file.exists() and served_file.read_text() == release):
+    if release is None or _is_recorded(served_file, release):
         webroot.update_document_root(root)
     else:
         reload_with_current_release(root)
-        record_served_release(root, release)
+
+
+def _is_recorded(served_file: Path, release: str) -> bool:
+    try:
+        served_file.chmod(0o644)  # 0.4.0 left it unreadable for PHP
+        return served_file.read_text() == release
+    except FileNotFoundError:
+        return False
 
 
 def reload_with_current_release(root: Path) -> None:
     """Point this node's web server at the current release, clear PHP's and the object cache, and reload Apache.
 
-    Requests in progress finish with the code that they started with.
+    Requests in progress finish with the code that they started with. Other nodes get no pages until they serve
+    the same release.
     """
+    served_file = get_site_path(SERVED_RELEASE_FILE, root)
+    served_file.unlink(missing_ok=True)
+    proxy.hold_pages(get_site_name(root))
+    release = layout.get_current_release(root)
     webroot.update_document_root(root)
     fpm.clear_code_caches(add_label(fpm.HEALTH_SOCKET, find_account(root).label))
     object_cache.empty_cache(root)
     apache.reload_apache()
+    record_served_release(root, release)
 
 
 def record_served_release(root: Path, release: str | None = None) -> None:
     """Record which release this node's web server serves, by default the volume's current release."""
-    SERVED_RELEASE_FILE.parent.mkdir(exist_ok=True)
-    get_site_path(SERVED_RELEASE_FILE, root).write_text(release or layout.get_current_release(root) or "")
+    files.ensure_readable_directory(SERVED_RELEASE_FILE.parent)  # for the PHP proxy's check page
+    files.write_atomically(get_site_path(SERVED_RELEASE_FILE, root), release or layout.get_current_release(root) or "")

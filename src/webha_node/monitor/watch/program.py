@@ -29,6 +29,7 @@ from webha_node.monitor.state import Measurements, Problem
 from webha_node.monitor.watch import checks
 from webha_node.monitor.watch.checks import PeriodicCheck
 from webha_node.monitor.watch.failovers import FailoverHistory
+from webha_node.monitor.watch.queue_timeouts import QueueTimeoutWatcher
 from webha_node.system import files, maintenance, readiness, vip
 from webha_node.system.corosync_log import DepartureTracker
 from webha_node.system.readiness import ReadinessReport
@@ -93,6 +94,7 @@ class NodeMonitor:
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
         self.fencing = PeriodicCheck(query_fencing_state, 15)
+        self.queue_timeouts: PeriodicCheck[None] = PeriodicCheck(QueueTimeoutWatcher().mark_overloaded_sites, 5)
         self.known_problems = state.read_previous_problems()
         self.departures = DepartureTracker(values.nodes)
         self.notifier = Notifier(values.name, values.nodes, values.vip, values.active_port)
@@ -106,6 +108,7 @@ class NodeMonitor:
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
             check.start()
         self.failing_sites.start()
+        self.queue_timeouts.start()
         if self.values.point_age:
             self.restore_points.start()
             self.further_restore_points.start()

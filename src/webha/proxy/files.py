@@ -1,0 +1,141 @@
+"""Render the PHP proxy's configuration, its unit and its check page."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+
+from webha.apache.limits import FPM_WAIT_SECONDS, choose_request_timeout
+from webha.firewall.state import parse_networks
+from webha.galera.facts import TLS_CA_PATH, TLS_KEY_PAIR_PATH
+from webha.ground import render
+from webha.ground.inventory import Node
+from webha.ground.manifest import UNIT_DIR
+from webha.machine.logs import build_tmpfiles_command
+from webha.machine.operations import File
+from webha.machine.sizing import CONNECTIONS_PER_PROCESS, Sizes
+from webha.proxy import manifest
+from webha.settings.schema import Settings
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH
+from webha_node.site.application import RESTORE_PID_FILE
+from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.system import attributes, readiness, sql
+from webha_node.system.sites import add_label, get_site_path
+from webha_node.web import fpm, object_cache, proxy
+
+_CHECK_SECONDS = 3
+
+
+@dataclass(frozen=True)
+class ClientLimits:
+    """What one address may do on one site. Logins are counted per minute."""
+
+    open_requests: int = CONNECTIONS_PER_PROCESS // 2  # even if they all reach the same Apache process
+    prompt_logins: int = 10
+    most_logins: int = 60
+    login_delay_seconds: int = 3
+
+
+@dataclass(frozen=True)
+class ProxiedSite:
+    """A site's sockets, and how many of its requests may run at once in each of HAProxy's backends."""
+
+    name: str
+    user: str
+    socket: str
+    fpm_socket: str
+    is_shared: bool
+    services: Mapping[str, str]
+    check_page: str
+    client_workers: int
+    local_workers: int
+    alone_workers: int
+    peer_workers: int
+
+
+def list_services(data: Settings) -> dict[str, str]:
+    """Return the active node's sockets that a site's PHP needs on the other nodes, by the name of the service."""
+    # The cache is listed even if it is off, because the site's settings stop using it only in a later step.
+    services = {"database": sql.SOCKET_PATH, "cache": object_cache.get_socket_path(data.site_name)}
+    return services if data.render_on_all_nodes else {}
+
+
+def describe_site(data: Settings, sizes: Sizes) -> ProxiedSite:
+    """Return how the proxy treats the site that ``data`` describes. The other nodes count as being of the same size."""
+    workers, cores = sizes.for_site(data.site_name).php_workers, sizes.cores
+    alone_workers = max(1, workers * 3 // 4)
+    return ProxiedSite(
+        name=data.site_name,
+        user=data.site.account.user,
+        socket=proxy.get_socket_path(data.site_name),
+        fpm_socket=add_label(fpm.SOCKET, data.site.account.label),
+        is_shared=data.render_on_all_nodes,
+        services=list_services(data),
+        check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,
+        # A client can have that many in each of two backends, which must leave a worker for the others.
+        client_workers=max(1, min(cores + 1, (workers - 1) // 2)),
+        local_workers=min(cores, alone_workers),
+        alone_workers=alone_workers,
+        peer_workers=max(1, workers // 2),
+    )
+
+
+def render_proxy_files(data: Settings, node: Node, nodes: Sequence[Node], sizes: Sizes) -> tuple[File, File, File]:
+    """Return HAProxy's configuration on ``node``, its directories and its unit."""
+    sites = [describe_site(settings, sizes) for settings in data.by_site.values()]
+    services = [f"{service}:{site.name}" for site in sites if site.is_shared for service in ("php", *site.services)]
+    config = render.render(
+        "proxy/haproxy.cfg.j2",
+        sites=sites,
+        peers=[peer for peer in nodes if peer != node and data.shared_sites],
+        peer_services=["check", *services],
+        port=data.render_port,
+        tls=f"ssl crt {TLS_KEY_PAIR_PATH} ca-file {TLS_CA_PATH} verify required",
+        own_addresses=[*(member.address for member in nodes), data.active_address, "127.0.0.1"],
+        has_client_limits=data.client_limits,
+        exempt_networks=parse_networks(data.client_limits_exempt),
+        limits=ClientLimits(),
+        admin_socket=proxy.ADMIN_SOCKET,
+        health_socket=proxy.HEALTH_SOCKET,
+        fpm_health_socket=fpm.HEALTH_SOCKET,
+        health_port=data.health_port,
+        timeout=max(choose_request_timeout(settings.php_settings) for settings in data.by_site.values()) + 10,
+        wait_seconds=FPM_WAIT_SECONDS,
+        check_seconds=_CHECK_SECONDS,
+        hold_seconds=proxy.HOLD_SECONDS,
+        get_tunnel_path=proxy.get_tunnel_path,
+    )
+    directories = render.render(
+        "proxy/tmpfiles.conf.j2",
+        runtime=proxy.RUNTIME_DIR,
+        sites=sites,
+        address=node.address,
+        get_tunnel_path=proxy.get_tunnel_path,
+    )
+    unit = render.render(
+        "proxy/webha-proxy.service.j2",
+        config=manifest.CONFIG_PATH,
+        create_folders=build_tmpfiles_command(manifest.TMPFILES),
+        loaded_marker=manifest.LOADED_MARKER,
+    )
+    return (
+        File(manifest.CONFIG_PATH, config),
+        File(manifest.TMPFILES, directories),
+        File(f"{UNIT_DIR}/{manifest.UNIT}", unit),
+    )
+
+
+def render_check_page(data: Settings) -> File:
+    """Return the page through which HAProxy learns whether a node can render the site's pages."""
+    text = render.render(
+        "proxy/render.php.j2",
+        site=data.site_name,
+        served_release=str(get_site_path(SERVED_RELEASE_FILE, data.site.root)),
+        restoring=str(get_site_path(RESTORE_PID_FILE, data.site.root)),
+        readiness_report=str(readiness.REPORT_PATH),
+        report_seconds=readiness.MAX_REPORT_AGE_SECONDS,
+        ready_score=attributes.MAX_READY_SCORE,
+        complete_marker=str(COMPLETE_MARKER_PATH),
+        fpm_socket=add_label(fpm.SOCKET, data.site.account.label),
+        active_address=data.active_address,
+    )
+    return File(manifest.get_check_page(data.site_name), text)

@@ -1,0 +1,22 @@
+"""The PHP proxy's package, files and unit on a node."""
+
+from webha.ground.manifest import Component
+from webha_node.system.sites import add_label
+from webha_node.web import proxy
+
+PACKAGE = "haproxy"  # its own unit has the same name
+UNIT = "webha-proxy.service"
+CONFIG_PATH = "/etc/haproxy/webha.cfg"
+TMPFILES = "/etc/tmpfiles.d/webha-proxy.conf"
+LOADED_MARKER = f"{proxy.RUNTIME_DIR}/loaded"  # its mtime is the last start or reload
+PROXY_PART = Component(
+    "PHP proxy",
+    files=(CONFIG_PATH, TMPFILES),
+    units=(UNIT,),
+    stop=f"rm -rf {proxy.RUNTIME_DIR}",
+    folders=(CONFIG_PATH.rpartition("/")[0], "/var/lib/haproxy"),
+)
+
+
+def get_check_page(site: str) -> str:
+    return add_label(proxy.CHECK_PAGE, site)

@@ -1,0 +1,29 @@
+"""Start the PHP proxy before Apache turns to it, and stop the other nodes' rendering before it would break."""
+
+from collections.abc import Iterable, Sequence
+
+from webha.ground.inventory import Node
+from webha.machine import operations as machine
+from webha.machine import validation
+from webha.machine.sizing import Sizes
+from webha.proxy import manifest
+from webha.proxy.files import render_proxy_files
+from webha.proxy.operations import PROXY_VALIDATOR, proxy_service
+from webha.run import context
+from webha.settings.schema import Settings
+
+
+def run_proxy(data: Settings, nodes: Sequence[Node], sizes: Sizes) -> None:
+    """Add the operations that make HAProxy run with the current settings."""
+    config, directories, unit = render_proxy_files(data, context.get_current_node(nodes), nodes, sizes)
+    validation.validate_config(name="Apache: HAProxy accepts its configuration", file=config, trial=PROXY_VALIDATOR)
+
+    machine.managed_files(name="Apache: PHP proxy's files", files=[config, directories, unit])
+
+    proxy_service(name="Apache: PHP proxy runs")
+
+
+def render_on_active_node(step: str, sites: Iterable[str]) -> None:
+    """Add the operation that keeps all pages of ``sites`` on the active node. tasks/drupal.py undoes it."""
+    if paths := [manifest.get_check_page(site) for site in sites]:
+        machine.remove_managed_files(name=f"{step}: pages only on the active node", paths=paths)
