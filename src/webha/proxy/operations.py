@@ -12,7 +12,7 @@ from webha.proxy import manifest
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.web import proxy
 
-PROXY_VALIDATOR = ConfigValidator("HAProxy", manifest.CONFIG_PATH, '/usr/sbin/haproxy -c -q -f "$1"')
+PROXY_VALIDATOR = ConfigValidator("HAProxy", manifest.CONFIG_PATH, '/usr/sbin/haproxy -c -f "$1"')
 _LOADED_FILES = (manifest.CONFIG_PATH, manifest.TMPFILES, TLS_KEY_PAIR_PATH, TLS_CA_PATH, "/usr/sbin/haproxy")
 
 

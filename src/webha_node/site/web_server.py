@@ -1,5 +1,6 @@
 """Keep this node's web server on the current release."""
 
+import os
 from pathlib import Path
 
 from webha_node.site import layout, local_releases, webroot
@@ -54,4 +55,6 @@ def reload_with_current_release(root: Path) -> None:
 def record_served_release(root: Path, release: str | None = None) -> None:
     """Record which release this node's web server serves, by default the volume's current release."""
     files.ensure_readable_directory(SERVED_RELEASE_FILE.parent)  # for the PHP proxy's check page
-    files.write_atomically(get_site_path(SERVED_RELEASE_FILE, root), release or layout.get_current_release(root) or "")
+    with get_site_path(SERVED_RELEASE_FILE, root).open("w") as file:
+        os.fchmod(file.fileno(), 0o644)
+        file.write(release or layout.get_current_release(root) or "")

@@ -26,9 +26,12 @@ class QueueTimeoutWatcher:
 def _touch_marker(label: str) -> None:
     """Touch the marker as the site's PHP would. Its directory belongs to the site, so no link is followed."""
     path = get_overload_marker(label)
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK, 0o644)
     try:
-        os.utime(descriptor)
-        os.fchown(descriptor, path.parent.stat().st_uid, -1)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+    except FileExistsError:
+        os.utime(path, follow_symlinks=False)
+        return
+    try:
+        os.fchmod(descriptor, 0o666)  # PHP must still be able to touch it
     finally:
         os.close(descriptor)
