@@ -175,7 +175,9 @@ if context.is_cluster_node():
             name="Apache: object cache's units",
             files=[
                 render_cache_unit(
-                    cached.site, sizes.object_cache_mb[cached.site_name], is_shared=cached.render_on_all_nodes
+                    cached.site,
+                    sizes.object_cache_mb[cached.site_name],
+                    is_shared=cached.render_on_all_nodes and data.has_site_accounts,
                 )
                 for cached in data.cached_sites
             ],

@@ -14,6 +14,7 @@ from webha.object_cache.manifest import build_cache_part
 from webha.object_cache.operations import cache_connection
 from webha.programs.values import build_program_files
 from webha.proxy.files import render_check_page
+from webha.proxy.rendering import shared_rendering
 from webha.reset.operations import remove_part
 from webha.run import context
 from webha.secrets.credentials import get_or_create_secret
@@ -152,7 +153,12 @@ if context.is_cluster_node():
 
         # Only now do the settings and the object cache fit, so only now may other nodes render pages.
         if data.render_on_all_nodes:
-            machine.managed_files(name=f"{step}: pages on all nodes", files=[render_check_page(data)])
+            shared_rendering(
+                name=f"{step}: pages on all nodes",
+                site=site.name,
+                settings=f"{site.root}/{app.settings}",
+                check_page=render_check_page(data),
+            )
 
         releases.report_code_files(
             name=f"{step}: scripts and settings among the code",

@@ -12,6 +12,7 @@ See docs/recovery.md.
 
 from pyinfra.context import host
 
+from webha.apache.facts import WebConfiguration
 from webha.backup.operations import create_backup
 from webha.cluster import operations as cluster
 from webha.cluster.facts import RECOVERY_MARKER_PATH
@@ -65,9 +66,6 @@ if context.is_cluster_node():
                 ],
             )
 
-            if data.shared_sites:
-                proxy_service(name="Recover: PHP proxy has the new keys")
-
         machine.managed_files(
             name="Recover: MariaDB may start alone",
             files=[
@@ -96,6 +94,9 @@ if context.is_cluster_node():
     cluster.wait_for_resources(
         name="Recover: Apache and the address run", everywhere=WEB_RESOURCE, once=VIP_RESOURCE, nodes=[host.name]
     )
+
+    if (web := host.get_fact(WebConfiguration)) and web.has_php_proxy:
+        proxy_service(name="Recover: PHP proxy has the new keys")
 
     cluster.site_reachable(
         name="Recover: site is reachable",

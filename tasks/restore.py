@@ -21,12 +21,12 @@ from webha.layers.lists import list_steps
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
-from webha.run import context, summary
+from webha.run import context
 from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.settings.further_sites import ALL_SITES
 from webha.site import fences, installation, preflight
-from webha.web_tier.proxy_steps import render_on_active_node
+from webha.web_tier.proxy_steps import pause_rendering_for_restore
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
@@ -71,11 +71,8 @@ if context.is_cluster_node():
         )
 
     for settings in context.iterate_sites(requested_site):
-        # The restore point's settings files may be older than render_on_all_nodes.
-        if settings.render_on_all_nodes and (is_full_restore or selection.get("part") in ("all", "files")):
-            render_on_active_node(settings.site.name_step("Restore"), [settings.site_name])
-            if not is_full_restore:
-                summary.add_final_note("Only the active node renders pages until you run: webha deploy")
+        if data.confirm == data.cluster_name:
+            pause_rendering_for_restore(settings, selection)
 
         operations.restore_backup(
             name=f"{settings.site.name_step('Restore')}: data from the repository",

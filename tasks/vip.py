@@ -23,6 +23,7 @@ from webha.machine.releases import require_same_release
 from webha.programs import rights
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
+from webha.proxy.rendering import report_idle_nodes
 from webha.run import context, summary
 from webha.run.folder import task
 from webha.vip import files, manifest
@@ -140,6 +141,9 @@ if context.is_cluster_node():
         active_only=not is_vip_shared,
         _if=lambda: context.is_first_node() or not is_vip_shared,
     )
+
+    if data.shared_sites:
+        report_idle_nodes(name="VIP: other nodes render pages", address=data.active_address)
 
     summary.set_summary_rows(
         **build_site_rows(data),

@@ -127,7 +127,7 @@ def render_sites(
         body_limit=limits.choose_body_limit(data.php_settings),
         request_timeout=limits.choose_request_timeout(data.php_settings),
         is_fpm=tier.is_fpm,
-        connections=CONNECTIONS_PER_PROCESS,
+        connections=_choose_connection_limit(data),
         socket=_get_php_socket(data),
         has_php_proxy=data.has_php_proxy,
         login_pattern=limits.LOGIN_PATTERN,
@@ -172,6 +172,11 @@ def render_sites(
     return {"webha": site, "webha-health": health}
 
 
+def _choose_connection_limit(data: Settings) -> int:
+    """Return mod_proxy's limit for each Apache process. With client_limits, HAProxy limits the waiting requests."""
+    return THREADS_PER_PROCESS if data.client_limits else CONNECTIONS_PER_PROCESS
+
+
 def _get_php_socket(data: Settings) -> str:
     if data.has_php_proxy:
         return proxy.get_socket_path(data.site_name)
@@ -196,7 +201,7 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         "apache/webha-server.conf.j2",
         tier=tier,
         sizes=sizes,
-        connections=CONNECTIONS_PER_PROCESS,
+        connections=_choose_connection_limit(data),
         threads_per_process=THREADS_PER_PROCESS,
         has_site_accounts=data.has_site_accounts,
         socket=_get_php_socket(data),

@@ -63,6 +63,11 @@ class Sizes:
         return self.apache_processes * CONNECTIONS_PER_PROCESS
 
     @property
+    def spare_connections(self) -> int:
+        """The number of database connections that neither this node's workers nor its other users need."""
+        return (self.max_connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS - self.php_workers
+
+    @property
     def prefork_processes(self) -> int:
         """The number of Apache processes under mod_php: the workers, plus waiting and static requests."""
         return min(256, max(32, 3 * self.php_workers))

@@ -40,7 +40,7 @@ _CLIENTS = {
 
 
 def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool = False) -> File:
-    """Return the unit of a site's cache. If ``is_shared``, the PHP proxy may connect to it for the other nodes."""
+    """Return the unit of a site's cache. ``is_shared`` admits the PHP proxy to the cache of a site's own account."""
     text = render.render(
         "object_cache/webha-cache.service.j2",
         site=site.name,

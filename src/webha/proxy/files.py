@@ -12,7 +12,7 @@ from webha.ground.inventory import Node
 from webha.ground.manifest import UNIT_DIR
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
-from webha.machine.sizing import CONNECTIONS_PER_PROCESS, Sizes
+from webha.machine.sizing import Sizes
 from webha.proxy import manifest
 from webha.settings.schema import Settings
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
@@ -29,10 +29,10 @@ _CHECK_SECONDS = 3
 class ClientLimits:
     """What one address may do on one site. Logins are counted per minute."""
 
-    open_requests: int = CONNECTIONS_PER_PROCESS // 2  # even if they all reach the same Apache process
+    open_requests: int = 64
     prompt_logins: int = 10
     most_logins: int = 60
-    login_delay_seconds: int = 3
+    delay_seconds: int = 3
 
 
 @dataclass(frozen=True)
@@ -47,6 +47,7 @@ class ProxiedSite:
     services: Mapping[str, str]
     check_page: str
     client_workers: int
+    excess_workers: int
     local_workers: int
     alone_workers: int
     peer_workers: int
@@ -59,10 +60,19 @@ def list_services(data: Settings) -> dict[str, str]:
     return services if data.render_on_all_nodes else {}
 
 
-def describe_site(data: Settings, sizes: Sizes) -> ProxiedSite:
+def list_unnamed_balancers(data: Settings) -> Sequence[str]:
+    """Return the addresses of a load balancer that does not say who its visitors are."""
+    return data.web_sources if data.vip is None and not data.trusted_proxies else ()
+
+
+def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     """Return how the proxy treats the site that ``data`` describes. The other nodes count as being of the same size."""
     workers, cores = sizes.for_site(data.site_name).php_workers, sizes.cores
     alone_workers = max(1, workers * 3 // 4)
+    # Each page on another node takes one of this node's database connections.
+    connections = sizes.spare_connections // max(1, peer_count * len(data.shared_sites))
+    # A client has workers in two backends, which together must leave one for the others.
+    client_share = max(1, (workers - 1) // 2)
     return ProxiedSite(
         name=data.site_name,
         user=data.site.account.user,
@@ -71,17 +81,17 @@ def describe_site(data: Settings, sizes: Sizes) -> ProxiedSite:
         is_shared=data.render_on_all_nodes,
         services=list_services(data),
         check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,
-        # A client can have that many in each of two backends, which must leave a worker for the others.
-        client_workers=max(1, min(cores + 1, (workers - 1) // 2)),
+        client_workers=min(cores + 1, client_share),
+        excess_workers=min(max(2, cores), client_share),
         local_workers=min(cores, alone_workers),
         alone_workers=alone_workers,
-        peer_workers=max(1, workers // 2),
+        peer_workers=max(1, min(workers // 2, max(cores, connections))),
     )
 
 
 def render_proxy_files(data: Settings, node: Node, nodes: Sequence[Node], sizes: Sizes) -> tuple[File, File, File]:
     """Return HAProxy's configuration on ``node``, its directories and its unit."""
-    sites = [describe_site(settings, sizes) for settings in data.by_site.values()]
+    sites = [describe_site(settings, sizes, len(nodes) - 1) for settings in data.by_site.values()]
     services = [f"{service}:{site.name}" for site in sites if site.is_shared for service in ("php", *site.services)]
     config = render.render(
         "proxy/haproxy.cfg.j2",
@@ -90,10 +100,19 @@ def render_proxy_files(data: Settings, node: Node, nodes: Sequence[Node], sizes:
         peer_services=["check", *services],
         port=data.render_port,
         tls=f"ssl crt {TLS_KEY_PAIR_PATH} ca-file {TLS_CA_PATH} verify required",
-        own_addresses=[*(member.address for member in nodes), data.active_address, "127.0.0.1"],
+        own_addresses=[
+            *(member.address for member in nodes),
+            data.active_address,
+            *filter(None, [data.vip6]),
+            "127.0.0.1",
+            "::1",
+        ],
         has_client_limits=data.client_limits,
-        exempt_networks=parse_networks(data.client_limits_exempt),
+        exempt_networks=parse_networks(
+            [*data.client_limits_exempt, *data.trusted_proxies, *list_unnamed_balancers(data)]
+        ),
         limits=ClientLimits(),
+        connections=sizes.php_connections,
         admin_socket=proxy.ADMIN_SOCKET,
         health_socket=proxy.HEALTH_SOCKET,
         fpm_health_socket=fpm.HEALTH_SOCKET,

@@ -5,7 +5,7 @@ from webha_node.system.sites import add_label
 from webha_node.web import proxy
 
 PACKAGE = "haproxy"  # its own unit has the same name
-UNIT = "webha-proxy.service"
+UNIT = proxy.UNIT
 CONFIG_PATH = "/etc/haproxy/webha.cfg"
 TMPFILES = "/etc/tmpfiles.d/webha-proxy.conf"
 LOADED_MARKER = f"{proxy.RUNTIME_DIR}/loaded"  # its mtime is the last start or reload

@@ -193,7 +193,7 @@ def _describe_health_response(response: str | None) -> str:
     if response is not None and "<?php" in response:
         return "Apache serves PHP source code, as its PHP module is off: run tasks/apache.py"
     if response is not None and "503 Service Unavailable" in response:
-        return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"
+        return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm' 'webha-proxy*', or run tasks/apache.py"
     return response or "the health page does not answer"
 
 

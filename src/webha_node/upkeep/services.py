@@ -9,7 +9,7 @@ from webha_node.galera import grastate
 from webha_node.system.commands import capture_stdout, run
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
-from webha_node.web import fpm
+from webha_node.web import fpm, proxy
 
 START_TIMEOUT_SECONDS = 1900.0  # the database may need a full state transfer (SST)
 STOP_TIMEOUT_SECONDS = 300.0
@@ -30,7 +30,7 @@ def list_stack_units(values: Values) -> tuple[str, ...]:
 
 
 def start_inactive_units(values: Values) -> None:
-    for unit in (*list_stack_units(values), DOCROOT_TIMER, *fpm.list_units()):
+    for unit in (*list_stack_units(values), DOCROOT_TIMER, *fpm.list_units(), *proxy.list_units()):
         if run("systemctl", "-q", "is-active", unit).returncode != 0:
             print(f"starting {unit}", flush=True)
             start_unit(unit)
@@ -58,7 +58,7 @@ def restart_outdated_services(values: Values, outdated_units: Collection[str], *
     unless they are outdated, because whatever other nodes write in the meantime would have to be healed.
     """
     stack_units = {GLUSTERD_UNIT, values.unit, DATABASE_UNIT, *CLUSTER_UNITS}
-    units = {*outdated_units, *((*stack_units, *fpm.list_units()) if restart_all else ())}
+    units = {*outdated_units, *((*stack_units, *fpm.list_units(), *proxy.list_units()) if restart_all else ())}
     if {GLUSTERD_UNIT, values.unit} & set(outdated_units):
         _restart_gluster(values)
     elif restart_all:

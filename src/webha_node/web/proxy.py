@@ -4,9 +4,11 @@ import csv
 import socket
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 from webha_node.system.commands import wait_until
 
+UNIT = "webha-proxy.service"
 RUNTIME_DIR = "/run/webha-proxy"
 ADMIN_SOCKET, HEALTH_SOCKET = f"{RUNTIME_DIR}/admin.sock", f"{RUNTIME_DIR}/health.sock"
 # Labelled with a site's name. A node without this page neither passes that site's pages on, nor gets any.
@@ -16,6 +18,11 @@ DRAIN_TIMEOUT_SECONDS = 10.0  # twice the longest wait in the queue
 _TIMEOUT_SECONDS = 2.0
 
 Statistics = Iterable[Mapping[str, str]]  # the rows of "show stat"
+
+
+def list_units() -> list[str]:
+    """Return the proxy's unit if it is installed."""
+    return [UNIT] if Path("/etc/systemd/system", UNIT).exists() else []
 
 
 def get_socket_path(site: str) -> str:
@@ -85,6 +92,6 @@ def count_queue_timeouts(statistics: Statistics) -> dict[str, int]:
     counts: dict[str, int] = {}
     for row in statistics:
         lane, _, site = row["pxname"].partition(":")
-        if lane in ("shared", "alone"):
+        if lane in ("shared", "alone", "held"):
             counts[site] = counts.get(site, 0) + int(row["econ"]) * (1 if row["svname"] == "BACKEND" else -1)
     return counts
