@@ -47,7 +47,6 @@ class ProxiedSite:
     services: Mapping[str, str]
     check_page: str
     client_workers: int
-    excess_workers: int
     local_workers: int
     alone_workers: int
     peer_workers: int
@@ -71,8 +70,6 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     alone_workers = max(1, workers * 3 // 4)
     # Each page on another node takes one of this node's database connections.
     connections = sizes.spare_connections // max(1, peer_count * len(data.shared_sites))
-    # A client has workers in two backends, which together must leave one for the others.
-    client_share = max(1, (workers - 1) // 2)
     return ProxiedSite(
         name=data.site_name,
         user=data.site.account.user,
@@ -81,8 +78,8 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         is_shared=data.render_on_all_nodes,
         services=list_services(data),
         check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,
-        client_workers=min(cores + 1, client_share),
-        excess_workers=min(max(2, cores), client_share),
+        # A client can have that many in each of two backends, which must leave a worker for the others.
+        client_workers=max(1, min(max(2, cores), (workers - 1) // 2)),
         local_workers=min(cores, alone_workers),
         alone_workers=alone_workers,
         peer_workers=max(1, min(workers // 2, max(cores, connections))),
