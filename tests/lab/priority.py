@@ -34,6 +34,7 @@ MODULES = (
         "daily_work",
         "several_sites",
         "object_cache",
+        "php_proxy",
         "single_server",
     ),
     *(

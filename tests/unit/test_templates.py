@@ -15,7 +15,13 @@ from .stubs import NAMES, ROOT
 
 TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
 
-PER_NODE_TEMPLATES = ("galera/galera.cnf.j2", "metrics/exporter.service.conf.j2")  # with the node's address in it
+# These have the node's address in them.
+PER_NODE_TEMPLATES = (
+    "galera/galera.cnf.j2",
+    "metrics/exporter.service.conf.j2",
+    "proxy/haproxy.cfg.j2",
+    "proxy/tmpfiles.conf.j2",
+)
 
 
 @pytest.fixture(scope="module")
@@ -31,6 +37,8 @@ def rendered():
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
         ("apache", ("apache/site-", "apache/staging"), {"further_sites": FURTHER_SITES}),
         ("apache", "object_cache/", {"object_cache": True}),
+        ("apache", "proxy/", {"render_on_all_nodes": True, "client_limits": True}),
+        ("drupal", "proxy/", {"render_on_all_nodes": True}),
         ("vip", "vip/cache", {"object_cache": True}),
         ("fencing", "fencing/", {"fencing": {name: {"agent": "fence_pve", "plug": name} for name in NAMES}}),
         ("sbd", "fencing/", {"sbd_nodes": list(NAMES)}),
