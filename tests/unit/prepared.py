@@ -63,6 +63,7 @@ NO_WEB_TIER = {
     "stale fpm": "",
     "sites": "",
     "caches": "",
+    "proxy": "",
 }
 NO_SITE_SERVICES = {"users": "root:0:root", "groups": "www-data:33:", "due": "", "apache": "2.4.72-1"}
 FURTHER_SITES = {

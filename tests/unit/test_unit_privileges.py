@@ -10,11 +10,11 @@ from webha_node import PROGRAMS
 from .prepared import get_cached_plan
 from .stubs import NAMES, ROOT
 
-# The units in templates/apache run PHP-FPM and nft for single sites, and none of this project's programs.
+# The units in templates/apache and templates/proxy run PHP-FPM, nft and HAProxy, and none of this project's programs.
 UNITS = [
     path
     for path in (ROOT / "templates").rglob("*.service.j2")
-    if "User=" not in path.read_text() and path.parent.name != "apache"
+    if "User=" not in path.read_text() and path.parent.name not in ("apache", "proxy")
 ]
 # These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.

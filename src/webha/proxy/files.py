@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-from webha.apache.limits import FPM_WAIT_SECONDS, choose_request_timeout
 from webha.firewall.state import parse_networks
 from webha.galera.facts import TLS_CA_PATH, TLS_KEY_PAIR_PATH
 from webha.ground import render
@@ -86,8 +85,13 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     )
 
 
-def render_proxy_files(data: Settings, node: Node, nodes: Sequence[Node], sizes: Sizes) -> tuple[File, File, File]:
-    """Return HAProxy's configuration on ``node``, its directories and its unit."""
+def render_proxy_files(
+    data: Settings, node: Node, nodes: Sequence[Node], sizes: Sizes, *, wait_seconds: int, request_seconds: int
+) -> tuple[File, File, File]:
+    """Return HAProxy's configuration on ``node``, its directories and its unit.
+
+    A page waits for a worker for ``wait_seconds``, and PHP-FPM ends any request after ``request_seconds``.
+    """
     sites = [describe_site(settings, sizes, len(nodes) - 1) for settings in data.by_site.values()]
     services = [f"{service}:{site.name}" for site in sites if site.is_shared for service in ("php", *site.services)]
     config = render.render(
@@ -114,8 +118,8 @@ def render_proxy_files(data: Settings, node: Node, nodes: Sequence[Node], sizes:
         health_socket=proxy.HEALTH_SOCKET,
         fpm_health_socket=fpm.HEALTH_SOCKET,
         health_port=data.health_port,
-        timeout=max(choose_request_timeout(settings.php_settings) for settings in data.by_site.values()) + 10,
-        wait_seconds=FPM_WAIT_SECONDS,
+        timeout=request_seconds + 10,
+        wait_seconds=wait_seconds,
         check_seconds=_CHECK_SECONDS,
         hold_seconds=proxy.HOLD_SECONDS,
         get_tunnel_path=proxy.get_tunnel_path,

@@ -11,9 +11,8 @@ TMPFILES = "/etc/tmpfiles.d/webha-proxy.conf"
 LOADED_MARKER = f"{proxy.RUNTIME_DIR}/loaded"  # its mtime is the last start or reload
 PROXY_PART = Component(
     "PHP proxy",
-    files=(CONFIG_PATH, TMPFILES),
+    files=(CONFIG_PATH, TMPFILES, proxy.RUNTIME_DIR),
     units=(UNIT,),
-    stop=f"rm -rf {proxy.RUNTIME_DIR}",
     folders=(CONFIG_PATH.rpartition("/")[0], "/var/lib/haproxy"),
 )
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from webha.apache import limits
 from webha.ground.inventory import Node
 from webha.machine import operations as machine
 from webha.machine import validation
@@ -20,7 +21,14 @@ def run_proxy(data: Settings, nodes: Sequence[Node], sizes: Sizes) -> None:
             "client_limits cannot tell the visitors behind your load balancer apart, and does not limit them: "
             "set trusted_proxies (docs/going-live.md)"
         )
-    config, directories, unit = render_proxy_files(data, context.get_current_node(nodes), nodes, sizes)
+    config, directories, unit = render_proxy_files(
+        data,
+        context.get_current_node(nodes),
+        nodes,
+        sizes,
+        wait_seconds=limits.FPM_WAIT_SECONDS,
+        request_seconds=max(limits.choose_request_timeout(site.php_settings) for site in data.by_site.values()),
+    )
     validation.validate_config(name="Apache: HAProxy accepts its configuration", file=config, trial=PROXY_VALIDATOR)
 
     machine.managed_files(name="Apache: PHP proxy's files", files=[config, directories, unit])

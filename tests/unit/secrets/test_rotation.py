@@ -15,6 +15,7 @@ NODES = tuple(Node(name, f"10.0.0.{number}", f"{name}.example.org") for number, 
 SETTINGS = SimpleNamespace(
     cluster_name="hacloud",
     galera_tls=True,
+    shared_sites=[],
     gluster_tls=True,
     https="self-signed",
     certificate_names=["www.example.org", "10.0.0.250"],

@@ -173,7 +173,9 @@ def test_error_for_an_invalid_setting_names_its_key_and_value(setting):
     problems = find_invalid_value_problems(DEFAULTS | {key: value})
     if not VALIDATORS[key].fits(value):
         is_huge = isinstance(value, int) and abs(value) >= 10**18
-        shown = "not shown here" if key in SECRET_SETTINGS and isinstance(value, str) else repr(value)
+        shown = (
+            "not shown here" if key in SECRET_SETTINGS and isinstance(value, (str, list, tuple, dict)) else repr(value)
+        )
         message = (
             "holds a number of more than 18 digits" if is_huge else f"is {shown}: allowed is {VALIDATORS[key].allowed}"
         )

@@ -18,6 +18,7 @@ PLACEHOLDERS = {
     "server_name": "www.example.org",
     "floating_ip": None,
     "failover": "balanced",
+    "client_limits": True,
 }
 
 
