@@ -5,8 +5,8 @@ in a directory on the volume. Both list the directory, because the docroot's mou
 is ``ID.shut`` and the answer ``ID.ready`` or ``ID.busy``; then follow ``ID.taken`` and the answer ``ID.intime`` or
 ``ID.late``.
 
-The active node always reopens the gate after one second. A snapshot that was not finished by then is not consistent and
-is taken again.
+The active node always reopens the gate after one second, or three for a site that all nodes render. A snapshot that was
+not finished by then is not consistent and is taken again.
 """
 
 import threading
@@ -17,10 +17,13 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.backup import gate
+from webha_node.system.sites import FIRST_SITE, add_label
 from webha_node.web import proxy
 
 CONTROL_DIR_NAME = ".webha-backup"
 MAX_PAUSE_SECONDS = 1.0  # longest time the gate stays closed, including the wait for running requests
+# Added for a site that all nodes render. Its pages are slow and many, so one is nearly always running.
+SHARED_SITE_EXTRA_SECONDS = 2.0
 ANSWER_TIMEOUT_SECONDS = 4.0  # time the active node has to answer
 MAX_SNAPSHOT_ATTEMPTS = 8
 RETRY_DELAY_SECONDS = 2.0
@@ -46,7 +49,7 @@ def take_consistent_snapshot(
         failure = (
             _snapshot_with_local_pause(take_snapshot, label)
             if is_active_node()
-            else _snapshot_with_remote_pause(folder, take_snapshot)
+            else _snapshot_with_remote_pause(folder, take_snapshot, _get_pause_limit(label))
         )
         if not failure:
             return ""
@@ -56,27 +59,38 @@ def take_consistent_snapshot(
     return failure
 
 
+def _get_pause_limit(label: str) -> float:
+    is_shared = add_label(Path(proxy.CHECK_PAGE), label or FIRST_SITE).exists()
+    return MAX_PAUSE_SECONDS + (SHARED_SITE_EXTRA_SECONDS if is_shared else 0)
+
+
+def _close_gate(limit: float, label: str) -> gate.ClosedGate | None:
+    """Close the gate, unless the running requests would leave too little of ``limit`` for the snapshot."""
+    return gate.close_gate(limit - MAX_PAUSE_SECONDS / 2, label)
+
+
 def _snapshot_with_local_pause(take_snapshot: Callable[[], None], label: str) -> str:
-    closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2, label)
+    limit = _get_pause_limit(label)
+    closed_gate = _close_gate(limit, label)
     if closed_gate is None:
         return "a request to the site did not finish in time"
-    with _reopen_gate_in_time(closed_gate):
+    with _reopen_gate_in_time(closed_gate, limit):
         take_snapshot()
         elapsed = time.monotonic() - closed_gate.closed_at
     return (
         ""
-        if elapsed < MAX_PAUSE_SECONDS
-        else f"the snapshot took {elapsed:.1f} s, but requests are paused for at most {MAX_PAUSE_SECONDS:.0f} s"
+        if elapsed < limit
+        else f"the snapshot took {elapsed:.1f} s, but requests are paused for at most {limit:.0f} s"
     )
 
 
 @contextmanager
-def _reopen_gate_in_time(closed_gate: gate.ClosedGate) -> Generator[None]:
-    """Reopen the gate when the block ends, or after one second at the latest.
+def _reopen_gate_in_time(closed_gate: gate.ClosedGate, limit: float) -> Generator[None]:
+    """Reopen the gate when the block ends, or after ``limit`` seconds at the latest.
 
     The timer covers the case that this program hangs, for example on a volume that does not respond.
     """
-    timer = threading.Timer(max(0.0, closed_gate.closed_at + MAX_PAUSE_SECONDS - time.monotonic()), closed_gate.open)
+    timer = threading.Timer(max(0.0, closed_gate.closed_at + limit - time.monotonic()), closed_gate.open)
     timer.daemon = True
     timer.start()
     try:
@@ -86,11 +100,11 @@ def _reopen_gate_in_time(closed_gate: gate.ClosedGate) -> Generator[None]:
         closed_gate.open()
 
 
-def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None]) -> str:
+def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None], limit: float) -> str:
     request_id = uuid.uuid4().hex[:12]
     try:
         (folder / f"{request_id}.shut").touch()
-        drain_seconds = proxy.DRAIN_TIMEOUT_SECONDS if Path(proxy.ADMIN_SOCKET).exists() else 0
+        drain_seconds = proxy.DRAIN_TIMEOUT_SECONDS + limit if Path(proxy.ADMIN_SOCKET).exists() else 0
         answer = _wait_for_answer(folder, request_id, ("ready", "busy"), drain_seconds)
         if answer == "busy":
             return "a request to the site did not finish in time"
@@ -105,7 +119,7 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None])
             ""
             if answer == "intime"
             else (
-                f"the snapshot took longer than the {MAX_PAUSE_SECONDS:.0f} s for which requests may be paused, "
+                f"the snapshot took longer than the {limit:.0f} s for which requests may be paused, "
                 f"{elapsed:.1f} s of it on this node"
             )
         )
@@ -140,21 +154,22 @@ def answer_pause_requests(
         if request_id in answered_ids:
             continue
         answered_ids.add(request_id)
-        closed_gate = gate.close_gate(MAX_PAUSE_SECONDS / 2, label)
+        limit = _get_pause_limit(label)
+        closed_gate = _close_gate(limit, label)
         if closed_gate is None:
             (folder / f"{request_id}.busy").touch()
             continue
         taken = False
-        with _reopen_gate_in_time(closed_gate):
+        with _reopen_gate_in_time(closed_gate, limit):
             (folder / f"{request_id}.ready").touch()
-            while not taken and time.monotonic() < closed_gate.closed_at + MAX_PAUSE_SECONDS:
+            while not taken and time.monotonic() < closed_gate.closed_at + limit:
                 taken = f"{request_id}.taken" in {entry.name for entry in folder.iterdir()}
                 time.sleep(0.0 if taken else _POLL_SECONDS)
             elapsed = time.monotonic() - closed_gate.closed_at
             # Requests on another node bypass this gate
-            in_time = taken and elapsed < MAX_PAUSE_SECONDS and is_active_node()
+            in_time = taken and elapsed < limit and is_active_node()
         print(
-            f"pages waited {min(elapsed, MAX_PAUSE_SECONDS):.2f} s for a restore point"
+            f"pages waited {min(elapsed, limit):.2f} s for a restore point"
             + ("" if in_time else ", which was not finished in that time")
         )
         (folder / f"{request_id}.{'intime' if in_time else 'late'}").touch()

@@ -2,7 +2,7 @@
 
 Closing the gate blocks new requests and then waits for the running ones. Every request passes the gate and counts as
 inside until it ends (``templates/site/gate.part``). The gate consists of two flock(2) locks, which are released when
-their process dies, so a crash cannot leave it closed. A request waits at most 1.5 seconds at a closed gate and then
+their process dies, so a crash cannot leave it closed. A request waits at most 3.5 seconds at a closed gate and then
 proceeds anyway.
 """
 

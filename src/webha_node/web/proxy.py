@@ -13,7 +13,7 @@ RUNTIME_DIR = "/run/webha-proxy"
 ADMIN_SOCKET, HEALTH_SOCKET = f"{RUNTIME_DIR}/admin.sock", f"{RUNTIME_DIR}/health.sock"
 # Labelled with a site's name. A node without this page neither passes that site's pages on, nor gets any.
 CHECK_PAGE = "/usr/local/lib/webha/health/render.php"
-HOLD_SECONDS = 4  # longer than a backup's pause, and than HAProxy needs to notice a failing check
+HOLD_SECONDS = 5  # longer than a backup's pause, and than HAProxy needs to notice a failing check
 DRAIN_TIMEOUT_SECONDS = 10.0  # twice the longest wait in the queue
 _TIMEOUT_SECONDS = 2.0
 
