@@ -23,7 +23,8 @@ def project_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run_command(str(directory / "venv/bin/webha"), "init", str(directory / "own"))
     with (directory / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
         settings.writelines(
-            f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip", "failover")
+            f"{key} = {DEFAULTS[key]!r}\n"
+            for key in ("domain", "server_name", "floating_ip", "failover", "client_limits")
         )
     (directory / "own/secrets").symlink_to(ROOT / "secrets")
     return directory / "own"
