@@ -13,6 +13,7 @@ from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, everywhere, find_active_node, lab, on, wait_until
 from tests.lab.restorepoints import CONFIRM
+from webha.ground.manifest import NODE_ARCHIVE
 from webha.proxy.files import ClientLimits
 from webha.proxy.manifest import CONFIG_PATH, UNIT
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
@@ -24,12 +25,14 @@ PLAIN = (*TARGET_OPTIONS, "--data", f"php_workers={WORKERS}", "--data", 'trusted
 SHARED = (*PLAIN, "--data", "render_on_all_nodes=True")
 LIMITED = (*SHARED, "--data", "client_limits=True", "--data", 'client_limits_exempt=["192.0.2.0/24"]')
 # Names the node that runs it, the node whose database it uses, and when it began and ended.
-PAGE = """<?php $began = microtime(true); $app_root = dirname(__DIR__); $site_path = 'sites/default';
+PAGE = """<?php isset($_GET['number']) || exit('<title>Front page</title>');
+$began = microtime(true); $app_root = __DIR__; $site_path = 'sites/default';
 require "$app_root/$site_path/settings.php"; $options = $databases['default']['default'];
 $database = new mysqli('localhost', $options['username'], $options['password'], '', 0, $options['unix_socket']);
 usleep((int) (($_GET['seconds'] ?? 0) * 1e6));
 $writer = $database->query('SELECT @@hostname')->fetch_row()[0];
 header('X-Probe: ' . implode(' ', [gethostname(), $writer, $began, microtime(true)]));"""
+NODE_PYTHON = f"import sys, time; sys.path.insert(0, '{NODE_ARCHIVE}')"
 _request_numbers = itertools.count(step=1000)
 
 
@@ -43,7 +46,7 @@ class Answer(NamedTuple):
 
 
 def request_pages(
-    count: int, *options: str, seconds: float = 1, client: str = "192.0.2.1", path: str = "/probe/"
+    count: int, *options: str, seconds: float = 1, client: str = "192.0.2.1", path: str = "/probe"
 ) -> list[Answer]:
     """Request ``count`` pages at once that no cache holds."""
     first = next(_request_numbers)
@@ -56,7 +59,7 @@ def request_pages(
     return [Answer(*line.split()) for line in output.splitlines() if line[:3].isdigit()]
 
 
-def list_renderers(*options: str, path: str = "/probe/") -> set[str]:
+def list_renderers(*options: str, path: str = "/probe") -> set[str]:
     answers = request_pages(WORKERS, *options, path=path)
     assert [answer.status for answer in answers] == ["200"] * WORKERS
     return {answer.renderer for answer in answers}
@@ -76,9 +79,11 @@ def find_passive_node() -> str:
 
 
 def add_page() -> None:
-    """Add the page to the nodes' code, until the next deploy sets it aside."""
-    folder = "/var/lib/webha/site/www/probe"
-    everywhere(f"mkdir -p {folder}; tee {folder}/index.php {folder}/other.php >/dev/null <<'EOF'\n{PAGE}\nEOF")
+    """Make the page the nodes' front controller, until the next deploy sets it aside."""
+    clear = f'python3 -c "{NODE_PYTHON}; from webha_node.web import fpm; fpm.clear_code_caches()"'
+    everywhere(
+        f"cd /var/lib/webha/site/www; tee other.php new.php >/dev/null <<'EOF'\n{PAGE}\nEOF\nmv new.php index.php; {clear}"
+    )
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -118,7 +123,7 @@ def test_requests_with_a_cookie_a_body_a_password_or_a_script_stay_on_the_active
     active = {find_active_node()}
     for options in (("-b", "SESS1=1"), ("-d", "a=1"), ("-X", "GET", "-d", "a=1"), ("-X", "DELETE"), ("-u", "a:b")):
         assert list_renderers(*options) == active, options
-    assert list_renderers(path="/probe/other%2ephp") == active
+    assert list_renderers(path="/other%2ephp") == active
     assert list_renderers("-b", "_ga=1") == set(ADDRESSES)
 
 
@@ -192,27 +197,27 @@ def test_a_flood_is_rejected_and_fails_no_other_visitor() -> None:
     assert count_most_at_once(flood.result()) < WORKERS
 
 
+@pytest.mark.usefixtures("page")
 def test_repeated_logins_are_delayed_and_then_rejected_for_that_client_only() -> None:
     limits, login = ClientLimits(), {"path": "/user/%6cogin", "client": "203.0.113.2"}
     prompt = request_pages(limits.prompt_logins, "-d", "a=1", **login)
     delayed = request_pages(5, "-d", "a=1", **login)
-    assert "503" not in {answer.status for answer in prompt + delayed}
+    assert {answer.status for answer in prompt + delayed} == {"200"}
     assert min(float(answer.seconds) for answer in delayed) >= limits.delay_seconds
     request_pages(limits.most_logins, "-d", "a=1", **login)
     assert Counter(answer.status for answer in request_pages(3, "-d", "a=1", **login)) == {"503": 3}
     assert request_pages(1, path="/", client="203.0.113.2")[0].status == "200"
-    assert request_pages(1, "-d", "a=1", path="/user/login", client="203.0.113.3")[0].status == prompt[0].status
+    assert request_pages(1, "-d", "a=1", path="/user/login", client="203.0.113.3")[0].status == "200"
 
 
 @pytest.mark.usefixtures("page")
 def test_a_backup_waits_for_the_pages_on_other_nodes() -> None:
     active = find_active_node()
-    close_gate = "import sys, time; sys.path.insert(0, '/usr/local/lib/webha/node.pyz'); from webha_node.backup import "
-    close_gate += "gate; assert gate.close_gate(0.5); print(time.time())"
+    close_gate = "from webha_node.backup import gate; assert gate.close_gate(0.5); print(time.time())"
     with ThreadPoolExecutor() as pool:
         pages = pool.submit(request_pages, 8, seconds=5)
         wait_until(lambda: int(on(active, "ss -Hx | grep -c php@main")) >= 8, 30, "the requests", pause=0.1)
-        closed_at = float(on(active, f'python3 -c "{close_gate}"'))
+        closed_at = float(on(active, f'python3 -c "{NODE_PYTHON}; {close_gate}"'))
     assert {answer.renderer for answer in pages.result()} > {active}
     assert closed_at > max(float(answer.ended) for answer in pages.result())
 
