@@ -26,6 +26,7 @@ SHARED = (*PLAIN, "--data", "render_on_all_nodes=True")
 LIMITED = (*SHARED, "--data", "client_limits=True", "--data", 'client_limits_exempt=["192.0.2.0/24"]')
 # Names the node that runs it, the node whose database it uses, and when it began and ended.
 PAGE = """<?php isset($_GET['number']) || exit('<title>Front page</title>');
+unset($_SERVER['WEBHA_PROXY']); // the stand-in for Drupal lacks Symfony
 $began = microtime(true); $app_root = __DIR__; $site_path = 'sites/default';
 require "$app_root/$site_path/settings.php"; $options = $databases['default']['default'];
 $database = new mysqli('localhost', $options['username'], $options['password'], '', 0, $options['unix_socket']);
@@ -81,9 +82,8 @@ def find_passive_node() -> str:
 def add_page() -> None:
     """Make the page the nodes' front controller, until the next deploy sets it aside."""
     clear = f'python3 -c "{NODE_PYTHON}; from webha_node.web import fpm; fpm.clear_code_caches()"'
-    everywhere(
-        f"cd /var/lib/webha/site/www; tee other.php new.php >/dev/null <<'EOF'\n{PAGE}\nEOF\nmv new.php index.php; {clear}"
-    )
+    write = f"tee other.php new.php >/dev/null <<'EOF'\n{PAGE}\nEOF"
+    everywhere(f"cd /var/lib/webha/site/www; {write}\nmv new.php index.php; {clear}")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -266,6 +266,7 @@ def test_a_killed_proxy_returns_and_one_that_hangs_moves_the_address() -> None:
 
 
 def test_turning_both_settings_off_removes_the_proxy_and_fails_no_request() -> None:
+    nodes.converge("tasks/drupal.py", *LIMITED)  # brings back the site's own front controller
     with Client() as visitor:
         nodes.converge("deploy.py", *SHARED)
         nodes.converge("deploy.py", *PLAIN)
