@@ -13,7 +13,7 @@ PROXY_PART = Component(
     "PHP proxy",
     files=(CONFIG_PATH, TMPFILES, proxy.RUNTIME_DIR),
     units=(UNIT,),
-    folders=(CONFIG_PATH.rpartition("/")[0], "/var/lib/haproxy"),
+    folders=(CONFIG_PATH.rpartition("/")[0], "/var/lib/haproxy", "/run/haproxy"),
 )
 
 
