@@ -26,7 +26,7 @@ _CHECK_SECONDS = 3
 
 @dataclass(frozen=True)
 class ClientLimits:
-    """What one address may do on one site. Logins are counted per minute."""
+    """The limits on one address's requests to one site. Logins are counted per minute."""
 
     open_requests: int = 64
     prompt_logins: int = 10
