@@ -1,7 +1,7 @@
 """The implementation of script/test.
 
-The unit tests run in parallel with the lab tests. The core lab tests run first, then the rest while time remains. Tests
-that were skipped for lack of time or of a lab are listed at the end.
+The unit tests run in parallel with the lab tests. The core lab tests run first. The rest take turns from run to run
+(tests/lab/rotation.py). Tests that were skipped for lack of time or of a lab are listed at the end.
 """
 
 import json
@@ -16,19 +16,16 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
-from tests.lab.priority import GREEN, LEFT
+from tests.lab import rotation
+from tests.lab.priority import GREEN
 from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
 ROOT = Path(__file__).parents[1]
 # Only core tests start after this many minutes, on a normal and on a CPU-starved machine. .ci/run is killed at 90.
-MINUTES, STARVED_MINUTES = 20, 55
-ONE_DEBIAN = "not long and not any_release"
-# Bookworm runs on hardened machines, and trixie on the plain image. The tests of the lab itself run last.
-CORE_FIRST = (
-    ("tests/lab", "--suite=bookworm", "--variant=hardened", "--part=core"),
-    ("tests/lab", "--suite=trixie"),
-    ("tests/lab", "--suite=bookworm", "--variant=hardened", "--part=rest"),
-)
+MINUTES, STARVED_MINUTES = 25, 55
+MINIMUM_ROTATION_MINUTES = 2  # on a normal machine, however long the core tests took
+# Bookworm runs on hardened machines, and trixie on the plain image.
+BOOKWORM, TRIXIE = ("--suite=bookworm", "--variant=hardened"), ("--suite=trixie",)
 LAB_SELF_TESTS = ("tests/lab/test_lab.py", "tests/lab/test_lab_saves.py", "tests/lab/test_lab_variants.py")
 
 
@@ -59,23 +56,19 @@ def main(arguments: list[str]) -> int:
         end = begin + (STARVED_MINUTES if is_cpu_starved() else MINUTES) * 60
         if is_cpu_starved():
             unit.process.wait()
+        passed_earlier = rotation.read_passed_tests()
         codes = run_lab_tests(run_all=bool(arguments), skipped_file=skipped_file, end=end)
-        names = json.loads(skipped_file.read_text())
+        postponed = json.loads(skipped_file.read_text())
         codes.append(unit())
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
     print(
         f"Drupal: all of this ran with {'the STAND-IN, not with a real release' if 'stand-in' in release else release}"
     )
-    if names:
-        print(
-            f"{len(names)} tests were left out, there was no time for them; the next run begins with them: "
-            f"{', '.join(names)}"
-        )
-    if is_cpu_starved() and not arguments:
-        print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
-    print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
     if not arguments:
-        LEFT.write_text(json.dumps(names))
+        print_omitted_tests(passed_earlier, postponed)
+        if not postponed and not any(codes):
+            rotation.begin_round()
+    print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
     if not any(codes):
         record_passed_commit()
     print(f"{'FAILED' if any(codes) else 'passed'} after {(time.monotonic() - begin) / 60:.0f} minutes; {speed}")
@@ -88,17 +81,36 @@ def run_program(program: str, *arguments: str) -> int:
     return 0 if (program, code) == ("pytest", 5) else code
 
 
+def print_omitted_tests(passed_earlier: frozenset[str], postponed: list[str]) -> None:
+    """Name the lab tests that a run with a time limit has left out."""
+    for reason, tests in (("passed earlier in this round", passed_earlier), ("left for the next runs", postponed)):
+        if tests:
+            print(f"not run, {reason}: {len(tests)} tests, in {rotation.summarize_tests(sorted(tests))}")
+    if is_cpu_starved():
+        print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
+    print(f"not run: the tests marked {get_slow_marker()} (script/test --all)")
+
+
+def get_slow_marker() -> str:
+    """Return the marker of the tests that could take a run past CI's time limit."""
+    return "long" if is_cpu_starved() else "very_long"
+
+
 def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]:
     """Run the lab tests and return the exit codes. Only core tests start after ``end`` on the monotonic clock."""
-    until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
-    codes = []
+
+    def run_part(suite: tuple[str, ...], *options: str) -> int:
+        markers = f"not {get_slow_marker()}" + (" and not any_release" if suite == BOOKWORM else "")
+        ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS]
+        selection = ("tests/lab", *suite, *ignored, "-m", "" if run_all else markers)
+        return run_program("pytest", "-q", "--durations=10", *selection, *options)
+
     try:
-        for tests, *options in CORE_FIRST:
-            markers = "" if run_all else ONE_DEBIAN if "--suite=bookworm" in options else "not long"
-            ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS]
-            codes.append(
-                run_program("pytest", "-q", "--durations=25", tests, *options, "-m", markers, *ignored, *until)
-            )
+        codes = [run_part(suite, "--part=core") for suite in (BOOKWORM, TRIXIE)]
+        if not is_cpu_starved():
+            end = max(end, time.monotonic() + MINIMUM_ROTATION_MINUTES * 60)
+        until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
+        codes += [run_part(suite, "--part=rest", *until) for suite in (TRIXIE, BOOKWORM)]
         codes.append(run_program("pytest", "-q", "--durations=5", *LAB_SELF_TESTS, *until))
     finally:
         subprocess.run([BIN / "python", "-P", "-m", "lab", "down"], stdout=subprocess.DEVNULL, check=False)

@@ -15,7 +15,7 @@ import pytest
 from testinfra.host import Host
 
 from lab.variant import PLAIN, VARIANTS
-from tests.lab import nodes, patching, priority
+from tests.lab import nodes, patching, priority, rotation
 from tests.lab.standin import write
 from tests.lab.states import Machines
 from tests.lab.tenant import (
@@ -32,6 +32,7 @@ patching.prevent()
 
 MACHINES = pytest.StashKey[Machines]()
 _SKIPPED = pytest.StashKey[list[str]]()
+_INCOMPLETE = pytest.StashKey[bool]()  # a test has failed, or had no time
 _SPOIL_REASONS = pytest.StashKey[set[str]]()
 
 
@@ -39,7 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--suite", choices=("trixie", "bookworm"), default="trixie", help="the Debian of the lab's nodes")
     parser.addoption("--variant", choices=tuple(VARIANTS), default=PLAIN, help="what kind of machines they are")
     parser.addoption("--part", choices=("core", "rest"), help="only what always runs, or only the rest")
-    parser.addoption("--until", type=float, help="begin nothing but the core after this second of the monotonic clock")
+    parser.addoption("--until", type=float, help="continue the rotation until this second of the monotonic clock")
     parser.addoption("--left", type=Path, help="a file that takes the names of what there was no time for")
 
 
@@ -56,8 +57,13 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(trylast=True)  # after the selection by -m and -k
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if any(item.path.is_relative_to(nodes.ROOT / "tests/unit") for item in items):  # see patching.py
+        raise pytest.UsageError("tests/unit and tests/lab cannot run in one process. Name one, or run script/test")
     part = config.getoption("--part")
     selected = [item for item in items if part is None or (part == "core") == priority.is_core(item)]
+    if config.getoption("--until"):
+        passed = rotation.read_passed_tests()
+        selected = [item for item in selected if priority.format_test_id(item) not in passed]
     if deselected := [item for item in items if item not in selected]:
         config.hook.pytest_deselected(items=deselected)
     items[:] = sorted(selected, key=priority.get_sort_key)
@@ -67,7 +73,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Put the nodes into the state that the test needs, or skip the test if the time is up."""
     until = item.config.getoption("--until")
-    if until and time.monotonic() > until and not priority.is_core(item):
+    if until and time.monotonic() > until:
+        item.stash[_INCOMPLETE] = True
         item.config.stash[_SKIPPED].append(priority.format_test_id(item))
         pytest.skip("no time left")
     needs = item.get_closest_marker("needs")
@@ -78,7 +85,11 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
+    if report.failed:
+        item.stash[_INCOMPLETE] = True
     if report.when == "teardown":  # reported after pytest_runtest_teardown has checked
+        if item.config.getoption("--until") and _INCOMPLETE not in item.stash:
+            rotation.record_passed_test(priority.format_test_id(item))
         if report.failed and MACHINES in item.config.stash:
             item.config.stash[MACHINES].spoil(failed=True)
     elif report.failed or item.get_closest_marker("spoils"):

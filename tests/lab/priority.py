@@ -1,10 +1,9 @@
 """The order of the lab tests.
 
-The core tests always run, and come first. The rest are sorted by their distance from the changed files, then by whether
-the last run skipped them for lack of time, then by importance.
+The core tests always run, and come first. The rest are sorted by their distance from the changed files, then by
+importance. In a run with a time limit, that list starts at another module with every commit.
 """
 
-import json
 from functools import cache
 from pathlib import Path
 
@@ -12,9 +11,8 @@ import pytest
 
 from lab.layout import STATE_DIR
 from lab.patience import is_cpu_starved
-from tests.lab import change_distance
+from tests.lab import change_distance, rotation
 
-LEFT = STATE_DIR / "left"  # the tests that this machine's last run skipped for lack of time
 GREEN = STATE_DIR / "green"  # the commit of this machine's last run in which every test passed
 
 # The most important first: data loss and outages, then what visitors see, then operators' tasks.
@@ -104,7 +102,7 @@ def is_core(item: pytest.Item) -> bool:
 
 
 def format_test_id(item: pytest.Item) -> str:
-    """Return the test's name in the list of skipped tests. It includes the Debian release."""
+    """Return the test's name in the rotation. It includes the Debian release."""
     return f"{item.nodeid} on {item.config.getoption('--suite')}"
 
 
@@ -113,17 +111,9 @@ def get_sort_key(item: pytest.Item) -> tuple[bool, int, bool, int]:
     module = item.path.stem.removeprefix("test_")
     if is_core(item):
         return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), module == _LAST, MODULES.index(module)
-    return (
-        True,
-        change_distance.distance(item.path, list_changed_files()),
-        format_test_id(item) not in read_skipped_tests(),
-        MODULES.index(module),
-    )
-
-
-@cache
-def read_skipped_tests() -> frozenset[str]:
-    return frozenset(json.loads(LEFT.read_text())) if LEFT.exists() else frozenset()
+    first = rotation.count_commits() % len(MODULES) if item.config.getoption("--until") else 0
+    position = MODULES.index(module)
+    return True, change_distance.distance(item.path, list_changed_files()), position < first, position
 
 
 @cache

@@ -195,7 +195,6 @@ class TestWordPress:
         converge("tasks/backups.py", *WORDPRESS)
 
 
-@pytest.mark.core
 def test_dokuwiki_on_the_cluster_differs_from_a_single_server_only_as_documented(tmp_path: Path) -> None:
     password = (ROOT / "secrets/drupal_admin_password").read_text().strip()
     digest = subprocess.check_output(["openssl", "passwd", "-1", "-stdin"], input=password, text=True).strip()
