@@ -229,7 +229,7 @@ def restore_directory(source: Path, target: Path, kept: Collection[str] = ()) ->
 
     def copy_batch(batch_index: int) -> None:
         if batch := os.fsencode("\0".join(names[batch_index::PARALLEL_WRITERS])):
-            options = ("--inplace", "--whole-file", "--from0", "--files-from=-", *exclude_options)
+            options = ("--force", "--inplace", "--whole-file", "--from0", "--files-from=-", *exclude_options)
             _rsync(*options, f"{source}/", f"{target}/", stdin=batch)
 
     with ThreadPoolExecutor(PARALLEL_WRITERS) as pool:

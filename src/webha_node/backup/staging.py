@@ -289,11 +289,13 @@ class StagingArea:
                 stale_path.unlink(missing_ok=True)
         self._seen[folder] = current_listing
         if changed:
-            options = ("--force", "--from0", "--files-from=-")
+            options = ("--force", "--ignore-missing-args", "--from0", "--files-from=-")  # a listed file may be gone
             self._rsync_to_stage(*options, f"{source}/", f"{target}/", stdin=b"\0".join(changed))
 
     def _rsync_to_stage(self, *args: str, stdin: bytes = b"") -> None:
-        run_rsync(f"the volume could not be copied to {self.stage}", "-H", *args, stdin=stdin, live=True)
+        # By default, rsync skips a file that was rewritten with the same size in the same second.
+        options = ("-H", "--modify-window=-1", *args)
+        run_rsync(f"the volume could not be copied to {self.stage}", *options, stdin=stdin, live=True)
 
     def _wait_for_dump_snapshot(self, dump: Path) -> None:
         """Wait until the dump has taken its snapshot, which it does before it writes the first table."""

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import suppress
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
@@ -17,8 +18,16 @@ _DEFAULT_BRANCH = "refs/webha/default"
 _REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_QUARANTINE_PATH")
 _SUBMODULE_ADVICE = (
     "check .gitmodules. A folder that was committed with its own .git has no files in the repository: "
-    "git rm --cached it, delete its .git, and add it again"
+    "git rm --cached it, delete its .git, and add it again. If a submodule has moved, remove {clone}"
 )
+# The user's own values of these would change the files, or check a submodule out before it has been fetched.
+_CONFIG_OPTIONS = (
+    *("-c", "core.autocrlf=false", "-c", "core.eol=lf"),
+    *("-c", "submodule.recurse=false", "-c", "gc.autoDetach=false"),
+)
+# Without --update-shallow, git skips a shallow repository's branches and still succeeds (builtin/fetch.c).
+_FETCH = ("fetch", "--quiet", "--update-shallow", "--no-recurse-submodules")
+_LFS_POINTER = b"version https://git-lfs.github.com/spec/"
 
 
 class Checkout:
@@ -41,20 +50,21 @@ class Checkout:
         refspecs = ["+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"]
         refspecs += [] if reference else [f"+HEAD:{_DEFAULT_BRANCH}"]
         self._run_git(
-            *("fetch", "--quiet", "--prune", "--no-recurse-submodules", "origin", *refspecs),
+            *(*_FETCH, "--prune", "origin", *refspecs),
             advice="check site_source and site_ref, and that git clone works on this machine",
         )
         return GitOrigin(self.shown_url, self._resolve(reference), build_command or "")
 
     def build(self, origin: GitOrigin) -> Path:
         """Check out the commit without any other file, run the build command, and return the directory."""
+        # With its index, git would keep files that it wrote under other attributes or without git-lfs.
+        (self.path / ".git/index").unlink(missing_ok=True)
         self._run_git("checkout", "--quiet", "--force", "--detach", origin.commit)
         self._run_git("clean", "--quiet", "-ffdx")
         if "160000" in self._run_git("ls-files", "--stage").split():  # the mode of a submodule
             self._run_git("submodule", "--quiet", "sync", "--recursive")
-            self._run_git(
-                "submodule", "--quiet", "update", "--init", "--recursive", "--force", advice=_SUBMODULE_ADVICE
-            )
+            advice = _SUBMODULE_ADVICE.format(clone=self.path)
+            self._run_git("submodule", "--quiet", "update", "--init", "--recursive", "--force", advice=advice)
             self._run_git("submodule", "--quiet", "foreach", "--recursive", "git clean --quiet -ffdx")
         if origin.build:
             print(f"    building {origin.commit[:10]}: {origin.build}", file=sys.stderr, flush=True)
@@ -70,12 +80,25 @@ class Checkout:
                     f"site_build failed with status {status} for the commit {origin.commit[:10]}, so the site is "
                     f"unchanged. Its output is above, and its files are in {self.path}"
                 )
+        self._refuse_lfs_pointers()
         return self.path
+
+    def _refuse_lfs_pointers(self) -> None:
+        for name in self._run_git("ls-files", "-z", ":(attr:filter=lfs)").split("\0"):
+            with suppress(OSError), (self.path / name).open("rb") as file:  # the build may have removed it
+                if file.read(len(_LFS_POINTER)) == _LFS_POINTER:
+                    raise ReleaseError(
+                        f"{name} is stored in Git LFS, and the checkout has only a pointer to it: "
+                        "install git-lfs on this machine, and run git lfs install"
+                    )
 
     def _resolve(self, reference: str | None) -> str:
         names = [f"refs/remotes/origin/{reference}", f"refs/tags/{reference}"] if reference else [_DEFAULT_BRANCH]
         commits = set(filter(None, map(self._find_commit, names)))
         if not commits and reference and re.fullmatch(r"[0-9a-fA-F]{7,64}", reference):
+            if not self._find_commit(reference):
+                with suppress(ReleaseError):  # a commit on no branch, such as a merge request's
+                    self._run_git(*_FETCH, "origin", reference)
             commits = set(filter(None, [self._find_commit(reference)]))
         if len(commits) > 1:
             raise ReleaseError(f"{reference} is both a branch and a tag in {self.shown_url}: set site_ref to a commit")
@@ -90,7 +113,7 @@ class Checkout:
         return self._run_git("rev-list", "--max-count=1", "--ignore-missing", f"{name}^{{commit}}", "--")
 
     def _run_git(self, *arguments: str, advice: str = "") -> str:
-        command = ["git", "-C", str(self.path), "-c", "core.autocrlf=false", "-c", "gc.autoDetach=false", *arguments]
+        command = ["git", "-C", str(self.path), *_CONFIG_OPTIONS, *arguments]
         try:
             process = subprocess.run(  # noqa: S603 (no shell, and the settings refuse values that look like options)
                 command, env=_build_environment(), stdin=subprocess.DEVNULL, capture_output=True, check=False

@@ -1,5 +1,6 @@
 """The site's code from a real git repository."""
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -165,3 +166,45 @@ def test_invalid_git_source_or_update_command_is_refused_without_showing_a_passw
     (problem,) = find_invalid_value_problems(data) or find_setting_conflicts(Settings(data))
     assert message in problem
     assert "hunter2" not in problem
+
+
+def test_shallow_source_repository_gives_its_newest_commit(repository, tmp_path):
+    shallow = tmp_path / "shallow"
+    repository.commit("first")
+    repository.commit("second")
+    repository.git("clone", "--depth=1", repository.path.as_uri(), str(shallow))
+    checkout = Checkout(shallow.as_uri(), tmp_path / "cache")
+    assert checkout.fetch("main", None).commit == repository.git("rev-parse", "HEAD")
+
+
+def test_commit_that_is_on_no_branch_is_fetched_by_its_full_id(repository, checkout):
+    first = repository.commit("first")
+    merge_request = repository.commit("second")
+    repository.git("update-ref", "refs/merge-requests/1/head", merge_request)
+    repository.git("reset", "--hard", first)
+    assert checkout.fetch(merge_request, None).commit == merge_request
+    with pytest.raises(ReleaseError, match="has no branch, tag or commit"):
+        checkout.fetch("1" * 40, None)
+
+
+def test_git_lfs_pointer_is_refused_instead_of_being_deployed(repository, checkout, monkeypatch):
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", "/dev/null")  # no git-lfs
+    monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
+    (repository.path / ".gitattributes").write_text("*.png filter=lfs -text\n")
+    (repository.path / "logo.png").write_text("version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n")
+    repository.commit("first")
+    with pytest.raises(ReleaseError, match=r"logo\.png is stored in Git LFS.*git lfs install"):
+        checkout.build(checkout.fetch(None, None))
+    assert (checkout.build(checkout.fetch(None, "echo image > logo.png")) / "logo.png").read_text() == "image\n"
+
+
+def test_checked_out_files_depend_neither_on_an_earlier_checkout_nor_on_the_users_line_endings(
+    repository, checkout, tmp_path, monkeypatch
+):
+    (tmp_path / "gitconfig").write_text("[core]\neol = crlf\n")
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "gitconfig"))
+    for attributes, expected in (("* text eol=crlf", b"line\r\n"), ("* text=auto", b"line\n")):
+        (repository.path / ".gitattributes").write_text(attributes)
+        repository.commit("line\n")
+        assert (checkout.build(checkout.fetch(None, None)) / "index.php").read_bytes() == expected
+        os.utime(checkout.path / ".git/index", (2**31, 2**31))  # git rereads files that are as new as its index
