@@ -23,7 +23,7 @@ from webha_node.web.account import find_account
 SNAPSHOT_DIR = BACKUP_WORK_DIR / "copy"
 # Each site keeps these files in its shared directory, because they hold its passwords and API keys.
 SETTINGS_PATTERNS = (
-    *("/*/settings*.php", "/default/*.settings.php", "/default/settings/"),
+    *("/*/settings*.php", "/default/*.settings.php", "/default/settings/***"),
     *("/wp-config*.php", "/bedrock-config.php", "/.env*", "/webha.php"),
 )
 
