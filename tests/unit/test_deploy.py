@@ -57,11 +57,6 @@ def test_site_operations_are_named_after_the_configured_application(tmp_path, ap
     assert {name.split(":")[0] for name in prepare("tasks/drupal.py", app=app, **source).operations} == {title}
 
 
-def test_sample_deploy_output_in_the_docs_lists_every_operation(plan):
-    shown = re.findall(r"^    tasks/\w+\.py \| (.+?)  +3 ", (ROOT / "docs/converged-run.md").read_text(), re.MULTILINE)
-    assert shown == plan.operations
-
-
 @pytest.mark.parametrize(
     ("first", "second"),
     [

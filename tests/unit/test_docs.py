@@ -10,6 +10,7 @@ import pytest
 
 from tests.differential.documented import RULES
 from webha.settings.schema import Settings
+from webha_node.monitor.alerts.events import ALERT_DELAY_SECONDS, DEFAULT_DELAY_SECONDS
 
 from .stubs import ROOT
 
@@ -143,3 +144,31 @@ def test_changelog_starts_with_the_current_version():
 def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from_a_single_server():
     rows = re.findall(r"^\| (.+?) \| ", (ROOT / "docs/single-server.md").read_text(), re.MULTILINE)
     assert [name for name in RULES if name not in rows] == []
+
+
+@pytest.mark.parametrize(
+    ("phrase", "code"),
+    [
+        ("a node is off", "node-away"),
+        ("shut down cleanly", "node-left"),
+        ("the database's disk is full", "database-disk"),
+        ("the site is not served", "site-down"),
+        ("no majority", "no-quorum"),
+        ("95% full", "disk-full"),
+        ("table lock", "table-lock"),
+        ("moved four times", "address-restless"),
+        ("certificate order", "acme"),
+        ("certificate expires", "certificate"),
+        ("public link", "public-link"),
+        ("another machine uses", "address-shared"),
+        ("a brick has failed", "brick-away"),
+        ("overload", "overload"),
+        ("failed unit", "unit-failed"),
+        ("further site", "site-failing"),
+        ("not healing", "gluster-heal"),
+    ],
+)
+def test_documented_alert_delay_is_the_one_that_the_nodes_use(phrase, code):
+    page = (ROOT / "docs/monitoring.md").read_text()
+    number, unit = re.search(rf"^\|.*{phrase}.* \| (\d+) (s|min) \|$", page, re.MULTILINE).groups()
+    assert int(number) * {"s": 1, "min": 60}[unit] == ALERT_DELAY_SECONDS.get(code, DEFAULT_DELAY_SECONDS)[0]

@@ -55,6 +55,7 @@ def list_files(folder: Path) -> set[str]:
 
 def test_wheel_contains_exactly_the_source_modules_and_shipped_data_files(wheel: Path) -> None:
     shipped = {f"{name}/{path}" for name in SHIPPED for path in list_files(ROOT / name)} | {
+        "CHANGELOG.md",
         "inventory.py",
         "config.py",
         "deploy.py",

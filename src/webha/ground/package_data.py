@@ -7,9 +7,4 @@ from pathlib import Path
 
 _WHEEL_DATA_DIR = Path(__file__).parents[1] / "shipped"
 DATA_ROOT = _WHEEL_DATA_DIR if _WHEEL_DATA_DIR.is_dir() else Path(__file__).parents[3]
-TASKS_DIR, TEMPLATES_DIR, MANUAL_DIR, MONITORING_DIR = (
-    DATA_ROOT / "tasks",
-    DATA_ROOT / "templates",
-    DATA_ROOT / "docs",
-    DATA_ROOT / "monitoring",
-)
+TASKS_DIR, TEMPLATES_DIR, MONITORING_DIR = DATA_ROOT / "tasks", DATA_ROOT / "templates", DATA_ROOT / "monitoring"

@@ -6,6 +6,7 @@ It contains wrappers that run the package's tasks, the settings that the user ha
 import ast
 import json
 import os
+import posixpath
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +14,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from webha.ground.package_data import DATA_ROOT, MANUAL_DIR, MONITORING_DIR, TASKS_DIR
+from webha.ground.package_data import DATA_ROOT, MONITORING_DIR, TASKS_DIR
 from webha.settings.failover import NEW_CLUSTER_PROFILE
 from webha.settings.schema import Settings
 
@@ -47,7 +48,6 @@ MANUAL_PAGES = (
     "sites.md",
     "web-server.md",
     "single-server.md",
-    "api.md",
     "operations.md",
     "monitoring.md",
     "troubleshooting.md",
@@ -58,13 +58,12 @@ MANUAL_PAGES = (
     "manual-changes.md",
     "several-sites.md",
     "failover.md",
-    "failures.md",
+    "deviations.md",
     "performance.md",
     "gaps.svg",  # used by failover.md
 )
+_MANUAL_FILES = ("CHANGELOG.md", *(f"docs/{name}" for name in MANUAL_PAGES))
 _LINK_PATTERN = re.compile(r"\[([^\]]+)\]\(([^)\s#]*)([^)\s]*)\)")
-# Matches parentheses that contain only links, such as "([why](decisions/…))". Their text is useless without the links.
-_PARENTHESIZED_LINKS_PATTERN = re.compile(rf" \({_LINK_PATTERN.pattern}(?:, {_LINK_PATTERN.pattern})*\)")
 _GITIGNORE_TEXT = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"
 
 
@@ -84,7 +83,7 @@ def build_package_files() -> dict[str, str]:
     for path in sorted(TASKS_DIR.glob("*.py")):
         usage = ast.get_docstring(ast.parse(_read(path))) or path.stem
         files[f"tasks/{path.name}"] = f'"""{usage}"""\n\nfrom webha.run.folder import task\n\ntask("{path.stem}")\n'
-    files |= {f"docs/{name}": _remove_dead_links(_read(MANUAL_DIR / name)) for name in MANUAL_PAGES}
+    files |= {name: _replace_dead_links(name) for name in _MANUAL_FILES}
     return files | {f"monitoring/{path.name}": _read(path) for path in sorted(MONITORING_DIR.iterdir())}
 
 
@@ -126,16 +125,17 @@ def _render_group_data(settings: Mapping[str, Any]) -> str:
     return f"{docstring}\n\n{assignments}"
 
 
-def _remove_dead_links(page: str) -> str:
-    """Return a manual page without its links to files that are not in the project folder."""
-    page = _PARENTHESIZED_LINKS_PATTERN.sub(
-        lambda aside: aside[0] if any(map(_has_available_target, _LINK_PATTERN.finditer(aside[0]))) else "", page
-    )
-    return _LINK_PATTERN.sub(lambda link: link[0] if _has_available_target(link) else link[1], page)
+def _replace_dead_links(name: str) -> str:
+    """Return a manual page in which each link to a file outside the project folder says where that file is."""
 
+    def replace_link(link: re.Match[str]) -> str:
+        text, target = link[1], posixpath.normpath(posixpath.join(posixpath.dirname(name), link[2]))
+        if not link[2] or "://" in link[2] or target in _MANUAL_FILES:
+            return link[0]
+        location = f"{target} in the package's repository"
+        return location if target.endswith(text) else f"{text} ({location})"
 
-def _has_available_target(link: re.Match[str]) -> bool:
-    return link[2] in ("", *MANUAL_PAGES) or "://" in link[2]
+    return _LINK_PATTERN.sub(replace_link, _read(DATA_ROOT / name))
 
 
 def _format_python_literal(value: str | int | None) -> str:

@@ -2,6 +2,7 @@
 
 import re
 import runpy
+import runpy
 import subprocess
 import sys
 
@@ -56,14 +57,23 @@ def test_deploy_from_a_webha_init_folder_plans_the_same_operations_and_files_as_
 
 def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(project):
     sources = [*(ROOT / "tasks").glob("*.py"), *(ROOT / "src/webha").rglob("*.py"), *(ROOT / "src/webha").rglob("*.sh")]
-    referenced = {name for path in sources for name in re.findall(r"docs/([a-z-]+\.md)", path.read_text())} - {
-        "deviations.md"
-    }
-    pages = {path.name: path.read_text() for path in (project / "docs").iterdir()}
-    assert sorted(referenced - pages.keys()) == []
-    links = {link for text in pages.values() for link in re.findall(r"\]\(([^)#\s]+)", text) if "://" not in link}
-    assert sorted(links - pages.keys()) == []
-    assert not any("(why)" in text for text in pages.values()), "a link in brackets goes with them"
+    referenced = {name for path in sources for name in re.findall(r"docs/[a-z-]+\.md", path.read_text())}
+    assert [name for name in sorted(referenced) if not (project / name).exists()] == []
+    for page in (project / "CHANGELOG.md", *(project / "docs").iterdir()):
+        links = [link for link in re.findall(r"\]\(([^)#\s]+)", page.read_text()) if "://" not in link]
+        assert [link for link in links if not (page.parent / link).exists()] == []
+    assert "the Python API (docs/api.md in the package's repository)" in (project / "docs/install.md").read_text()
+
+
+def test_documented_secret_alert_url_works_with_and_without_its_file(project, monkeypatch):
+    (example,) = re.findall(r"```python\n(from os.path .*?)```", (ROOT / "docs/monitoring.md").read_text(), re.DOTALL)
+    with (project / "group_data/all.py").open("a") as file:
+        file.write(example)
+    monkeypatch.chdir(project)
+    assert prepare("tasks/hosts.py", root=project).operations
+    (project / "secrets").mkdir(exist_ok=True)
+    (project / "secrets/alert_url").write_text("https://chat.example.org/hook\n")
+    assert runpy.run_path("group_data/all.py")["alert_url"] == "https://chat.example.org/hook"
 
 
 def test_setting_in_the_project_folder_overrides_the_package_default(project):
