@@ -5,9 +5,12 @@ import shutil
 import pytest
 
 from webha.apache.folder_guards import closes_folder
-from webha_node.site.apps import WORDPRESS
+from webha.apache.manifest import STATUS_HTPASSWD_PATH
+from webha.ground.render import render
+from webha_node.site.apps import PHP, WORDPRESS
 from webha_node.site.htaccess import adapt_top_level_file
 
+from ..prepared import SECRETS
 from .real_server import needs_apache, run_apache
 
 pytestmark = needs_apache
@@ -219,3 +222,48 @@ def test_path_info_does_not_bypass_an_upload_folders_blocking_htaccess(server):
     body = server.ask(f"/{UPLOADS}/path/a.pdf/b")[1]
     (server.root / ".htaccess").unlink()
     assert body != "secret"
+
+
+@pytest.fixture(scope="module")
+def php_server():
+    with run_apache(app="php") as server:
+        for name in ("index.php", "report.php", "admin/report.php", "sub/index.php"):
+            server.publish(name, f"{PAGE} echo ' {name} ', $_SERVER['REDIRECT_URL'] ?? '';")
+        yield server
+
+
+def publish_rules(server, rules):
+    server.publish(".htaccess", adapt_top_level_file(f"RewriteEngine On\n{rules}\n", "", PHP))
+
+
+def test_rewrite_rule_without_the_last_flag_does_not_bypass_the_access_rules_of_its_target(php_server):
+    php_server.publish("admin/.htaccess", "Require all denied\n")
+    publish_rules(php_server, "RewriteRule ^closed$ admin/report.php\nRewriteRule ^open$ report.php")
+    assert php_server.ask("/closed")[0] == 403
+    assert php_server.ask("/open")[1] == php_server.ask("/open")[1], "an open page is still cached"
+
+
+def test_subfolder_that_inherits_rewrite_rules_runs_its_own_script(php_server):
+    php_server.publish("sub/.htaccess", "RewriteEngine On\nRewriteOptions Inherit\n")
+    publish_rules(php_server, "RewriteRule ^old$ /new [R]")
+    assert " sub/index.php " in php_server.ask("/sub/")[1]
+
+
+def test_trailing_slash_redirect_does_not_send_visitors_to_the_page_caches_url(php_server):
+    publish_rules(php_server, "RedirectMatch 301 ^/([^.]*[^/.])$ /$1/\nRewriteRule ^about/$ index.php [L]")
+    assert [php_server.ask(path)[0] for path in ("/", "/about/", "/about")] == [200, 200, 301]
+
+
+def test_php_sees_the_same_redirect_url_with_and_without_the_page_cache(php_server):
+    publish_rules(php_server, "RewriteRule ^contact$ index.php [L]")
+    pages = [php_server.ask("/contact", **headers)[1] for headers in ({}, {"Cookie": "session=1"})]
+    assert [page.split()[-1] for page in pages] == ["/contact", "/contact"]
+
+
+def test_conditional_grant_in_a_htaccess_does_not_lift_the_staging_password(tmp_path):
+    rules = tmp_path / "staging.conf"
+    rules.write_text(render("apache/staging.part", staging_users=STATUS_HTPASSWD_PATH))
+    with run_apache(app="php", apache_rules=str(rules)) as server:
+        server.publish(".htaccess", '<If "false">\nRequire all denied\n</If>\n<Else>\nRequire all granted\n</Else>\n')
+        assert server.ask("/")[0] == 401
+        assert server.ask("/", password=SECRETS["WEBHA_STATUS_PAGE_PASSWORD"])[0] == 200
