@@ -54,6 +54,13 @@ def test_only_the_site_reaches_the_cache_and_a_second_deploy_changes_nothing() -
     }
 
 
+def test_full_cache_evicts_entries_but_not_the_marker_with_which_drupal_clears_a_bin() -> None:
+    fill = f"""$cache = new Redis(); $cache->connect("{SOCKET}"); $cache->set("marker", "kept");
+    for ($i = 0; $i < 1200; $i++) {{ $cache->setex("entry$i", 3600, random_bytes(1000000)); }}
+    echo $cache->get("marker"), $cache->exists("entry0"); $cache->flushAll();"""
+    assert on(find_active_node(), f"php -r '{fill}'") == "kept0"
+
+
 @pytest.mark.usefixtures("page")
 def test_no_entry_survives_a_move_of_the_address_and_back() -> None:
     first = find_active_node()

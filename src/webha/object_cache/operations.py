@@ -49,6 +49,9 @@ def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool =
         runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
         megabytes=megabytes,
+        # Drupal's module clears a bin by writing a marker without expiry, which must outlive the bin's entries
+        # (CacheBase::deleteAll). Most of WordPress's keys have no expiry.
+        eviction_policy="volatile-lru" if site.app == "drupal" else "allkeys-lru",
     )
     return File(f"{UNIT_DIR}/{add_label(object_cache.UNIT, site.name)}", text)
 

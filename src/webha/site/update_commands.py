@@ -21,7 +21,7 @@ from webha_node import protocol
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import get_release_dir
 from webha_node.site.model import Site
-from webha_node.site.tools import OWN_WP_CLI
+from webha_node.site.tools import WP_CLI_BUNDLE
 
 
 def read_update_commands(data: Settings) -> UpdateCommands:
@@ -58,7 +58,7 @@ def supply_wp_cli(source: str, checksum: str, release: str | None, nodes: Iterab
     if release is None:
         volume = host.get_fact(SiteReleases, root=where.root, vip=where.vip)
         release = (volume and volume.running) or ""
-    own, phar = str(get_release_dir(Path(where.root), release) / OWN_WP_CLI), wp_cli.get_node_path(checksum)
+    own, phar = str(get_release_dir(Path(where.root), release) / WP_CLI_BUNDLE), wp_cli.get_node_path(checksum)
     files = get_fact_from_hosts(Files, nodes, paths=(own, phar))
     lacking = [name for name, found in files.items() if found is None or not found[phar].exists]
     if not lacking or any(found is not None and found[own].exists for found in files.values()):

@@ -11,7 +11,7 @@ from webha.ground.atomic_file import write_atomically
 from webha.ground.cache_dir import CACHE_DIR
 from webha.site.source.archive import compute_file_checksum
 from webha_node.site.layout import CURRENT_LINK
-from webha_node.site.tools import OWN_WP_CLI, WP_CLI_DIR
+from webha_node.site.tools import WP_CLI_BUNDLE, WP_CLI_DIR
 
 
 def get_node_path(checksum: str) -> str:
@@ -21,7 +21,7 @@ def get_node_path(checksum: str) -> str:
 
 def build_presence_test(root: str, checksum: str) -> str:
     """Return a shell command that succeeds if the current release has wp-cli, or the node has the phar."""
-    paths = (get_node_path(checksum), *(f"{root}/{CURRENT_LINK}/{up}{OWN_WP_CLI}" for up in ("", "../")))
+    paths = (get_node_path(checksum), *(f"{root}/{CURRENT_LINK}/{up}{WP_CLI_BUNDLE}" for up in ("", "../")))
     return " || ".join(f"[ -f {quote(path)} ]" for path in paths)
 
 

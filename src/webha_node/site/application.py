@@ -115,8 +115,8 @@ class Application:
         if result["wrong"]:
             raise ChangeError("; ".join(result["wrong"]))
 
-    def run_command(self, release: str, line: str, commands: UpdateCommands) -> None:
-        """Run one of the owner's ``commands`` with a release's code. Nobody could answer drush's questions."""
+    def run_command(self, release: str, line: str, commands: UpdateCommands) -> str:
+        """Run one of the owner's ``commands`` with a release's code, and return its output. It gets no input."""
         program, *arguments = shlex.split(line)
         words = [program, *(["--yes"] if program == "drush" else []), *arguments]
         command = tools.build_command(self.site, release, words, commands.url, commands.wp_cli)
@@ -135,10 +135,14 @@ class Application:
             finally:  # nothing that it started may write while the database is restored
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
-            if status:
-                output.seek(0)
-                end = " ".join(output.read().split())[-drush_runner.MAX_ERROR_CHARS :]
-                raise ChangeError(f"`{line}` exited with status {status}: {end}")
+            output.seek(0)
+            text = output.read()
+        end = " ".join(text.split())[-drush_runner.MAX_ERROR_CHARS :]
+        if status:
+            raise ChangeError(f"`{line}` exited with status {status}: {end}")
+        if end.endswith("[y/n]"):  # WP_CLI::confirm exits with 0 if it gets no answer
+            raise ChangeError(f"`{line}` stopped at a question, so add --yes to it: {end}")
+        return text
 
     def rebuild_caches(self, release: str) -> None:
         """Discard all of the application's caches."""

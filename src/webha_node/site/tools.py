@@ -14,6 +14,8 @@ from webha_node.system.sql import SOCKET_PATH
 from webha_node.web.account import find_account
 
 OWN_WP_CLI = "vendor/wp-cli/wp-cli/php/boot-fs.php"  # vendor/bin/wp is a shell script that runs it
+# The framework alone has no commands, and often comes as a dependency.
+WP_CLI_BUNDLE = "vendor/wp-cli/wp-cli-bundle/composer.json"
 WP_CLI_DIR = "/var/cache/webha-wp-cli"
 DATABASE_PASSWORD_PATH = Path("/etc/webha/site-database-password")  # a comment, and then the password
 
@@ -43,7 +45,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
             raise ChangeRefusedError(drush_runner.DRUSH_MISSING_MESSAGE)
         argv = drush_runner.build_drush_command(account, drush, served_dir, site.vip, [f"--uri={url}", *arguments])
     elif program == "wp":
-        script = str(release_dir / OWN_WP_CLI) if (release_dir / OWN_WP_CLI).is_file() else wp_cli
+        script = str(release_dir / OWN_WP_CLI) if (release_dir / WP_CLI_BUNDLE).is_file() else wp_cli
         if not Path(script).is_file():
             raise ChangeRefusedError("wp-cli is neither in the site's code nor on this node: run tasks/site.py")
         argv = (

@@ -88,7 +88,7 @@ def _forget_former_state(root: Path, app: apps.App) -> None:
 
 def build_url_pattern(hosts: list[str]) -> str:
     """Return a regular expression for these host names in a URL, which may be escaped for JSON or in another URL."""
-    return rf"(?<=//|\\/\\/|%2F%2F)(?:{'|'.join(map(re.escape, hosts))})(?!\.?[\w-])"
+    return rf"(?<=//|\\/\\/|\\\\\\/\\\\\\/|%2F%2F)(?:{'|'.join(map(re.escape, hosts))})(?!\.?[\w-])"
 
 
 def _rewrite_wordpress_urls(application: Application, source: Site, request: protocol.CopyData) -> None:
@@ -97,4 +97,13 @@ def _rewrite_wordpress_urls(application: Application, source: Site, request: pro
         f"wp search-replace '{build_url_pattern(source.hosts.split())}' {application.site.hosts.split()[0]} "
         "--regex --regex-flags=i --regex-delimiter='#' --all-tables --skip-columns=guid --skip-plugins --skip-themes"
     )
-    application.run_command(request.new_release, line, UpdateCommands(url=request.url, wp_cli=request.wp_cli))
+    commands = UpdateCommands(url=request.url, wp_cli=request.wp_cli)
+    if skipped := list_skipped_data(application.run_command(request.new_release, line, commands)):
+        print(f"note: wp-cli could not rewrite the URLs in {', '.join(skipped)}, which may still lead to {source.name}")
+
+
+def list_skipped_data(output: str) -> list[str]:
+    """Return what ``wp search-replace`` left unchanged: tables without a primary key, and objects of plugins."""
+    tables = re.findall(r"^(\S+)\t+skipped\b", output, re.MULTILINE)
+    classes = re.findall(r'^Warning: Skipping .*class "([^"]+)"', output, re.MULTILINE)
+    return [*(f"the table {name}" for name in tables), *(f"stored {name} objects" for name in dict.fromkeys(classes))]
