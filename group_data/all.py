@@ -24,8 +24,7 @@ control_group = "control"
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
 # the how-to's timers. "balanced", which `webha init` selects: after 5.1 s; it tolerates the same pauses of a
-# machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md for a
-# comparison, and docs/failures.md for the effect on visitors.
+# machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md.
 failover = "document"
 
 # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
@@ -146,7 +145,7 @@ active_port = 8082
 balancer_grace_seconds = 10
 
 # --- Machine requirements -----------------------------------------------------------------------------------------
-# tasks/guards.py refuses machines that do not meet these limits.
+# A deploy refuses machines that do not meet these limits.
 
 # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
 minimum_ram_mb = None
@@ -158,7 +157,7 @@ minimum_disk_mb = 3000
 maximum_clock_skew = 1.0
 
 # --- Alerts -------------------------------------------------------------------------------------------------------
-# Without alert_mail or alert_url, nobody is alerted when a node fails. Run tasks/alert.py to send a test message.
+# Without alert_mail or alert_url, nobody is alerted when a node fails. Run `webha alert` to send a test message.
 # See docs/monitoring.md.
 
 # The address that receives alerts by mail, through the server in site_mail_relay.
@@ -199,7 +198,7 @@ database_sources = []
 # too: "vrrp from 10.0.0.0/24" for keepalived, or "esp" for IPsec.
 firewall_open = []
 
-# --- Metrics for Prometheus (tasks/metrics.py) --------------------------------------------------------------------
+# --- Metrics for Prometheus ---------------------------------------------------------------------------------------
 
 # True: every node runs Debian's Prometheus exporters for the machine, MariaDB, Apache and Pacemaker.
 metrics = False
@@ -236,7 +235,7 @@ galera_tls = True
 # donor.
 wsrep_sst_method = "mariabackup"
 
-# True: every node keeps binary logs, so that you can restore to a given second with until= in tasks/restore.py.
+# True: every node keeps binary logs, so that you can restore to a given second with `webha restore --until`.
 # This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
 galera_binlog = False
 
@@ -561,7 +560,7 @@ wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli
 wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
 # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-# None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
+# None: "local" for a new site, while an existing one keeps its location. `webha update` moves the code.
 site_code = None
 
 # Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed
@@ -613,7 +612,7 @@ further_sites = None
 # site's name.
 site_uid = None
 
-# --- Restore points (tasks/backup.py, tasks/restore.py, tasks/drill.py) -------------------------------------------
+# --- Restore points -----------------------------------------------------------------------------------------------
 
 # The location of the restore points: a directory that all nodes share at this path (NFS, for example), another
 # machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups are made.

@@ -138,11 +138,18 @@ def convert_comment_to_markdown(text: str) -> str:
     return re.sub(r"(?<![\w/`\[(])([a-z]+(?:_[a-z]+)+|failovers|tasks/\w+\.py)(?![\w/])", r"`\1`", text)
 
 
+def is_too_long(setting: Setting) -> bool:
+    """Return True if the page leaves the setting's default to ``webha settings``."""
+    return setting.default.count("\n") > 15
+
+
 def render_table(settings: Sequence[Setting]) -> str:
     """Return a Markdown table of the settings. A multi-line default is shown as "below"."""
     rows = []
     for setting in settings:
         default = "below" if "\n" in setting.default else f"`{setting.default}`"
+        if is_too_long(setting):
+            default = f"see `webha settings {setting.key}`"
         rows.append(f"| `{setting.key}` | {default} | {convert_comment_to_markdown(setting.meaning)} |")
     return "\n".join(["| key | default | meaning |", "|---|---|---|", *rows]) + "\n"
 
@@ -154,7 +161,7 @@ def render_reference_page(source: str) -> str:
         parts.append(f"## {section.title[0].upper()}{section.title[1:]}\n")
         parts += [f"{convert_comment_to_markdown(section.text)}.\n"] if section.text else []
         parts.append(render_table(section.data))
-        multi_line = [setting for setting in section.data if "\n" in setting.default]
+        multi_line = [setting for setting in section.data if "\n" in setting.default and not is_too_long(setting)]
         parts += [f"```python\n{setting.key} = {setting.default}\n```\n" for setting in multi_line]
     return "\n".join(parts)
 

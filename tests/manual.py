@@ -19,7 +19,7 @@ from tests.lab import standin
 
 ROOT = Path(__file__).parents[1]
 PAGES = ("README.md", "docs/install.md", "docs/sites.md", "docs/troubleshooting.md")
-NEEDS_NODES = "pyinfra|webha status"  # the README's commands that connect to the nodes
+NEEDS_NODES = "pyinfra|webha (deploy|status)"  # the README's commands that connect to the nodes
 # A checkout that is on no branch has nothing to pull.
 GIT = 'git() { [ "$1" = pull ] || command git "$@"; }'
 SKIPPED_COMMANDS = {  # a command's prefix, and why it is not run here

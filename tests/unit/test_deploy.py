@@ -1,6 +1,5 @@
 """deploy.py and every task, prepared by pyinfra for three nodes over the @fake connector."""
 
-import re
 from itertools import groupby
 from pathlib import Path
 

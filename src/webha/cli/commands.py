@@ -1,6 +1,7 @@
 """The ``webha`` command group, and ``webha settings``."""
 
 import textwrap
+from pprint import pformat
 
 import click
 
@@ -50,7 +51,8 @@ def settings(word: str) -> None:
     if not keys:
         raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
     for key in keys:
-        click.echo(f"{key} = {getattr(Settings, key)!r}")
+        default = getattr(Settings, key)
+        click.echo(f"{key} = {pformat(default, width=100, sort_dicts=False)}")
         description = hints.translate_hints(read_descriptions()[key])
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 

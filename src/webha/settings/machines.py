@@ -27,8 +27,7 @@ class MachineSettings:
 
     # The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
     # the how-to's timers. "balanced", which `webha init` selects: after 5.1 s; it tolerates the same pauses of a
-    # machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md for a
-    # comparison, and docs/failures.md for the effect on visitors.
+    # machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md.
     failover: types.Identifier = "document"
 
     # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
@@ -149,7 +148,7 @@ class MachineSettings:
     balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
-    # tasks/guards.py refuses machines that do not meet these limits.
+    # A deploy refuses machines that do not meet these limits.
 
     # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
     minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
@@ -161,7 +160,7 @@ class MachineSettings:
     maximum_clock_skew: Annotated[float, accept_number(0, 3600, integer_only=False)] = 1.0
 
     # --- Alerts -------------------------------------------------------------------------------------------------------
-    # Without alert_mail or alert_url, nobody is alerted when a node fails. Run tasks/alert.py to send a test message.
+    # Without alert_mail or alert_url, nobody is alerted when a node fails. Run `webha alert` to send a test message.
     # See docs/monitoring.md.
 
     # The address that receives alerts by mail, through the server in site_mail_relay.
@@ -202,7 +201,7 @@ class MachineSettings:
     # too: "vrrp from 10.0.0.0/24" for keepalived, or "esp" for IPsec.
     firewall_open: Sequence[types.FirewallRule] = []
 
-    # --- Metrics for Prometheus (tasks/metrics.py) --------------------------------------------------------------------
+    # --- Metrics for Prometheus ---------------------------------------------------------------------------------------
 
     # True: every node runs Debian's Prometheus exporters for the machine, MariaDB, Apache and Pacemaker.
     metrics: bool = False

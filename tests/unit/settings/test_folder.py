@@ -2,7 +2,6 @@
 
 import re
 import runpy
-import runpy
 import subprocess
 import sys
 
