@@ -235,7 +235,7 @@ galera_tls = True
 # donor.
 wsrep_sst_method = "mariabackup"
 
-# True: every node keeps binary logs, so that you can restore to a given second with `webha restore --until`.
+# True: every node keeps binary logs, so that you can restore to a given second (docs/backup.md).
 # This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
 galera_binlog = False
 

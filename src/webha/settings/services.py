@@ -43,7 +43,7 @@ class ServiceSettings:
     # donor.
     wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"
 
-    # True: every node keeps binary logs, so that you can restore to a given second with `webha restore --until`.
+    # True: every node keeps binary logs, so that you can restore to a given second (docs/backup.md).
     # This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
     galera_binlog: bool = False
 
