@@ -1,6 +1,6 @@
 """Erase the whole cluster, or some of its layers, from the machines.
 
-Without the confirmation, it only lists the layers.
+The layers are cloud, vip, metrics, backup, drupal, gluster, cluster, apache, galera, firewall and hosts.
 
 Options:
     --data confirm=CLUSTER      the cluster's name, to confirm that data is erased (required)
@@ -63,6 +63,8 @@ if context.is_cluster_node():
     )
 
     site_names = list_site_accounts()
+    if problem := reset.find_several_sites_problem(plan.layers, [*data.by_site, *site_names]):
+        raise PyinfraError(problem)
     for layer in host.loop(plan.layers):  # type: ignore[no-untyped-call]
         Teardown(layer, plan.layers, [node.name for node in nodes], data, site_names).run()
 

@@ -264,6 +264,8 @@ def test_a_removed_site_keeps_its_data_until_it_is_erased(cluster: Cluster) -> N
 
 
 def test_a_reset_leaves_nothing_of_any_site(cluster: Cluster) -> None:
+    refusal = nodes.expect_refusal("tasks/reset.py", *CONFIRM, "--data", "layer=vip,drupal")
+    assert "would also erase" in refusal
     cluster.run("tasks/reset.py", *CONFIRM)
     search = "getent passwd | grep webha; find /etc /run /usr/local /var -name '*webha*@*' -o -path '/etc/webha*'"
     debian_records = ("/var/lib/systemd/timers/stamp-", "/var/lib/apache2/")  # of timers' runs, and of a2ensite

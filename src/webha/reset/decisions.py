@@ -15,6 +15,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.layers import table
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.state import SiteState
+from webha_node.system.sites import FIRST_SITE
 
 # The layers in teardown order: each comes before the layers that it depends on.
 LAYERS = tuple(reversed(table.LAYERS))
@@ -88,6 +89,18 @@ def plan_reset(layer: str | None, confirm: str | None, cluster_name: str) -> Res
     if unknown:
         return ResetPlan((), f"no layer {', '.join(unknown)}: choose from {', '.join(LAYERS)}")
     return ResetPlan(tuple(name for name in LAYERS if name in requested))
+
+
+def find_several_sites_problem(layers: Collection[str], sites: Collection[str]) -> str | None:
+    """Return a refusal if a reset that seems to erase one site would erase several."""
+    further_sites = sorted(set(sites) - {FIRST_SITE})
+    if "drupal" not in layers or {"galera", "gluster"} & set(layers) or not further_sites:
+        return None
+    return (
+        f"the layer drupal holds all sites, so this would also erase {', '.join(further_sites)}. Erase each further "
+        f"site by itself first: remove it from further_sites, run deploy.py, then tasks/erase_site.py --data "
+        f"site={further_sites[0]}"
+    )
 
 
 def find_managed_packages(record: Collection[str], history: str) -> frozenset[str]:

@@ -9,12 +9,12 @@ from webha.cluster.state import ClusterNodeState
 from webha.galera.facts import Galera
 from webha.reset import decisions as reset
 from webha.reset import operations
-from webha.reset.decisions import NodeLayers
+from webha.reset.decisions import NodeLayers, find_several_sites_problem
 
 from ..cluster.test_cluster import configuration
 from ..galera.test_galera import BARE, WAS_MEMBER
 from ..site.test_drupal import build_site_state
-from ..stubs import execute_operation
+from ..stubs import ROOT, execute_operation
 
 
 def build_layers(**changes):
@@ -183,3 +183,14 @@ def test_reset_refuses_to_erase_mariadb_data_that_includes_a_database_not_create
     unmanaged = replace(WAS_MEMBER, here=True, databases=("drupal", "shop"))
     assert "(shop)" in execute_operation(operations.erase_databases, "drupal", facts={Galera: unmanaged}).refused
     assert execute_operation(operations.erase_databases, "drupal", facts={Galera: None}).refused
+
+
+def test_reset_of_the_site_layer_is_refused_if_it_would_erase_further_sites():
+    assert "would also erase shop" in find_several_sites_problem(("vip", "drupal"), ["main", "shop"])
+    assert find_several_sites_problem(("vip", "drupal"), ["main"]) is None
+    assert find_several_sites_problem(("vip", "drupal", "gluster"), ["main", "shop"]) is None
+
+
+def test_help_of_reset_lists_every_layer():
+    *others, last = reset.LAYERS
+    assert f"The layers are {', '.join(others)} and {last}." in (ROOT / "tasks/reset.py").read_text()
