@@ -417,9 +417,8 @@ corosync_crypto_hash = "sha256"
 # Corosync's UDP port (mcastport in the how-to).
 corosync_port = 5405
 
-# The fence agent and its parameters for each node, such as {"web1": {"agent": "fence_ipmilan", "ip": "192.0.2.101",
-# "username": "admin"}, ...}. Passwords go into secrets/fence_password (docs/fencing.md). Empty: no fencing, as in
-# the how-to, and every run warns about the risk.
+# The fence agent and its parameters for each node (docs/fencing.md). Empty: no fencing, as in the how-to, and every
+# run warns about the risk.
 fencing = {}
 
 # The nodes that reset themselves through their watchdog when they are cut off (diskless SBD), such as ["web1",
@@ -603,9 +602,8 @@ drupal_cron_minutes = None
 
 # --- Several sites ------------------------------------------------------------------------------------------------
 
-# More sites, each with settings like those of the first site, which is called "main". For example: {"shop":
-# {"app": "wordpress", "server_name": "shop.example.org"}, "test": {"staging_of": "shop", "server_name":
-# "test.example.org"}}. See docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
+# More sites and staging copies by name, each with settings like those of the first site, "main". See
+# docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
 further_sites = None
 
 # With further_sites: the ID of the site's Unix user and group. None: one from 50000 to 59999 that follows from the

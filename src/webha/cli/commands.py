@@ -48,6 +48,8 @@ def settings(word: str) -> None:
         click.echo(textwrap.fill(", ".join(VALIDATORS), 100))
         return
     keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in key]
+    if not keys and word.lower().startswith("staging"):
+        keys = ["further_sites"]
     if not keys:
         raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
     for key in keys:

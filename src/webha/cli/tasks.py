@@ -29,7 +29,7 @@ class FolderError(click.ClickException):
 
 
 def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.Command:
-    """Return the click command for a task. ``translate`` rewrites the hints in the descriptions of its settings."""
+    """Return the click command for a task. ``translate`` rewrites the hints in its help."""
     description, task_options = options.read_task_usage(task.file)
     parameters: list[click.Parameter] = [
         click.Argument([option.key], metavar=option.placeholder if option.is_required and task.arguments[1:] else None)
@@ -56,7 +56,7 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
         task.name,
         callback=partial(run_task, task),
         params=parameters,
-        help=description,
+        help=translate(description),
         short_help=task.summary,
         epilog=f"\b\nExample:  webha {task.name} {task.example}\nRuns:     pyinfra inventory.py {task.file}",
     )

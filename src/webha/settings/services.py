@@ -225,9 +225,8 @@ class ServiceSettings:
     # Corosync's UDP port (mcastport in the how-to).
     corosync_port: types.Port = 5405
 
-    # The fence agent and its parameters for each node, such as {"web1": {"agent": "fence_ipmilan", "ip": "192.0.2.101",
-    # "username": "admin"}, ...}. Passwords go into secrets/fence_password (docs/fencing.md). Empty: no fencing, as in
-    # the how-to, and every run warns about the risk.
+    # The fence agent and its parameters for each node (docs/fencing.md). Empty: no fencing, as in the how-to, and every
+    # run warns about the risk.
     fencing: types.FenceDevices = {}
 
     # The nodes that reset themselves through their watchdog when they are cut off (diskless SBD), such as ["web1",

@@ -112,9 +112,8 @@ class SiteSettings:
 
     # --- Several sites ------------------------------------------------------------------------------------------------
 
-    # More sites, each with settings like those of the first site, which is called "main". For example: {"shop":
-    # {"app": "wordpress", "server_name": "shop.example.org"}, "test": {"staging_of": "shop", "server_name":
-    # "test.example.org"}}. See docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
+    # More sites and staging copies by name, each with settings like those of the first site, "main". See
+    # docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
     further_sites: types.FurtherSites | None = None
 
     # With further_sites: the ID of the site's Unix user and group. None: one from 50000 to 59999 that follows from the
