@@ -22,8 +22,8 @@ from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
 ROOT = Path(__file__).parents[1]
 # Only core tests start after this many minutes, on a normal and on a CPU-starved machine. .ci/run is killed at 90.
-MINUTES, STARVED_MINUTES = 25, 55
-MINIMUM_ROTATION_MINUTES = 2  # on a normal machine, however long the core tests took
+MINUTES, STARVED_MINUTES = 23, 55
+MINIMUM_ROTATION_MINUTES = 1  # on a normal machine, however long the core tests took
 # Bookworm runs on hardened machines, and trixie on the plain image.
 BOOKWORM, TRIXIE = ("--suite=bookworm", "--variant=hardened"), ("--suite=trixie",)
 LAB_SELF_TESTS = ("tests/lab/test_lab.py", "tests/lab/test_lab_saves.py", "tests/lab/test_lab_variants.py")

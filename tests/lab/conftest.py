@@ -2,7 +2,7 @@
 
 A test declares the state that it ``needs`` (see tests/lab/states.py). It either leaves that state unchanged or is
 marked ``spoils``. After a failure, the next module starts from a saved cluster; after a ``spoils`` test it does so
-unless any cluster will do. Any test can therefore run alone and in any order.
+unless any cluster will do. Any module can therefore run alone and in any order.
 """
 
 import json
@@ -32,7 +32,7 @@ patching.prevent()
 
 MACHINES = pytest.StashKey[Machines]()
 _SKIPPED = pytest.StashKey[list[str]]()
-_INCOMPLETE = pytest.StashKey[bool]()  # a test has failed, or had no time
+_TURN = pytest.StashKey[rotation.Turn]()
 _SPOIL_REASONS = pytest.StashKey[set[str]]()
 
 
@@ -63,7 +63,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     selected = [item for item in items if part is None or (part == "core") == priority.is_core(item)]
     if config.getoption("--until"):
         passed = rotation.read_passed_tests()
-        selected = [item for item in selected if priority.format_test_id(item) not in passed]
+        due = {item.path for item in selected if priority.format_test_id(item) not in passed}
+        selected = [item for item in selected if item.path in due]
     if deselected := [item for item in items if item not in selected]:
         config.hook.pytest_deselected(items=deselected)
     items[:] = sorted(selected, key=priority.get_sort_key)
@@ -71,12 +72,15 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Put the nodes into the state that the test needs, or skip the test if the time is up."""
-    until = item.config.getoption("--until")
-    if until and time.monotonic() > until:
-        item.stash[_INCOMPLETE] = True
-        item.config.stash[_SKIPPED].append(priority.format_test_id(item))
-        pytest.skip("no time left")
+    """Put the nodes into the state that the test needs. Skip a module whose turn comes after the time is up."""
+    if until := item.config.getoption("--until"):
+        turn = item.config.stash.get(_TURN, None)
+        if turn is None or turn.module != item.path:
+            turn = item.config.stash[_TURN] = rotation.Turn(item.path, is_late=time.monotonic() > until)
+        turn.tests.append(priority.format_test_id(item))
+        if turn.is_late:
+            item.config.stash[_SKIPPED].append(priority.format_test_id(item))
+            pytest.skip("no time left")
     needs = item.get_closest_marker("needs")
     if needs:
         _get_machines(item.config).ensure_state(needs.args[0])
@@ -85,11 +89,11 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
-    if report.failed:
-        item.stash[_INCOMPLETE] = True
+    if turn := item.config.stash.get(_TURN, None):
+        turn.has_failed |= report.failed
+        if report.when == "teardown" and item is [test for test in item.session.items if test.path == item.path][-1]:
+            turn.finish()
     if report.when == "teardown":  # reported after pytest_runtest_teardown has checked
-        if item.config.getoption("--until") and _INCOMPLETE not in item.stash:
-            rotation.record_passed_test(priority.format_test_id(item))
         if report.failed and MACHINES in item.config.stash:
             item.config.stash[MACHINES].spoil(failed=True)
     elif report.failed or item.get_closest_marker("spoils"):

@@ -1,13 +1,15 @@
 """The rotation of the lab tests that do not fit into one run.
 
-A round lasts for several runs on the same machine. Each run continues with the tests that have not passed in this
-round. When none is left, the next round begins.
+A round lasts for several runs on the same machine. Each run continues with the modules that have not passed in this
+round. When none is left, the next round begins. A module is never split, because its tests may build on each other.
 """
 
 import subprocess
 from collections import Counter
 from collections.abc import Iterable
+from dataclasses import dataclass, field
 from functools import cache
+from pathlib import Path
 
 from lab.layout import STATE_DIR
 from tests.lab.change_distance import ROOT
@@ -19,10 +21,21 @@ def read_passed_tests() -> frozenset[str]:
     return frozenset(ROUND_FILE.read_text().splitlines()) if ROUND_FILE.exists() else frozenset()
 
 
-def record_passed_test(test_id: str) -> None:
-    ROUND_FILE.parent.mkdir(parents=True, exist_ok=True)
-    with ROUND_FILE.open("a") as file:
-        file.write(f"{test_id}\n")
+@dataclass
+class Turn:
+    """One module's run."""
+
+    module: Path
+    is_late: bool
+    has_failed: bool = False
+    tests: list[str] = field(default_factory=list)
+
+    def finish(self) -> None:
+        """Record the module's tests if they have all passed."""
+        if not (self.is_late or self.has_failed):
+            ROUND_FILE.parent.mkdir(parents=True, exist_ok=True)
+            with ROUND_FILE.open("a") as file:
+                file.writelines(f"{test_id}\n" for test_id in self.tests)
 
 
 def begin_round() -> None:

@@ -19,14 +19,16 @@ from tests.lab import priority, rotation
 rotation.ROUND_FILE = Path(__file__).with_name("round")
 priority.GREEN = Path(__file__).with_name("green")
 """
-# Each test uses up the run's time.
+# Each module's first test uses up the run's time.
 MODULE = """
 from pathlib import Path
 
 def test_that_takes_long(pytestconfig):
     pytestconfig.option.until = 1
-    print(f"RAN {__name__}")
     assert not Path(__file__).with_name("broken").exists()
+
+def test_that_builds_on_it():
+    print(f"RAN {__name__}")
 """
 NAMES = ["test_alerts", "test_lock", "test_status"]
 
@@ -47,7 +49,7 @@ def run_next_tests(folder: Path) -> list[str]:
     return [name for name in NAMES if f"RAN {name}\n" in output]
 
 
-def test_every_test_gets_its_turn_and_a_failed_test_keeps_it(folder: Path) -> None:
+def test_every_module_gets_a_whole_turn_and_a_failed_module_keeps_it(folder: Path) -> None:
     (folder / "broken").touch()
     failed = run_next_tests(folder)
     (folder / "broken").unlink()
