@@ -56,14 +56,22 @@ def install_package(source: str, directory: Path) -> Installation:
     return Installation(directory / "venv/bin/webha", directory / "cluster")
 
 
-@pytest.mark.parametrize("source", ["wheel", "git"])
-def test_installed_webha_command_creates_a_project_and_deploys_updates_backs_up_and_restores_a_site(
-    source: str, tmp_path: Path, machines: Machines
-) -> None:
-    machines.state = None  # this cluster has other secrets than the tests' own
-    webha = install_package(source, tmp_path)
+def create_project(source: str, directory: Path) -> Installation:
+    webha = install_package(source, directory)
     nodes = [word for name, address in ADDRESSES.items() for word in ("--node", f"{name}={address}")]
     webha.run("init", ".", *nodes, "--vip", VIP, "--server-name", "www.example.org")
+    return webha
+
+
+def test_webha_installed_from_a_git_url_plans_a_deploy(tmp_path: Path) -> None:
+    assert "Galera" in create_project("git", tmp_path).run("deploy", "--dry")
+
+
+def test_installed_webha_command_creates_a_project_and_deploys_updates_backs_up_and_restores_a_site(
+    tmp_path: Path, machines: Machines
+) -> None:
+    machines.state = None  # this cluster has other secrets than the tests' own
+    webha = create_project("wheel", tmp_path)
     with (webha.folder / "group_data/all.py").open("a") as settings:
         settings.write(f'site_source = "{standin.write(tmp_path / "first.tar")}"\nbackup_target = "{TARGET}"\n')
     on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")

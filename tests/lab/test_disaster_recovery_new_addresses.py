@@ -15,7 +15,7 @@ from tests.lab.restorepoints import (
 )
 from tests.lab.standin import write
 
-pytestmark = [pytest.mark.needs("bare"), pytest.mark.any_release, pytest.mark.long]
+pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 INVENTORY = "tests/lab/elsewhere.py"
 # Each node's new name and address (see tests/lab/elsewhere.py), and the new cluster's other settings.
 NEW_IDENTITIES = {

@@ -38,10 +38,7 @@ def _low_transaction_limit(_backup_target: None) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("old_dump_format", [False, True], ids=["as dumped now", "as dumped before"])
-@pytest.mark.parametrize("selection", ["table=large", "part=database"])
-def test_table_larger_than_galeras_transaction_limit_is_restored_completely(
-    old_dump_format: bool, selection: str
-) -> None:
+def test_table_larger_than_galeras_transaction_limit_is_restored_completely(old_dump_format: bool) -> None:
     output = on("nodoha", "mariadb drupal -e 'INSERT INTO large SELECT id + 1000, v FROM large' 2>&1 || :")
     assert "ERROR" in output  # proves that the table exceeds the limit
     if old_dump_format:
@@ -49,9 +46,10 @@ def test_table_larger_than_galeras_transaction_limit_is_restored_completely(
     before = everywhere(READ_CHECKSUMS)
     point_id = parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS))
     converge("tasks/drill.py", *TARGET_OPTIONS)
-    on("nodoha", "mariadb drupal -e 'DROP TABLE large'")
-    converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point_id}", "--data", selection)
-    assert everywhere(READ_CHECKSUMS) == before
+    for selection in ("table=large", "part=database"):
+        on("nodoha", "mariadb drupal -e 'DROP TABLE large'")
+        converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point_id}", "--data", selection)
+        assert everywhere(READ_CHECKSUMS) == before, selection
     assert len(set(before.values())) == 1
     wait_for_healthy_cluster()
 

@@ -48,7 +48,8 @@ def test_stopped_php_fpm_moves_the_virtual_ip_shows_in_status_and_is_restarted_b
     assert run.code == 1
     problems = json.loads((tmp_path / "report").read_text())["layers"]["apache"]["problems"]
     assert problems == [
-        f"{node_without_php}: Apache cannot reach PHP-FPM: systemctl status 'php*-fpm', or run tasks/apache.py"
+        f"{node_without_php}: Apache cannot reach PHP-FPM: systemctl status 'php*-fpm' 'webha-proxy*', "
+        "or run tasks/apache.py"
     ]
     changed = converge("tasks/apache.py").changed
     assert changed["Apache: PHP-FPM runs"] == [node_without_php]

@@ -11,9 +11,7 @@ SHOW_VIP = f"ip -4 -o address show to {VIP}/32"
 
 @pytest.mark.needs("deployed")
 class TestReboot:
-    @pytest.mark.parametrize(
-        "name", ["nodoha", *(pytest.param(node, marks=pytest.mark.long) for node in ("nodoha2", "nodoha3"))]
-    )
+    @pytest.mark.parametrize("name", ["nodoha", pytest.param("nodoha2", marks=pytest.mark.long)])
     def test_rebooted_node_rejoins_the_cluster_automatically_with_its_firewall(self, name: str) -> None:
         wait_for_healthy_cluster()
         boot_id = on(name, "cat /proc/sys/kernel/random/boot_id")

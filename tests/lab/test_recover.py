@@ -14,6 +14,7 @@ from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
+from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 RECOVER = ("tasks/recover.py", *TARGET_OPTIONS)
@@ -195,7 +196,8 @@ def test_killed_recovery_run_is_finished_by_the_next_run_without_losing_writes(s
     assert find_missing_writes("nodoha", site) == set()
 
 
-def test_nodes_with_new_names_can_join_after_a_single_node_recovery(site: Site) -> None:
+def test_nodes_with_new_names_can_join_after_a_single_node_recovery(site: Site, machines: Machines) -> None:
+    machines.state = None  # no other module can use what this test leaves
     for spare in SPARES:
         nodes.lab("renew", spare.name)
     listed = " ".join([f"nodoha={nodes.ADDRESSES['nodoha']}", *(f"{spare.name}={spare.address}" for spare in SPARES)])

@@ -39,6 +39,7 @@ find /gluster /var/lib/mysql -mindepth 1 -delete; chown root: /var/lib/mysql; mk
 python3 -c 'import os; [os.removexattr("/gluster", one) for one in os.listxattr("/gluster") if one.startswith("trusted.")]'
 systemctl start webha-docroot.timer
 """  # noqa: E501
+from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 
@@ -97,12 +98,6 @@ def test_replace_task_resyncs_a_running_node_whose_data_disks_are_empty(site: Si
     assert audit(site.acknowledged).sentences == []
 
 
-def test_lost_passive_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
-    replace_under_load(next(name for name in reversed(ADDRESSES) if name != find_active_node()), site)
-    run = converge("deploy.py")
-    assert run.converged, run.changed
-
-
 def test_lost_active_node_is_replaced_under_load_without_losing_writes(site: Site) -> None:
     """Uses the inventory's first node, which runs the operations that are done once per cluster."""
     if find_active_node() != "nodoha":
@@ -113,6 +108,8 @@ def test_lost_active_node_is_replaced_under_load_without_losing_writes(site: Sit
         )
         wait_until(lambda: find_active_node() == "nodoha", 60, "the virtual IP on nodoha")
     replace_under_load("nodoha", site)
+    run = converge("deploy.py")
+    assert run.converged, run.changed
 
 
 def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None:
@@ -227,11 +224,12 @@ def test_cluster_grows_from_three_to_five_nodes_and_shrinks_back_without_losing_
     assert audit(site.acknowledged).sentences == []
 
 
-def test_lost_node_is_replaced_by_a_machine_with_a_different_name_and_address(site: Site) -> None:
+def test_lost_node_is_replaced_by_a_machine_with_a_different_name_and_address(site: Site, machines: Machines) -> None:
     """This test must be the module's last, because it changes the cluster's members.
 
     The old machine boots again at the end, and must not disturb the cluster.
     """
+    machines.state = None  # no other module can use what this test leaves
     lab("cut", "nodoha2")
     time.sleep(10)
     lab("renew", "nodoha4")

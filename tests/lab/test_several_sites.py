@@ -15,6 +15,7 @@ from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, Run, everywhere, find_active_node, lab, on, wait_until
 from tests.lab.restorepoints import CONFIRM, TARGET_OPTIONS
+from tests.lab.states import Machines
 from webha_node.site.layout import get_local_dir
 from webha_node.system.sites import get_site_root
 
@@ -263,7 +264,8 @@ def test_a_removed_site_keeps_its_data_until_it_is_erased(cluster: Cluster) -> N
     assert "further_sites = {}" in nodes.expect_refusal("deploy.py")
 
 
-def test_a_reset_leaves_nothing_of_any_site(cluster: Cluster) -> None:
+def test_a_reset_leaves_nothing_of_any_site(cluster: Cluster, machines: Machines) -> None:
+    machines.state = None  # no other module can use what this test leaves
     refusal = nodes.expect_refusal("tasks/reset.py", *CONFIRM, "--data", "layer=vip,drupal")
     assert "would also erase" in refusal
     cluster.run("tasks/reset.py", *CONFIRM)

@@ -59,6 +59,7 @@ def build_import_arguments(uploads_archive: Path) -> tuple[str, ...]:
 
 def test_existing_site_is_imported_with_its_database_uploads_and_own_settings(uploads_archive: Path) -> None:
     """The import also applies the one pending database update, using the site's own drush."""
+    everywhere("mariadb -e 'SET GLOBAL log_bin_trust_function_creators=0'")  # the import must put this back
     output = converge(*build_import_arguments(uploads_archive)).text
     assert "imported: 4 tables, 1 view, 2 triggers" in output
     assert "the table noted has no primary key: USE `drupal`; ALTER TABLE `noted` ADD COLUMN" in output
@@ -82,6 +83,7 @@ def test_existing_site_is_imported_with_its_database_uploads_and_own_settings(up
     grants = on(
         "nodoha", "mariadb -N -B -e \"SHOW GRANTS FOR 'www-data'@localhost; SELECT @@log_bin_trust_function_creators\""
     )
+    everywhere("mariadb -e 'SET GLOBAL log_bin_trust_function_creators=1'")
     assert "drupal" not in grants
     assert grants.endswith("\n0")
 
@@ -110,7 +112,7 @@ def test_importing_the_same_site_again_changes_nothing(uploads_archive: Path, so
 def test_drush_task_runs_the_sites_own_drush_and_reports_its_failure() -> None:
     output = converge("tasks/drush.py", "--data", "run=status 'two words'").text
     assert "--uri=http://www.gonzalonazareno.com/ status two words" in output
-    assert "fail" in expect_refusal("tasks/drush.py", "--data", "run=fail")
+    assert "drush exited with status 3" in expect_refusal("tasks/drush.py", "--data", "run=fail")
 
 
 def test_imported_site_can_be_updated_to_new_code_while_serving_requests(tmp_path: Path) -> None:

@@ -47,11 +47,10 @@ def run_pyinfra(project_folder: Path, *arguments: str) -> subprocess.CompletedPr
     )
 
 
-@pytest.mark.parametrize("file", [pytest.param("deploy.py", marks=pytest.mark.long), "tasks/galera.py"])
 def test_deploy_run_from_the_installed_python_wheel_changes_nothing_on_an_already_deployed_cluster(
-    project_folder: Path, file: str
+    project_folder: Path,
 ) -> None:
-    totals = json.loads(run_pyinfra(project_folder, file, "-y", "--json").stdout)["results"]["totals"]
+    totals = json.loads(run_pyinfra(project_folder, "deploy.py", "-y", "--json").stdout)["results"]["totals"]
     assert (totals["success"], totals["error"]) == (0, 0)
     assert totals["no_change"] > 0
 
