@@ -28,6 +28,7 @@ from tests.lab.nodes import (
     wait_for_healthy_cluster,
     wait_until,
 )
+from tests.lab.states import Machines
 
 RATE = 5.0  # requests a second: three nodes, the client and the run share the machine's processors
 MAX_GAP_SECONDS = 15.0  # seconds that a client may wait for an answer, on busy processors
@@ -39,7 +40,6 @@ find /gluster /var/lib/mysql -mindepth 1 -delete; chown root: /var/lib/mysql; mk
 python3 -c 'import os; [os.removexattr("/gluster", one) for one in os.listxattr("/gluster") if one.startswith("trusted.")]'
 systemctl start webha-docroot.timer
 """  # noqa: E501
-from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
 

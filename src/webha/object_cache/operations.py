@@ -17,7 +17,7 @@ from webha.run.summary import add_final_note
 from webha.settings.configured_site import ConfiguredSite
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha_node import protocol
-from webha_node.site.apps import APPS
+from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.model import Site
 from webha_node.site.state_folders import STATE_DIR
 from webha_node.site.webroot import get_document_root
@@ -51,7 +51,7 @@ def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool =
         megabytes=megabytes,
         # Drupal's module clears a bin by writing a marker without expiry, which must outlive the bin's entries
         # (CacheBase::deleteAll). Most of WordPress's keys have no expiry.
-        eviction_policy="volatile-lru" if site.app == "drupal" else "allkeys-lru",
+        eviction_policy="volatile-lru" if site.app is DRUPAL else "allkeys-lru",
     )
     return File(f"{UNIT_DIR}/{add_label(object_cache.UNIT, site.name)}", text)
 
