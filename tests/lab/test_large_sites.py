@@ -38,7 +38,13 @@ from tests.lab.nodes import (
 from tests.lab.standin import project
 from tests.lab.test_replace import MAX_GAP_SECONDS, RATE, build_replace_arguments, destroy_node
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [
+    pytest.mark.needs("deployed"),
+    pytest.mark.spoils,
+    pytest.mark.any_release,
+    pytest.mark.long,
+    pytest.mark.very_long,
+]
 PER_FOLDER = 500
 DUMP = ROOT / "tests/unit/site/mysql8.sql"
 MEGABYTE = 1 << 20

@@ -18,7 +18,7 @@ from tests import manual
 from tests.lab.nodes import DOCROOT, everywhere, on, wait_for_healthy_cluster
 from tests.lab.states import CLUSTER, Machines
 
-pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long, pytest.mark.very_long]
 BLOCK_TIMEOUT = 1800  # seconds for the commands of one block
 # A real control machine reaches both the nodes and the internet. In the lab, these are separate namespaces.
 SHELL = f"""

@@ -16,7 +16,7 @@ from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long, pytest.mark.very_long]
 RECOVER = ("tasks/recover.py", *TARGET_OPTIONS)
 
 

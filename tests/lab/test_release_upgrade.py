@@ -35,7 +35,13 @@ from tests.lab.restorepoints import (
 )
 from tests.lab.test_upkeep import under_client_load
 
-pytestmark = [pytest.mark.needs("bare"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [
+    pytest.mark.needs("bare"),
+    pytest.mark.spoils,
+    pytest.mark.any_release,
+    pytest.mark.long,
+    pytest.mark.very_long,
+]
 
 UPGRADE_TIMEOUT = 7200.0  # seconds to upgrade all packages on three nodes
 UPGRADE_TO_13 = ("tasks/upgrade.py", "--data", "release=trixie", "--data", "confirm=hacloud")

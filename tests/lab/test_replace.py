@@ -41,7 +41,13 @@ python3 -c 'import os; [os.removexattr("/gluster", one) for one in os.listxattr(
 systemctl start webha-docroot.timer
 """  # noqa: E501
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [
+    pytest.mark.needs("deployed"),
+    pytest.mark.spoils,
+    pytest.mark.any_release,
+    pytest.mark.long,
+    pytest.mark.very_long,
+]
 
 
 @pytest.fixture(scope="module")

@@ -32,7 +32,7 @@ from tests.lab.nodes import (
 )
 from webha.cluster.state import parse_cib_summary
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release, pytest.mark.long]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release, pytest.mark.long, pytest.mark.very_long]
 
 READ_STANDBY = "crm_attribute --node {} --name standby --lifetime forever --query --quiet 2>/dev/null || :"
 MAX_GAP_SECONDS = 3.0  # seconds: a lost connection attempt costs one, or two on a busy machine
