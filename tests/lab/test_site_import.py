@@ -1,4 +1,4 @@
-"""Importing an existing Composer site with its database and uploads, and exporting it again."""
+"""Importing an existing Composer site with its data, and exporting it again. The tests build on each other."""
 
 import io
 import tarfile
