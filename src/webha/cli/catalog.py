@@ -40,7 +40,7 @@ SECTIONS = {
             "--site-ref v1.2",
             settings=("site_source", "site_ref", "drupal_version", "site_code"),
         ),
-        TaskCommand("rollback", "tasks/rollback.py", "Return to an earlier release.", "--dry"),
+        TaskCommand("rollback", "tasks/rollback.py", "Return to an earlier release.", "--site main"),
         TaskCommand(
             "export", "tasks/export_site.py", "Download the code, database and uploads.", "--to export", asks=False
         ),
