@@ -75,10 +75,10 @@ def build_cache_rule(pattern: str, script: str = "") -> str:
     variables = f"E=WEBHA_SCRIPT:{script}" if script else "E=WEBHA_SCRIPT:$0,E=WEBHA_ACCESS_CHECKED:1"
     # After a rule without the flag L, or in a subfolder that inherits this rule, $0 is not the requested script, and
     # its access rules have not been checked (apply_rewrite_rule in mod_rewrite.c).
-    is_requested = "" if script else "RewriteCond /$0|%{REQUEST_URI} ^(.+)\\|\\1$\n"
+    same_script_condition = "" if script else "RewriteCond /$0|%{REQUEST_URI} ^(.+)\\|\\1$\n"
     # The suffix exempts the URL from those of the owner's RedirectMatch rules that exempt scripts.
     return (
-        f"{is_requested}"
+        f"{same_script_condition}"
         "RewriteCond %{REMOTE_USER}%{ENV:no-cache}%{ENV:REDIRECT_no-cache}|%{ENV:WEBHA_PAGE} ^\\|(\\w+)$\n"
         f"RewriteRule {pattern} /webha-cache/%1.php [L,E=WEBHA_CACHE_KEY:%1,{variables}]"
     )
