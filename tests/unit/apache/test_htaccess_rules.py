@@ -260,10 +260,19 @@ def test_php_sees_the_same_redirect_url_with_and_without_the_page_cache(php_serv
     assert [page.split()[-1] for page in pages] == ["/contact", "/contact"]
 
 
-def test_conditional_grant_in_a_htaccess_does_not_lift_the_staging_password(tmp_path):
+@pytest.mark.parametrize(
+    "htaccess",
+    [
+        '<If "false">\nRequire all denied\n</If>\n<Else>\nRequire all granted\n</Else>\n',
+        "<If true>\nAllow from all\nSatisfy Any\n</If>\n",
+        *("<If true>\n" * depth + "Require all granted\n" + "</If>\n" * depth for depth in (2, 5)),
+    ],
+    ids=["else", "satisfy any", "two levels", "five levels"],
+)
+def test_conditional_grant_in_a_htaccess_does_not_lift_the_staging_password(tmp_path, htaccess):
     rules = tmp_path / "staging.conf"
     rules.write_text(render("apache/staging.part", staging_users=STATUS_HTPASSWD_PATH))
     with run_apache(app="php", apache_rules=str(rules)) as server:
-        server.publish(".htaccess", '<If "false">\nRequire all denied\n</If>\n<Else>\nRequire all granted\n</Else>\n')
+        server.publish(".htaccess", htaccess)
         assert server.ask("/")[0] == 401
         assert server.ask("/", password=SECRETS["WEBHA_STATUS_PAGE_PASSWORD"])[0] == 200
