@@ -16,6 +16,7 @@ from webha.site.source.archive import GitOrigin
 _DEFAULT_BRANCH = "refs/webha/default"
 # A git hook that starts a deploy has these, and they would redirect every command to the hook's repository.
 _REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_QUARANTINE_PATH")
+_ACCESS_ADVICE = "check site_source and site_ref, and that git clone works on this machine"
 _SUBMODULE_ADVICE = (
     "check .gitmodules. A folder that was committed with its own .git has no files in the repository: "
     "git rm --cached it, delete its .git, and add it again. If a submodule has moved, remove {clone}"
@@ -45,14 +46,11 @@ class Checkout:
             _lock_until_exit(self.path)
         except OSError as error:
             raise ReleaseError(f"{self.path} cannot be written: {error.strerror}") from error
-        self._run_git("init", "--quiet")
+        self._initialize_clone()
         self._run_git("config", "remote.origin.url", self.url)  # relative URLs of submodules start from it
         refspecs = ["+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"]
         refspecs += [] if reference else [f"+HEAD:{_DEFAULT_BRANCH}"]
-        self._run_git(
-            *(*_FETCH, "--prune", "origin", *refspecs),
-            advice="check site_source and site_ref, and that git clone works on this machine",
-        )
+        self._run_git(*_FETCH, "--prune", "origin", *refspecs, advice=_ACCESS_ADVICE)
         return GitOrigin(self.shown_url, self._resolve(reference), build_command or "")
 
     def build(self, origin: GitOrigin) -> Path:
@@ -82,6 +80,14 @@ class Checkout:
                 )
         self._refuse_lfs_pointers()
         return self.path
+
+    def _initialize_clone(self) -> None:
+        """Create the clone with the repository's hash function, because git cannot fetch between SHA-1 and SHA-256."""
+        options = []
+        if not (self.path / ".git").exists():
+            references = self._run_git("ls-remote", self.url, advice=_ACCESS_ADVICE)
+            options = [f"--object-format={'sha256' if re.match(r'[0-9a-f]{64}', references) else 'sha1'}"]
+        self._run_git("init", "--quiet", *options)
 
     def _refuse_lfs_pointers(self) -> None:
         for name in self._run_git("ls-files", "-z", ":(attr:filter=lfs)").split("\0"):

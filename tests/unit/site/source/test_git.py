@@ -15,10 +15,10 @@ from webha.site.source.requested import resolve_release
 
 
 class Repository:
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, object_format: str = "sha1") -> None:
         self.path = path
         path.mkdir()
-        self.git("init", "-b", "main")
+        self.git("init", "-b", "main", f"--object-format={object_format}")
 
     def git(self, *arguments: str) -> str:
         command = ["git", "-C", self.path, "-c", "user.name=test", "-c", "user.email=test@example.org", *arguments]
@@ -113,7 +113,7 @@ def test_deploy_started_from_a_git_hook_does_not_touch_the_hooks_repository(repo
 
 
 def test_missing_git_repository_is_reported_with_the_settings_to_check(tmp_path):
-    with pytest.raises(ReleaseError, match=r"git fetch failed for .*none\.git .*: check site_source"):
+    with pytest.raises(ReleaseError, match=r"git ls-remote failed for .*none\.git .*: check site_source"):
         Checkout(str(tmp_path / "none.git"), tmp_path).fetch(None, None)
 
 
@@ -208,3 +208,13 @@ def test_checked_out_files_depend_neither_on_an_earlier_checkout_nor_on_the_user
         repository.commit("line\n")
         assert (checkout.build(checkout.fetch(None, None)) / "index.php").read_bytes() == expected
         os.utime(checkout.path / ".git/index", (2**31, 2**31))  # git rereads files that are as new as its index
+
+
+def test_git_repository_with_sha256_commits_is_fetched_and_built_repeatedly(tmp_path):
+    repository = Repository(tmp_path / "site", "sha256")
+    checkout = Checkout(repository.path.as_uri(), tmp_path / "cache")
+    for text in ("first", "second"):
+        commit = repository.commit(text)
+        origin = checkout.fetch(None, None)
+        assert origin.commit == commit
+        assert (checkout.build(origin) / "index.php").read_text() == text
