@@ -246,7 +246,8 @@ def _restore_path(source: Path, target: Path) -> None:
         )
     target.parent.mkdir(parents=True, exist_ok=True)
     trailing_slash = "/" if source.is_dir() and not source.is_symlink() else ""
-    _rsync(f"{source}{trailing_slash}", f"{target}{trailing_slash}")
+    # A damaged or tampered file may have kept its size and time, which are all that rsync compares by default.
+    _rsync("--checksum", f"{source}{trailing_slash}", f"{target}{trailing_slash}")
 
 
 def _restore_table(dump: Path, table: str, database_name: str) -> None:

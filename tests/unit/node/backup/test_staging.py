@@ -9,7 +9,7 @@ import pytest
 from webha_node.backup import record, staging
 from webha_node.backup.listing import scan_tree
 from webha_node.backup.repository import BackupError
-from webha_node.backup.restore import restore_directory
+from webha_node.backup.restore import _restore_path, restore_directory
 from webha_node.backup.staging import StagingArea, run_rsync
 from webha_node.site_copy.data import SETTINGS_PATTERNS
 
@@ -61,6 +61,15 @@ def test_restore_replaces_a_folder_by_a_file_of_the_same_name(tmp_path):
     source, target = write_files(tmp_path / "a", {"x": "file"}), write_files(tmp_path / "b", {"x/y": "folder"})
     restore_directory(source, target)
     assert read_files(target) == {"x": "file"}
+
+
+@needs_rsync
+@pytest.mark.parametrize("path", ["files", "files/x"])
+def test_restore_of_a_path_replaces_a_changed_file_with_the_same_size_and_time(tmp_path, path):
+    source, target = write_files(tmp_path / "a", {"files/x": "good"}), write_files(tmp_path / "b", {"files/x": "evil"})
+    shutil.copystat(source / "files/x", target / "files/x")
+    _restore_path(source / path, target / path)
+    assert read_files(target) == {"files/x": "good"}
 
 
 @needs_rsync
