@@ -26,9 +26,11 @@ EXCLUDED_SETTINGS = {
     *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew", "nodes_group", "control_group"),
     *("failover", "failovers", "https", "https_certificate", "https_key", "vip", "vip_netmask", "domain"),
     *("drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
-    *("site_keep", "site_source", "site_code", "site_mail_relay", "site_mail_user"),
+    *("site_keep", "site_source", "site_ref", "site_build", "site_code", "site_mail_relay", "site_mail_user"),
     *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
 }
+# prepare() has its own values for these, with which it does not ask drupal.org.
+RELEASE_SETTINGS = {"drupal_archive", "drupal_feed", "drupal_releases"}
 BROKEN = "broken"  # every file in this case has a syntax error, which proves that the file is parsed
 PARSED_FILES = {
     *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "cib.xml"),
@@ -54,6 +56,10 @@ def generate_settings() -> list[dict[str, Any]]:
     )
     @given(valid_settings(tuple(sorted(set(VALIDATORS) - EXCLUDED_SETTINGS))))
     def collect(data: dict[str, Any]) -> None:
+        # Each value is valid by itself, but the deploy refuses these without their prerequisites.
+        data["proxy_protocol"] &= bool(data["trusted_proxies"])
+        data["proxy_protocol_checks"] &= data["proxy_protocol"]
+        data["render_on_all_nodes"] &= data["galera_tls"]
         examples.append(DEFAULTS | data)
 
     collect()
@@ -63,10 +69,12 @@ def generate_settings() -> list[dict[str, Any]]:
 def render_files(data: dict[str, Any]) -> dict[str, str]:
     """Return the first node's rendered files, under the names that their programs expect."""
     texts = {}
-    for name, template, _, text in prepare("deploy.py", **data).rendered:
+    overrides = {key: value for key, value in data.items() if key not in RELEASE_SETTINGS}
+    for name, template, _, text in prepare("deploy.py", **overrides).rendered:
         if name == NODES[0].name:
             texts[PurePosixPath(template).name.removesuffix(".j2")] = text
     texts[get_mount_unit_name(data["drupal_root"])] = texts.pop("docroot.mount")
+    texts.pop("webha-proxy.service", None)  # it contains no setting, and systemd rejects it on a node without HAProxy
     configuration, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     texts["cib.xml"] = (
         '<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">'
