@@ -29,6 +29,7 @@ from webha.site.transfer.uploads import read_uploads_archive
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_site_settings()
+    step = data.site.name_step("Site")
     location = data.site
     dump_path, uploads_path, private_path = context.call_or_abort(
         inputs.parse_import_paths, data.database, data.files, data.private
@@ -46,12 +47,12 @@ if context.is_cluster_node():
         require_usable_tables(dump_path, dump.tables, data.site.app, data.site.root)
 
     machine.managed_files(
-        name="Site: programs on the nodes",
+        name=f"{step}: programs on the nodes",
         files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
     operations.import_data(
-        name="Site: import uploads",
+        name=f"{step}: import uploads",
         what="files",
         path=context.call_or_abort(read_uploads_archive, uploads_path) if uploads_path else None,
         nodes=[member.name for member in nodes],
@@ -60,7 +61,7 @@ if context.is_cluster_node():
     )
 
     operations.import_data(
-        name="Site: import private files",
+        name=f"{step}: import private files",
         what="private",
         path=context.call_or_abort(partial(read_uploads_archive, private=True), private_path) if private_path else None,
         nodes=[member.name for member in nodes],
@@ -69,7 +70,7 @@ if context.is_cluster_node():
     )
 
     operations.import_data(
-        name="Site: import database",
+        name=f"{step}: import database",
         what="database",
         path=dump,
         nodes=[member.name for member in nodes],

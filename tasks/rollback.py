@@ -23,16 +23,17 @@ tolerate_absent_nodes()
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_site_settings()
+    step = data.site.name_step("Site")
 
     preflight.require_same_application(data)
 
     machine.managed_files(
-        name="Site: programs on the nodes",
+        name=f"{step}: programs on the nodes",
         files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
     operations.rollback(
-        name="Site: previous release active on all nodes",
+        name=f"{step}: previous release active on all nodes",
         release=data.release,
         nodes=[node.name for node in context.get_run_hosts()],
         where=data.site,
@@ -40,4 +41,4 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
-    repair_code(name="Site: each node's code matches the release", root=data.site.root)
+    repair_code(name=f"{step}: each node's code matches the release", root=data.site.root)

@@ -18,13 +18,14 @@ from webha.site.settings_files import render_update_script
 if context.is_cluster_node():
     nodes = context.start_run()
     data = context.get_site_settings()
+    step = data.site.name_step("Site")
     names = [node.name for node in nodes]
     site = data.site
 
     preflight.require_same_application(data)
 
     machine.managed_files(
-        name="Site: programs on the nodes",
+        name=f"{step}: programs on the nodes",
         files=[*build_program_files(nodes), *render_update_script(site.app, site.root)],
     )
 
@@ -32,11 +33,11 @@ if context.is_cluster_node():
         desired_release = plan_update(data)
         commands = update_commands.read_update_commands(data)
 
-        operations.unpack_release(name="Site: release unpacked", wanted=desired_release, where=site)
+        operations.unpack_release(name=f"{step}: release unpacked", wanted=desired_release, where=site)
 
         if update_commands.needs_wp_cli(commands):
             update_commands.supply_wp_cli(
-                name="Site: wp-cli on the nodes",
+                name=f"{step}: wp-cli on the nodes",
                 source=data.wp_cli_phar,
                 checksum=data.wp_cli_checksum,
                 release=desired_release.name,
@@ -45,7 +46,7 @@ if context.is_cluster_node():
             )
 
         operations.activate_release(
-            name="Site: release active on all nodes",
+            name=f"{step}: release active on all nodes",
             wanted=desired_release,
             nodes=names,
             where=site,
@@ -53,22 +54,22 @@ if context.is_cluster_node():
         )
 
         update_commands.run_after_commands(
-            name="Site: commands after the update", commands=commands, nodes=names, where=site
+            name=f"{step}: commands after the update", commands=commands, nodes=names, where=site
         )
 
         operations.prune_releases(
-            name="Site: old releases removed",
+            name=f"{step}: old releases removed",
             keep=site.releases_to_keep,
             nodes=names,
             where=site,
         )
 
         operations.report_code_files(
-            name="Site: scripts and settings among the code",
+            name=f"{step}: scripts and settings among the code",
             app=site.app.name,
             root=site.root,
             brick=data.site_brick,
             _if=context.is_first_node,
         )
 
-    repair_code(name="Site: each node's code matches the release", root=site.root)
+    repair_code(name=f"{step}: each node's code matches the release", root=site.root)

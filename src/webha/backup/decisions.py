@@ -139,7 +139,7 @@ def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: fl
     if state.failed is not None:
         yield f"{state.failed.node}: the last backup failed: {state.failed.why}"
     if state.last is None:
-        yield "no restore point was made yet: run tasks/backup.py"
+        yield "no restore point was made yet: run tasks/backup.py, then tasks/drill.py"
         return
     if now - state.last.when > max_age_hours * _HOUR_SECONDS:
         yield (

@@ -54,7 +54,7 @@ def settings(word: str) -> None:
         raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
     for key in keys:
         default = getattr(Settings, key)
-        click.echo(f"{key} = {pformat(default, width=100, sort_dicts=False)}")
+        click.echo(f"{key} = {pformat(default, width=100, sort_dicts=False)}  # the default")
         description = hints.translate_hints(read_descriptions()[key])
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 

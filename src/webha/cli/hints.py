@@ -7,11 +7,14 @@ node=web2``, because a node program cannot know how the user started the run.
 import re
 import shlex
 import sys
-from functools import cache
+from collections.abc import Callable, Sequence
+from functools import cache, partial
+from pathlib import Path
 from typing import Any, TextIO
 
 from webha.cli import catalog, options, tasks
 from webha.cli.catalog import TaskCommand
+from webha.settings.further_sites import SITE_TASKS
 
 _ASSIGNMENT = r"""--data (?P<key>\w+)(?:=(?P<value>"[^"]*"|[^\s'"`)]*[^\s'"`).,;:])?)?"""
 _HINT_PATTERN = re.compile(
@@ -26,8 +29,10 @@ _COMMANDS_BY_FILE = {
 }
 
 
-def translate_hints(text: str, current_file: str = "", inventory: str = options.DEFAULT_INVENTORY) -> str:
-    """Return ``text`` with its hints as ``webha`` commands. ``current_file`` is the task that is running."""
+def translate_hints(
+    text: str, current_file: str = "", inventory: str = options.DEFAULT_INVENTORY, site: str = ""
+) -> str:
+    """Return ``text`` with its hints as ``webha`` commands. The task ``current_file`` is running, for ``site``."""
     inventory_option = [] if inventory == options.DEFAULT_INVENTORY else ["--inventory", shlex.quote(inventory)]
 
     def translate(hint: re.Match[str]) -> str:
@@ -42,6 +47,8 @@ def translate_hints(text: str, current_file: str = "", inventory: str = options.
         words = [_translate_assignment(command, assignment) for assignment in re.finditer(_ASSIGNMENT, hint[0])]
         if file == current_file and hint["key"] not in (None, *command.arguments):
             return words[0]  # an option to add to the same command line
+        if site and step in SITE_TASKS and "--data site=" not in hint[0]:
+            words = ["--site", site, *words]
         return " ".join(filter(None, ["webha", command.name, *inventory_option, *step_option, *words]))
 
     return _HINT_PATTERN.sub(translate, _LIMIT_ADVICE_PATTERN.sub("", text))
@@ -68,18 +75,22 @@ def _read_placeholders(file: str) -> dict[str, str]:
     return {option.key: option.placeholder for option in options.read_task_usage(file)[1]}
 
 
-def translate_output(current_file: str, inventory: str) -> None:
+def translate_output(pyinfra_arguments: Sequence[str]) -> None:
     """Translate all that this process prints from now on, except through ``sys.__stderr__``."""
-    sys.stdout = _TranslatingStream(sys.stdout, current_file, inventory)
-    sys.stderr = _TranslatingStream(sys.stderr, current_file, inventory)
+    inventory, file, *words = pyinfra_arguments
+    sites = [word.removeprefix("site=").strip('"') for word in words if word.startswith("site=")]
+    site = sites[-1] if sites and Path(file).stem in SITE_TASKS else ""
+    translate = partial(translate_hints, current_file=file, inventory=inventory, site=site)
+    sys.stdout = _TranslatingStream(sys.stdout, translate)
+    sys.stderr = _TranslatingStream(sys.stderr, translate)
 
 
 class _TranslatingStream:
-    def __init__(self, stream: TextIO, current_file: str, inventory: str) -> None:
-        self._stream, self._current_file, self._inventory = stream, current_file, inventory
+    def __init__(self, stream: TextIO, translate: Callable[[str], str]) -> None:
+        self._stream, self._translate = stream, translate
 
     def write(self, text: str) -> int:
-        self._stream.write(translate_hints(text, self._current_file, self._inventory))
+        self._stream.write(self._translate(text))
         return len(text)
 
     def __getattr__(self, name: str) -> Any:

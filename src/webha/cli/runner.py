@@ -84,7 +84,7 @@ def _is_expected(error: click.ClickException) -> bool:
 def main() -> None:
     """Run pyinfra with this process's arguments, except the first, which selects the output."""
     run = Run(is_compact=sys.argv.pop(1) == "compact")
-    hints.translate_output(current_file=sys.argv[2], inventory=sys.argv[1])
+    hints.translate_output(sys.argv[1:])
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"
     try:

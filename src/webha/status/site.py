@@ -1,9 +1,11 @@
 """Status check for the site: its code, settings, database tables and file locations."""
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
 from webha.apache import folder_guards
+from webha.settings.further_sites import SITE_TASKS
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
 from webha.site.served_files import describe_code_files
@@ -31,11 +33,15 @@ def check_each_site(
         views = {node: _view_site(status, settings.site.further_name) for node, status in statuses.items()}
         layer = check(views, replace(expected, data=settings))
         states += [f"{name}: {layer.state}"] if layer.state else []
-        notes += [f"site {name}: {note}" for note in layer.notes]
-        for problem in layer.problems:
+        notes += [f"site {name}: {_add_site_to_hints(note, name)}" for note in layer.notes]
+        for problem in (_add_site_to_hints(text, name) for text in layer.problems):
             node, _, rest = problem.partition(": ")
             problems.append(f"{node}: site {name}: {rest}" if node in expected.names else f"site {name}: {problem}")
     return LayerStatus(SITE_SEPARATOR.join(states), tuple(problems), tuple(notes))
+
+
+def _add_site_to_hints(text: str, name: str) -> str:
+    return re.sub(rf"tasks/({'|'.join(SITE_TASKS)})\.py", rf"\g<0> --data site={name}", text)
 
 
 def _view_site(status: NodeStatus, further_name: str) -> NodeStatus:
@@ -105,7 +111,7 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     notes = [note for status in statuses.values() for note in _describe_files(status, expected)]
     searches = [status.site.files for status in statuses.values() if status.site.files]
     if searches and not any(files.is_complete for files in searches):
-        notes.append("there was no time to search all folders for .htaccess files")
+        notes.append("there was no time to search all folders for .htaccess files; the next status tries again")
     if uncompared := [name for name, status in statuses.items() if status.site.drupal and not status.site.table_copies]:
         notes.append(f"the tables of {', '.join(uncompared)} could not be compared in time")
     volumes = {name: seen.site.releases for name, seen in statuses.items()}

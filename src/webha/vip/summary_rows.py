@@ -14,9 +14,11 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
     secure_url = f"https://{settings.server_name if settings.has_trusted_certificate else host}"
     base_url = f"http://{host}" if settings.https == "off" else secure_url
     rows = {"page": f"http://{host}/{_describe_other_urls(settings, secure_url)}"}
-    if path := settings.site.app.login:
+    if (path := settings.site.app.login) and settings.site.install:
         password = credentials.describe_password_location("drupal_admin_password")
         rows["log_in"] = f"as {settings.site.admin} at {base_url}/{path}, {password}"
+    elif path:
+        rows["log_in"] = f"at {base_url}/{path} {_describe_imported_login(settings.site)}"
     for site in settings.sites[1:]:
         rows["page"] += f"{_ROW_BREAK}{site.name}: {site.url}{_describe_login(site)}"
     if settings.status_page:
@@ -28,8 +30,15 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
 def _describe_login(site: ConfiguredSite) -> str:
     if not (site.staging_of or site.app.login):
         return ""
+    if not (site.staging_of or site.install):
+        return f" {_describe_imported_login(site)}"
     user, secret = (STAGING_USER, STAGING_PASSWORD_NAME) if site.staging_of else (site.admin, "drupal_admin_password")
     return f" as {user}, {credentials.describe_password_location(site.get_secret_name(secret))}"
+
+
+def _describe_imported_login(site: ConfiguredSite) -> str:
+    option = f" --data site={site.name}" if site.account.label else ""
+    return f"with the site's own accounts (if it is still empty, run tasks/import_site.py{option})"
 
 
 def _describe_other_urls(settings: Settings, secure_url: str) -> str:

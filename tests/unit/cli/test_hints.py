@@ -1,9 +1,11 @@
 """Under ``webha``, hints are ``webha`` commands. Under pyinfra, they keep pyinfra's form."""
 
 import ast
+import io
 import re
 import shlex
 from collections.abc import Iterator
+from contextlib import redirect_stderr, redirect_stdout
 from functools import cache
 from pathlib import Path
 
@@ -12,7 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from webha.cli.commands import cli
-from webha.cli.hints import translate_hints
+from webha.cli.hints import translate_hints, translate_output
 from webha.ground.manifest import MANAGED_HEADER
 
 from ..lock.control import Control
@@ -154,3 +156,19 @@ def test_run_started_with_pyinfra_does_not_rewrite_suggested_commands_as_webha_c
 @pytest.mark.parametrize("line", ["settings site_code", "update --help"])
 def test_setting_descriptions_and_help_suggest_webha_commands_instead_of_task_files(line: str) -> None:
     assert "Run webha update to" in " ".join(CliRunner().invoke(cli, line.split()).output.split())
+
+
+@pytest.mark.parametrize(
+    ("task", "hint", "expected"),
+    [
+        ("site", "tasks/site.py or tasks/rollback.py", "webha update --site shop or webha rollback --site shop"),
+        ("site", "tasks/site.py --data site=main", "webha update --site main"),
+        ("site", "tasks/status.py", "webha status"),
+        ("erase_site", "tasks/site.py", "webha update"),
+    ],
+)
+def test_hints_repeat_the_site_that_the_command_line_named(task, hint, expected):
+    with redirect_stdout(io.StringIO()) as output, redirect_stderr(io.StringIO()):
+        translate_output(["inventory.py", f"tasks/{task}.py", "--data", 'site="shop"'])
+        print(hint, end="")
+    assert output.getvalue() == expected

@@ -12,6 +12,9 @@ from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.further_sites import SITE_KEYS, route_overrides
 from webha.settings.schema import Settings, find_invalid_value_problems
 from webha.site import copy_decisions
+from webha.status.site import check_each_site
+from webha.status.state import ExpectedStack, LayerStatus
+from webha.vip.summary_rows import build_site_rows
 from webha_node.system import sites
 
 from ..prepared import FURTHER_SITES, prepare
@@ -160,3 +163,21 @@ def test_only_a_further_sites_paths_are_labelled():
         "shop",
         "main",
     )
+
+
+def test_status_hints_name_the_site_for_tasks_that_need_it():
+    expected = ExpectedStack(("web1",), Settings({"further_sites": {"shop": SHOP}}))
+    layer = check_each_site({}, expected, lambda *_: LayerStatus("", ("run tasks/site.py, then tasks/status.py",)))
+    assert layer.problems == (
+        "site main: run tasks/site.py --data site=main, then tasks/status.py",
+        "site shop: run tasks/site.py --data site=shop, then tasks/status.py",
+    )
+
+
+@pytest.mark.parametrize("is_installed", [True, False])
+def test_deploy_summary_names_the_admin_password_only_for_sites_that_it_installs(is_installed):
+    setting = {"drupal_install": is_installed}
+    rows = build_site_rows(Settings({**setting, "further_sites": {"shop": SHOP | setting}}))
+    for site, row in (("main", rows["log_in"]), ("shop", rows["page"])):
+        assert ("drupal_admin_password" in row.lower()) == is_installed
+        assert (f"tasks/import_site.py --data site={site}" in row) != is_installed
