@@ -182,7 +182,7 @@ def create_backup(
         backup_state = _start_backup_and_wait(names, where, all_nodes)
         last = backup_state["last"]
         add_final_note(
-            f"{_name_site(where)}restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: "
+            f"{where.message_prefix}restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: "
             f"{last['files']} files, {last['rows']} rows, {last['size'] / 1e6:.0f} MB, of which "
             f"{(last['added'] or 0) / 1e6:.1f} MB were new in {target}"
         )
@@ -312,7 +312,7 @@ def restore_backup(
             ).split()
             add_final_note(f"the previous state is saved as the restore point {output_words[-1]}")
         for line in all_nodes.call_program(active_node, protocol.Restore(**wish)).splitlines():
-            add_final_note(_name_site(where) + line)
+            add_final_note(where.message_prefix + line)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
 
     yield from run_or_refuse(save_and_restore)
@@ -385,7 +385,7 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
 
     def run_drill_and_report() -> None:
         for line in all_nodes.call_program(next(iter(passive_nodes), host.name), protocol.RunDrill()).splitlines():
-            add_final_note(_name_site(where) + line)
+            add_final_note(where.message_prefix + line)
 
     yield from run_or_refuse(run_drill_and_report)
 
@@ -407,10 +407,6 @@ def _report_restore_points(all_nodes: NodeRunner) -> None:
         add_final_note(decisions.describe_restore_point(point, time.time()))
     if not points:
         add_final_note("the repository has no restore points of this cluster yet")
-
-
-def _name_site(where: Site) -> str:
-    return f"site {where.name}: " if where.further_name else ""
 
 
 def _get_site_fact(where: Site) -> Any:

@@ -66,6 +66,11 @@ class ConfiguredSite(Site):
         return f"{subject} ({self.name})" if self.account.label else subject
 
     @property
+    def message_prefix(self) -> str:
+        """The beginning of a message about this site; empty if the cluster has only one."""
+        return f"site {self.name}: " if self.account.label else ""
+
+    @property
     def is_from_git(self) -> bool:
         """True if ``source`` is a git repository. A folder or an https URL must end in .git, or have a reference."""
         return self.source is not None and bool(self.reference or _GIT_URL.match(self.source))

@@ -65,7 +65,7 @@ class SiteSettings:
     # wp-cli for a site that has none of its own: a URL, or a file on the control machine.
     wp_cli_phar: str = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 
-    # The checksum of that file.
+    # Its checksum: "sha256:…" or "sha512:…".
     wp_cli_checksum: types.Checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
     # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.

@@ -119,7 +119,7 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
             add_final_note(f"{target.name} already runs the release {release}")
         else:
             activation = protocol.ActivateRelease(release, "", **vars(commands))
-            yield from apply_release_change(verdict, volumes, activation, release, all_nodes)
+            yield from apply_release_change(verdict, volumes, activation, release, target)
 
 
 @operation()

@@ -165,7 +165,7 @@ def activate_release(
         volumes,
         protocol.ActivateRelease(release=wanted.name, before=previous_name, **(vars(commands) if commands else {})),
         wanted.name,
-        NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root),
+        where,
     )
 
 
@@ -199,9 +199,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: 
     )
     if volume is not None and volume.unfinished:
         request = protocol.RecoverChange()
-    yield from apply_release_change(
-        verdict, volumes, request, target or "", NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
-    )
+    yield from apply_release_change(verdict, volumes, request, target or "", where)
 
 
 @operation()
@@ -370,13 +368,14 @@ def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any], roo
 
 
 def apply_release_change(
-    verdict: Verdict, volumes: dict[str, Any], request: protocol.SiteRequest, release: str, all_nodes: NodeRunner
+    verdict: Verdict, volumes: dict[str, Any], request: protocol.SiteRequest, release: str, where: Site
 ) -> Commands:
     """Yield the commands that send ``request`` to the active node, and make all nodes follow it."""
     if not needs_action(verdict):
         return
     active_node = next(name for name, volume in volumes.items() if volume.holds)
     others = [name for name in volumes if name != active_node]
+    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
 
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)
@@ -390,7 +389,8 @@ def apply_release_change(
                 f"the update failed, so the site is unchanged and runs the release {result['running']}: {result['why']}"
             )
         if result:
-            add_final_note(f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}")
+            note = f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}"
+            add_final_note(where.message_prefix + note)
 
     yield from run_or_refuse(change_on_nodes)
 

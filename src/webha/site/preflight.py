@@ -71,4 +71,4 @@ def require_clear_restore(data: Settings, requested: object, *, is_partial: bool
 
 
 def _name_site(data: Settings, problems: list[str]) -> list[str]:
-    return [f"site {data.site_name}: {problem}" for problem in problems] if data.has_site_accounts else problems
+    return [data.site.message_prefix + problem for problem in problems]

@@ -20,7 +20,8 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
     elif path:
         rows["log_in"] = f"at {base_url}/{path} {_describe_imported_login(settings.site)}"
     for site in settings.sites[1:]:
-        rows["page"] += f"{_ROW_BREAK}{site.name}: {site.url}{_describe_login(site)}"
+        url = site.url if settings.https == "off" else site.url.replace("http://", "https://")  # it asks for a password
+        rows["page"] += f"{_ROW_BREAK}{site.name}: {url}{_describe_login(site)}"
     if settings.status_page:
         password = credentials.describe_password_location(status_page.PASSWORD_NAME)
         rows["status"] = f"as {status_page.USER} at {base_url}/webha-status/, {password}"

@@ -31,6 +31,11 @@ class Site:
         return sites.get_further_name(self.root)
 
     @property
+    def message_prefix(self) -> str:
+        """The beginning of a message about this site; empty for the first site."""
+        return f"site {self.name}: " if self.further_name else ""
+
+    @property
     def storage(self) -> dict[str, Any]:
         """The folder, database and user, as keyword arguments for facts and operations."""
         return {"root": self.root, "database": self.database, "user": self.user}

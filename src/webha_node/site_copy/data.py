@@ -106,4 +106,6 @@ def list_skipped_data(output: str) -> list[str]:
     """Return what ``wp search-replace`` left unchanged: tables without a primary key, and objects of plugins."""
     tables = re.findall(r"^(\S+)\t+skipped\b", output, re.MULTILINE)
     classes = re.findall(r'^Warning: Skipping .*class "([^"]+)"', output, re.MULTILINE)
+    # Every WooCommerce shop has these, and they hold only times (action-scheduler, classes/schedules).
+    classes = [name for name in classes if not re.fullmatch(r"ActionScheduler_\w+Schedule", name)]
     return [*(f"the table {name}" for name in tables), *(f"stored {name} objects" for name in dict.fromkeys(classes))]

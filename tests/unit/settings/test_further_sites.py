@@ -181,3 +181,14 @@ def test_deploy_summary_names_the_admin_password_only_for_sites_that_it_installs
     for site, row in (("main", rows["log_in"]), ("shop", rows["page"])):
         assert ("drupal_admin_password" in row.lower()) == is_installed
         assert (f"tasks/import_site.py --data site={site}" in row) != is_installed
+
+
+@pytest.mark.parametrize(("https", "scheme"), [("self-signed", "https"), ("off", "http")])
+def test_deploy_summary_sends_logins_of_further_sites_to_https_if_it_is_on(https, scheme):
+    rows = build_site_rows(Settings({"https": https, "further_sites": {"shop": SHOP}}))
+    assert f"shop: {scheme}://shop.example.org/ as admin" in rows["page"]
+
+
+def test_messages_name_the_first_site_only_if_there_are_several():
+    sites_of_two_clusters = (Settings({}).site, *Settings({"further_sites": {"shop": SHOP}}).sites)
+    assert [site.message_prefix for site in sites_of_two_clusters] == ["", "site main: ", "site shop: "]

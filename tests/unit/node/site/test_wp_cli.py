@@ -45,6 +45,10 @@ def test_copy_names_the_tables_and_objects_that_wp_cli_skipped() -> None:
     assert list_skipped_data(REPORT) == ["the table wp_log", "stored Shop_Banner objects"]
 
 
+def test_copy_does_not_warn_about_woocommerce_schedules() -> None:
+    assert list_skipped_data(REPORT.replace("Shop_Banner", "ActionScheduler_SimpleSchedule")) == ["the table wp_log"]
+
+
 @pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
 def test_url_pattern_matches_escaped_urls_but_no_longer_host_name() -> None:
     urls = ["https://a.org/x", r"https:\/\/a.org\/x", r"https:\\\/\\\/a.org\\\/x", "https%3A%2F%2Fa.org%2F"]
