@@ -60,6 +60,7 @@ def generate_settings() -> list[dict[str, Any]]:
         data["proxy_protocol"] &= bool(data["trusted_proxies"])
         data["proxy_protocol_checks"] &= data["proxy_protocol"]
         data["render_on_all_nodes"] &= data["galera_tls"]
+        data["drupal_root"] = "/srv" + data["drupal_root"]  # it also refuses a folder that has files, such as /var
         examples.append(DEFAULTS | data)
 
     collect()
