@@ -45,6 +45,7 @@ def healthy_cluster_afterwards() -> None:
 
 
 def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_maintenance_mode() -> None:
+    start_time = on("nodoha", "date +%s")
     node = find_active_node()
     set_maintenance_mode(node, "true")
     with Client() as client:
@@ -60,7 +61,7 @@ def test_site_stays_up_while_pacemaker_and_corosync_restart_everywhere_in_mainte
     assert client.sent > 100
     assert client.failed == 0
     assert find_active_node() == node
-    journals = everywhere("journalctl -u webha-guard --since -3min -o cat --no-pager")
+    journals = everywhere(f"journalctl -u webha-guard --since @{start_time} -o cat --no-pager")
     assert "connections to it destroyed" not in "".join(journals.values()), journals
 
 
