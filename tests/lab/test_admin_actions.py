@@ -156,7 +156,10 @@ def test_status_reports_a_table_without_a_primary_key_and_the_slow_update_query_
     on("nodoha", "mariadb drupal -e 'UPDATE old_log SET b=MD5(b)'")
     assert '"UPDATE old_log SET …", so the table needs a primary key' in read_problems("galera")
     on("nodoha", f"mariadb -e '{line[line.index('USE') :]}'", timeout=600)
-    wait_until(lambda: "old_log" not in read_problems("drupal"), 120, "every node has the key")
+    # The other nodes finish the UPDATE first, which takes minutes of CPU time.
+    show_keys = "mariadb -NBe 'SET wsrep_sync_wait=0; SHOW KEYS FROM drupal.old_log'"
+    wait_until(lambda: all(everywhere(show_keys).values()), 600, "every node has the key", 3)
+    assert "old_log" not in read_problems("drupal")
 
 
 @pytest.mark.spoils
