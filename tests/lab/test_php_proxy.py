@@ -133,7 +133,9 @@ def test_a_crawler_leaves_workers_for_sessions_and_its_rejected_pages_count_as_a
     on(active, f"rm -f {OVERLOAD_MARKER}")
     with ThreadPoolExecutor() as pool:
         crawl = pool.submit(request_pages, 60, seconds=8)
-        wait_until(lambda: int(on(active, "ss -Hx | grep -c php@main")) >= 60, 30, "the crawler's requests", pause=0.1)
+        wait_until(
+            lambda: int(on(active, "ss -Hx | grep -c php@main || :")) >= 60, 30, "the crawler's requests", pause=0.1
+        )
         (session,) = request_pages(1, "-b", "SESS1=1", seconds=0)
     assert session.status == "200"
     assert float(session.ended) < min(float(answer.ended) for answer in crawl.result() if answer.status == "200")
