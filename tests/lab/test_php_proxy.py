@@ -70,6 +70,11 @@ def wait_for_renderers(expected: set[str]) -> None:
     wait_until(lambda: list_renderers() == expected, 90, f"pages from {', '.join(sorted(expected))}")
 
 
+def wait_for_open_requests(node: str, count: int) -> None:
+    command = "ss -Hx | grep -c php@main || :"
+    wait_until(lambda: int(on(node, command)) >= count, 30, f"{count} open requests", pause=0.1)
+
+
 def count_most_at_once(answers: list[Answer]) -> int:
     spans = [(float(answer.began), float(answer.ended)) for answer in answers if answer.status == "200"]
     return max(sum(began <= moment < ended for began, ended in spans) for moment, _ in spans)
@@ -133,9 +138,7 @@ def test_a_crawler_leaves_workers_for_sessions_and_its_rejected_pages_count_as_a
     on(active, f"rm -f {OVERLOAD_MARKER}")
     with ThreadPoolExecutor() as pool:
         crawl = pool.submit(request_pages, 60, seconds=8)
-        wait_until(
-            lambda: int(on(active, "ss -Hx | grep -c php@main || :")) >= 60, 30, "the crawler's requests", pause=0.1
-        )
+        wait_for_open_requests(active, 60)
         (session,) = request_pages(1, "-b", "SESS1=1", seconds=0)
     assert session.status == "200"
     assert float(session.ended) < min(float(answer.ended) for answer in crawl.result() if answer.status == "200")
@@ -218,7 +221,7 @@ def test_a_backup_waits_for_the_pages_on_other_nodes() -> None:
     close_gate = "from webha_node.backup import gate; assert gate.close_gate(0.5); print(time.time())"
     with ThreadPoolExecutor() as pool:
         pages = pool.submit(request_pages, 8, seconds=5)
-        wait_until(lambda: int(on(active, "ss -Hx | grep -c php@main")) >= 8, 30, "the requests", pause=0.1)
+        wait_for_open_requests(active, 8)
         closed_at = float(on(active, f'python3 -c "{NODE_PYTHON}; {close_gate}"'))
     assert {answer.renderer for answer in pages.result()} > {active}
     assert closed_at > max(float(answer.ended) for answer in pages.result())
