@@ -71,6 +71,7 @@ def mount_images(node: Node, images: Iterable[Path], writable: Path | None = Non
     """
     folder = writable or node.disk
     options = f"lowerdir={':'.join(map(str, images))},upperdir={folder}/upper,workdir={folder}/work"
+    options += ",redirect_dir=on"  # otherwise, renaming a directory of an image or a save fails with EXDEV
     run_command("mount", "-t", "overlay", "-o", options, "webha-lab", str(node.root))
 
 
