@@ -34,6 +34,8 @@ def test_loading_a_test_cluster_snapshot_restores_its_disks_machine_ids_and_secr
         assert [on(node, identity) for node in NODES] == before
         on("nodoha2", "echo more >> /gluster/link")
         assert on("nodoha2", "cat /gluster/a/file /root/kept") == "kept\nmore\nkept"
+        rename = "import os; os.rename('/etc/apt', '/etc/moved')"  # mv would hide a failure by copying
+        assert "apt.conf.d" in on("nodoha2", f'python3 -c "{rename}" && ls /etc/moved')
         result = lab("load", "nothing", check=False)
         assert "there is no save 'nothing'; there is: of-the-tests" in result.stderr
     finally:
