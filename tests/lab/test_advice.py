@@ -123,7 +123,7 @@ GROUPS = {
 STOPPED_DAEMONS = {
     "database": Fault("nodoha3", "systemctl stop mariadb", "nodoha3: MariaDB is not Synced"),
     "cluster": Fault("nodoha3", "systemctl stop pacemaker", "nodoha3"),
-    "volume": Fault("nodoha3", "systemctl stop glusterd", "nodoha3"),
+    "volume": Fault("nodoha3", "systemctl stop glusterd", "nodoha3: glusterd does not run"),
 }
 
 

@@ -18,7 +18,7 @@ from webha.galera.decisions import decide_bootstrap, describe_root_lockout, find
 from webha.galera.durability import find_durability_problems
 from webha.galera.flow_control import describe_slow_nodes
 from webha.gluster import decisions as gluster
-from webha.gluster.state import Volume
+from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.verdict import Action
 from webha.layers import table
 from webha.layers.record import Layer
@@ -267,17 +267,7 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
     bricks: dict[str, bool] = {}
     for name, status in statuses.items():
         gluster_state = status.gluster
-        if gluster_state is None or gluster_state.pool is None or gluster_state.volumes is None:
-            problems.append(f"{name}: unknown, glusterd did not answer in time")
-        else:
-            problems += [
-                f"{name}: {peer.hostnames[0]} is not connected"
-                for peer in gluster_state.pool
-                if not peer.is_connected_member
-            ]
-            volume = gluster_state.get_volume(volume_name)
-            if volume is None or volume.status != "Started":
-                problems.append(f"{name}: volume {volume_name} is {volume.status if volume else 'not there'}")
+        problems += [f"{name}: {problem}" for problem in _find_glusterd_problems(gluster_state, volume_name)]
         if gluster_state is not None and gluster_state.mounted != "fuse.glusterfs":
             instead = f": {gluster_state.mounted} is in its place" if gluster_state.mounted else ""
             problems.append(f"{name}: the volume is not mounted at the docroot{instead}")
@@ -308,6 +298,18 @@ def _check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
         problems.append(f"{max(heal_counts)} files need healing: gluster volume heal {volume_name} info")
     state = f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else ""
     return LayerStatus(state, tuple(problems))
+
+
+def _find_glusterd_problems(state: GlusterNodeState | None, volume_name: str) -> list[str]:
+    if state is not None and state.installed and state.glusterd in ("inactive", "failed"):
+        return ["glusterd does not run: systemctl start glusterd"]
+    if state is None or state.pool is None or state.volumes is None:
+        return ["unknown, glusterd did not answer in time"]
+    problems = [f"{peer.hostnames[0]} is not connected" for peer in state.pool if not peer.is_connected_member]
+    volume = state.get_volume(volume_name)
+    if volume is None or volume.status != "Started":
+        problems.append(f"volume {volume_name} is {volume.status if volume else 'not there'}")
+    return problems
 
 
 def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> list[str]:

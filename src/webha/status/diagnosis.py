@@ -17,7 +17,8 @@ _ADVICE_PATTERN = re.compile(
     r": ((?:(?!: ).)*(?:\.py\b|docs/|\b(?:systemctl|journalctl|timedatectl|dmesg|apache2?ctl|crm|crm_\w+|stonith_admin|"
     r"gluster volume|mariadb -e|free some)\b).*)"
 )
-_SYMPTOM_PATTERN = re.compile(r"sees \d+ of|is not online|is not connected")  # what the healthy nodes report
+# What the healthy nodes report about a failed one.
+_SYMPTOM_PATTERN = re.compile(r"sees \d+ of|is not online|is not connected|bricks are known")
 _FENCING_FAILURE = "could not be fenced"
 _NO_PRIMARY = "no node that answered is in a primary component"
 _CONSEQUENCES_OF_ABSENCE = ("files need healing",)

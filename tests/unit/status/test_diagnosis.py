@@ -178,3 +178,19 @@ def test_status_suggests_evicting_a_slow_node_and_readmitting_an_evicted_one_but
     report = build_report(nodes, EXPECTED)
     assert not report.healthy
     assert "replace" not in str(report.to_json())
+
+
+@pytest.mark.parametrize(
+    ("unit_state", "cause", "step"),
+    [
+        ("inactive", f"{C}: glusterd does not run", "systemctl start glusterd"),
+        ("failed", f"{C}: glusterd does not run", "systemctl start glusterd"),
+        ("active", f"{A}: {C} is not connected", "run deploy.py, which starts what is stopped"),
+    ],
+)
+def test_status_names_the_node_whose_glusterd_is_stopped_or_hangs(unit_state, cause, step):
+    lost_peer = replace(GLUSTER.pool[0], hostnames=(C,), connected=False)
+    nodes = build_nodes_with(gluster=replace(GLUSTER, pool=(lost_peer,)), bricks=dict.fromkeys([*BRICKS][:2], True))
+    nodes[C] = replace_fields(nodes[C], gluster=replace(GLUSTER, glusterd=unit_state, pool=None, volumes=None))
+    diagnosis = build_report(nodes, EXPECTED).diagnosis
+    assert (diagnosis.cause, diagnosis.step) == (cause, step)
