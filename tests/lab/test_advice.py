@@ -16,7 +16,7 @@ from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.nodes import DOCROOT
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long, pytest.mark.very_long]
 
 _TASK_PATTERN = re.compile(r"(?:tasks/\w+|deploy)\.py(?: --data \w+=\w+)*")
 _NODE_COMMAND_PATTERN = re.compile(
