@@ -5,8 +5,8 @@ serves only Debian's archives, so a node cannot reach anything else through it.
 """
 
 import socket
+import subprocess
 from collections.abc import Iterable
-from pathlib import Path
 
 from lab.cgroup import Cgroup
 from lab.layout import GATEWAY, RUN_DIR, STATE_DIR, VIP, LabError
@@ -42,7 +42,15 @@ def _start_relay(name: str, listen: str, connect: str, *, from_host: bool) -> No
     _CGROUP.start(*(client_side if from_host else build_hub_command(*client_side)), log=log)
 
 
-def start_gateway() -> None:
+def ensure_gateway() -> None:
+    """Start the package cache and the relays, unless they work. The lab's network can outlive its processes."""
+    if not _is_working():
+        _CGROUP.kill()
+        _start_gateway()
+        wait_for_condition(_is_working, 10, f"the package cache or a relay did not start: see the logs in {RUN_DIR}")
+
+
+def _start_gateway() -> None:
     cache_port = _find_free_port(range(3142, 3200))
     config_dir = RUN_DIR / "apt-cacher-ng"
     config_dir.mkdir(exist_ok=True)
@@ -75,16 +83,16 @@ def start_gateway() -> None:
         from_host=True,
     )
     _PAGE_PORT_FILE.write_text(str(page_port))
-    _wait_for_listeners(
-        [("127.0.0.1", cache_port), ("127.0.0.1", page_port)], [RUN_DIR / "packages.sock", RUN_DIR / "page.sock"]
-    )
 
 
-def _wait_for_listeners(addresses: list[tuple[str, int]], socket_paths: list[Path]) -> None:
-    wait_for_condition(
-        lambda: all(socket_path.exists() for socket_path in socket_paths) and all(map(_is_listening, addresses)),
-        10,
-        f"the package cache or a relay did not start: see the logs in {RUN_DIR}",
+def _is_working() -> bool:
+    """Return True if the page's port is open, and the package cache answers at the address that the nodes use."""
+    probe = build_hub_command("curl", "--disable", "--noproxy", "*", "--max-time", "10", PROXY_URL)
+    return (
+        _PAGE_PORT_FILE.exists()
+        and (RUN_DIR / "page.sock").exists()
+        and _is_listening(("127.0.0.1", int(_PAGE_PORT_FILE.read_text())))
+        and subprocess.run(probe, capture_output=True, check=False).returncode == 0
     )
 
 

@@ -30,6 +30,7 @@ from lab.variant import VARIANTS, Variant, get_current_variant
 _REQUIRED_PROGRAMS = (
     "apt-cacher-ng",
     "apt-config",
+    "curl",
     "ip",
     "mkfs.ext4",
     "mmdebstrap",
@@ -94,7 +95,7 @@ def create_lab(suite: str, variant: Variant, vm_kinds: Mapping[str, str], save_n
         vm.set_kinds(vm_kinds)
         access.prepare_keys()
         network.create_hub()
-        gateway.start_gateway()
+        gateway.ensure_gateway()
         _create_and_boot_nodes(suite, variant, save_name)
         READY_FILE.write_text(suite)
     except BaseException:
@@ -112,6 +113,7 @@ def _check_vm_kinds(vm_kinds: Mapping[str, str], variant: Variant) -> None:
 
 def reset_nodes(suite: str, save_name: str | None = None) -> None:
     """Replace the lab's nodes with bare ones of the same variant, or with those of a save."""
+    gateway.ensure_gateway()
     layers.ensure_node_images(suite, get_current_variant())  # build missing layers while the old nodes still exist
     READY_FILE.unlink()  # if this reset is killed, the next `up` rebuilds the lab
     had_cloud = cloud.is_enabled()
@@ -245,6 +247,7 @@ def _create_disks(lab_node: Node, images: tuple[Path, ...], variant: Variant) ->
 
 def clear_faults() -> None:
     """Undo power cuts, pauses, unplugged cables, packet loss, memory limits and CPU pinning."""
+    gateway.ensure_gateway()
     for lab_node in NODES:
         node.resume_node(lab_node)
         limits.remove_memory_limit(lab_node)

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from lab import lifecycle, saves
-from lab.layout import RUN_DIR
+from lab.layout import NODES, RUN_DIR
+from lab.node import is_on
 from tests.lab import nodes
 
 BARE, DEPLOYED = "bare", "deployed"
@@ -36,7 +37,8 @@ class Machines:
             shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)
         elif saves.SECRETS_DIR.exists():
             saves.SECRETS_DIR.rename(_ORIGINAL_SECRETS_DIR)
-        if _LAST_STATE_FILE.exists() and lifecycle.get_running_suite() and _LAST_STATE_FILE.read_text() == self.save:
+        is_running = lifecycle.get_running_suite() and all(map(is_on, NODES))
+        if is_running and _LAST_STATE_FILE.exists() and _LAST_STATE_FILE.read_text() == self.save:
             saves.restore_secrets(self.save)
             self.state = DEPLOYED
         _LAST_STATE_FILE.unlink(missing_ok=True)

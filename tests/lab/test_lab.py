@@ -279,6 +279,13 @@ def test_starting_the_test_cluster_succeeds_after_an_earlier_start_was_killed(st
     assert on("nodoha3", "systemctl is-system-running") == "running"
 
 
+@pytest.mark.parametrize("command", ["up", "reset"])
+def test_nodes_reach_the_package_cache_again_after_all_lab_processes_were_killed(command: str) -> None:
+    Cgroup("").kill()
+    lab(command)
+    assert "Reading package lists" in on("nodoha2", "apt-get -q --error-on=any update")
+
+
 def test_starting_the_test_cluster_with_another_debian_version_switches_to_it_and_prints_a_notice():
     suites = {"trixie": "bookworm", "bookworm": "trixie"}
     before = lab("status").stdout.split()[3]
