@@ -8,6 +8,7 @@ majority. The reachable nodes' glusterd knows the difference.
 import socket
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from webha_node.system.commands import capture_stdout
@@ -15,6 +16,9 @@ from webha_node.system.reachability import find_unreachable_nodes
 
 EXIT_TRY_AGAIN = 75  # sysexits.h: EX_TEMPFAIL. Any other exit status lets Corosync start.
 RETRY_SECONDS = 10.0
+# Now and then, the gluster command fails or hangs on a remote TLS connection. The check repeats for as long as the link
+# is broken, and one missing answer would let Corosync start.
+QUERY_ATTEMPTS = 5
 
 
 @dataclass(frozen=True)
@@ -33,14 +37,21 @@ def _resolve_address(hostname: str) -> str | None:
         return None
 
 
+def _list_connected_peers(address: str) -> list[str]:
+    """Return the host names to which the glusterd at ``address`` is connected, or none if it does not answer."""
+    for _ in range(QUERY_ATTEMPTS):
+        if pool := capture_stdout("gluster", "--mode=script", f"--remote-host={address}", "pool", "list"):
+            return [row[1] for row in map(str.split, pool.splitlines()) if row[2:] == ["Connected"]]
+    return []
+
+
 def find_broken_links(values: Values) -> list[str]:
     """Return the nodes that this node cannot reach, although another node is connected to them."""
     unreachable = set(find_unreachable_nodes(values.nodes))
     witnesses = values.nodes.keys() - unreachable - {values.name} if unreachable else set()
-    connected = set()
-    for witness in witnesses:
-        pool = capture_stdout("gluster", "--mode=script", f"--remote-host={values.nodes[witness]}", "pool", "list")
-        connected |= {row[1] for row in map(str.split, (pool or "").splitlines()) if row[2:] == ["Connected"]}
+    with ThreadPoolExecutor(len(values.nodes)) as executor:
+        answers = executor.map(_list_connected_peers, (values.nodes[witness] for witness in witnesses))
+        connected = {peer for peers in answers for peer in peers}
     # Gluster lists the node that created the pool by the reverse lookup of its address, usually its full name.
     connected_addresses = set(map(_resolve_address, connected))
     return sorted(name for name in unreachable if values.nodes[name] in connected_addresses)

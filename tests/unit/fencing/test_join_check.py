@@ -37,3 +37,11 @@ def test_corosync_start_check_reports_a_broken_link_only_if_another_node_can_rea
     monkeypatch.setattr(join_check, "capture_stdout", lambda *_command: pool)
     monkeypatch.setattr(socket, "gethostbyname", resolve)
     assert join_check.find_broken_links(VALUES) == broken
+
+
+def test_broken_link_is_reported_although_the_first_queries_fail(monkeypatch: pytest.MonkeyPatch) -> None:
+    answers = iter([None, "", POOL.format("Connected")])
+    monkeypatch.setattr(join_check, "find_unreachable_nodes", lambda _nodes: ["web2"])
+    monkeypatch.setattr(join_check, "capture_stdout", lambda *_command: next(answers))
+    monkeypatch.setattr(socket, "gethostbyname", resolve)
+    assert join_check.find_broken_links(VALUES) == ["web2"]
