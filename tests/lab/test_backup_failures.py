@@ -11,7 +11,13 @@ from tests.faults.points import TARGET, TARGET_OPTIONS
 from tests.lab.nodes import converge, on
 from tests.lab.restorepoints import provide_backup_target
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long]
+pytestmark = [
+    pytest.mark.needs("deployed"),
+    pytest.mark.spoils,
+    pytest.mark.any_release,
+    pytest.mark.long,
+    pytest.mark.very_long,
+]
 SUCCESS_PATTERN = r"restore point [0-9a-f]{8,}, made on \w+"
 EXPECTED_OUTPUT = {
     "target full": rf"^nodoha\d?: {TARGET} is full: make room there, or keep fewer points \(backup_keep\)",
