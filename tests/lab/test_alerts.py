@@ -21,7 +21,7 @@ from tests.lab.nodes import (
     wait_until,
 )
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long, pytest.mark.very_long]
 
 ONE_PERCENT = 0.01
 
