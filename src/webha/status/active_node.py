@@ -46,7 +46,8 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
         for resource_id in (vip.VIP_RESOURCE, *(follower.id for follower in build_follower_resources(data, ""))):
             problems += find_placement_problems(cluster_status, vip.WEB_RESOURCE, resource_id, expected.names)
     subject = " and ".join(filter(None, (data.vip, data.vip6))) or "behind a load balancer, active"
-    return LayerStatus(f"{subject} on {', '.join(active_nodes) or 'no node'}", tuple(dict.fromkeys(problems)))
+    state = f"{subject} on {', '.join(active_nodes) or 'no node'}" if active_nodes or all_answered else "unknown"
+    return LayerStatus(state, tuple(dict.fromkeys(problems)))
 
 
 def _find_access_problems(name: str, status: NodeStatus, expected: ExpectedStack) -> list[str]:

@@ -109,13 +109,9 @@ def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack)
     beside = f", beside {', '.join(others)}" if others else ""
     if not expected.data.firewall:
         return LayerStatus(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
-    return LayerStatus(
-        (
-            f"closed on {sum(bool(firewall.loaded and firewall.in_force) for firewall in states)} of "
-            f"{len(expected.names)} nodes{beside}"
-        ),
-        tuple(problems),
-    )
+    closed = sum(bool(firewall.loaded and firewall.in_force) for firewall in states)
+    state = f"closed on {closed} of {len(expected.names)} nodes{beside}" if states else "unknown"
+    return LayerStatus(state, tuple(problems))
 
 
 def _check_galera(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
@@ -146,9 +142,8 @@ def _check_galera(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
             else "no node that answered is in a primary component"
         )
         problems.append(f"{summary}: {verdict.reason}")
-    return LayerStatus(
-        f"primary component of {max((member.cluster_size for member in primary), default=0)}", tuple(problems)
-    )
+    size = max((member.cluster_size for member in primary), default=0)
+    return LayerStatus(f"primary component of {size}" if any(members.values()) else "unknown", tuple(problems))
 
 
 def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:

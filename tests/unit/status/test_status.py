@@ -198,6 +198,12 @@ def test_status_gives_bootstrap_advice_if_galera_has_no_primary_component(lost, 
     assert build_report(nodes, EXPECTED).layers["galera"].state == "primary component of 0"
 
 
+@pytest.mark.parametrize(("layer", "query"), [("galera", "galera"), ("firewall", "firewall"), ("vip", "held")])
+def test_status_summary_is_unknown_and_not_zero_if_no_node_answered(layer, query):
+    for nodes in (build_nodes_with(**{query: None}), dict.fromkeys(NAMES)):
+        assert build_report(nodes, EXPECTED).layers[layer].state == "unknown"
+
+
 def test_status_does_not_claim_that_writes_are_blocked_if_galeras_state_is_unknown():
     lines = find_problems_by_layer(build_nodes_with(galera=None))["galera"]
     assert [line for line in lines if "accepts no writes" in line] == []
