@@ -16,6 +16,7 @@ from .healthy_stack import (
     EXPECTED,
     MEMBER,
     NOT_REACHED,
+    NOW,
     PEER,
     UNITS,
     VIP,
@@ -65,7 +66,8 @@ def test_status_shows_an_unreachable_node_as_unknown_for_every_component_and_bla
     assert problems == {name: [f"{C}: {NOT_REACHED}"] for name in LAYERS}
 
 
-def test_status_treats_a_node_missing_from_the_results_as_unreachable():
+def test_status_treats_a_node_missing_from_the_results_as_unreachable(monkeypatch):
+    monkeypatch.setattr("time.time", NOW.timestamp)  # the report has the restore point's age in seconds
     nodes = build_healthy_nodes()
     del nodes[C]
     assert build_report(nodes, EXPECTED) == build_report(nodes | {C: None}, EXPECTED)
