@@ -163,7 +163,7 @@ def upgrade_debian_release(
         )
         for name in order:
             print(
-                f"    {name}: what had to wait until all nodes have Debian {release_checks.VERSION_BY_CODENAME[to]}",
+                f"    {name}: finishing the upgrade to Debian {release_checks.VERSION_BY_CODENAME[to]}",
                 file=sys.stderr,
             )
             jobs.run_job(all_nodes, name, protocol.FinishReleaseUpgrade())
