@@ -141,15 +141,14 @@ def upgrade_debian_release(
         )
     """
     names = to_tuple(nodes)
-    if not needs_action(
-        release_checks.decide_release_upgrade(get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to), to)
-    ):
+    states = get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to)
+    if not needs_action(release_checks.decide_release_upgrade(states, to)):
         return
     peers = get_fact_from_hosts(Cluster, names)
-    standby_nodes, offline_nodes = (
-        decisions.find_out_of_service_nodes(peers),
-        decisions.find_nodes_offline_in_pacemaker(peers),
+    standby_nodes = decisions.find_out_of_service_nodes(peers) or release_checks.find_nodes_rejected_by_galera(
+        states, to
     )
+    offline_nodes = decisions.find_nodes_offline_in_pacemaker(peers)
     order = decisions.sort_nodes_for_update(names, standby_nodes, decisions.find_active_nodes(peers), offline_nodes)
     all_nodes = NodeRunner()
 

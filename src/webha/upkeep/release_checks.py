@@ -80,6 +80,12 @@ def decide_release_upgrade(
     return refuse("; ".join(reasons)) if reasons else Verdict(Action.MOVE, ", ".join(older) or "all nodes have it")
 
 
+def find_nodes_rejected_by_galera(nodes: Mapping[str, NodeUpgradeState | None], to: str) -> list[str]:
+    """Return the last node on the old release if its MariaDB is down. It may not rejoin before its upgrade."""
+    older = {name: state for name, state in nodes.items() if state is None or state.release != to}
+    return [name for name, state in older.items() if len(older) == 1 and state is not None and state.kept is None]
+
+
 def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: bool) -> list[str]:
     if state.release != PREVIOUS_RELEASE[to]:
         return [

@@ -123,7 +123,7 @@ def stop_database_cleanly() -> None:
     """Ensure that MariaDB is stopped after a clean shutdown, or raise UpkeepError.
 
     The next major version cannot recover from a crash of this one. A server that crashed or was killed is therefore
-    started, so that it recovers, and then stopped again.
+    started, so that it recovers, and then stopped again. If the cluster does not admit it, it recovers on its own.
     """
     if _is_database_cleanly_stopped():
         return
@@ -133,6 +133,8 @@ def stop_database_cleanly() -> None:
             try:
                 start_unit(DATABASE_UNIT)
             except UpkeepError as error:
+                if _recover_database_offline():
+                    return
                 raise UpkeepError(
                     f"{error}. If MariaDB cannot recover, finish the package installation (dpkg --configure -a; "
                     "apt-get --fix-broken install), move the contents of /var/lib/mysql away, and let "
@@ -142,6 +144,17 @@ def stop_database_cleanly() -> None:
         if _read_unit_property(DATABASE_UNIT, "Result") == "success":
             return
     raise UpkeepError(f"{DATABASE_UNIT} does not stop by itself in time: journalctl -u {DATABASE_UNIT}")
+
+
+def _recover_database_offline() -> bool:
+    """Run InnoDB's crash recovery and a clean shutdown without joining the cluster; return True on success.
+
+    Galera raises its protocol version when the last old server leaves, and then rejects that server.
+    """
+    print(f"{DATABASE_UNIT} does not start: recovering its data outside the cluster", flush=True)
+    stop_units(DATABASE_UNIT)  # systemd would keep restarting it
+    process = run("runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery", seconds=START_TIMEOUT_SECONDS)
+    return process.returncode == 0 and grastate.parse_start_position(process.stdout) is not None
 
 
 def _is_database_cleanly_stopped() -> bool:

@@ -30,6 +30,14 @@ def test_debian_release_upgrade_runs_only_if_a_node_has_the_old_release():
     assert decide(NEW, NEW, NEW).action == "nothing"
 
 
+@pytest.mark.parametrize(
+    ("second", "gcache", "rejected"), [(NEW, None, [C]), (NEW, 1, []), (OLD, None, []), (None, None, [])]
+)
+def test_only_the_last_old_node_is_upgraded_without_waiting_for_its_database(second, gcache, rejected):
+    nodes = {A: NEW, B: second, C: replace(OLD, kept=gcache)}
+    assert release_checks.find_nodes_rejected_by_galera(nodes, "trixie") == rejected
+
+
 def test_debian_release_upgrade_interrupted_at_its_last_step_is_resumed():
     assert decide(NEW, NEW, replace(NEW, begun=True)).action == "move"
 

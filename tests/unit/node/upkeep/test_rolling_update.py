@@ -3,6 +3,7 @@
 import json
 import os
 from types import SimpleNamespace
+from uuid import UUID
 
 import pytest
 
@@ -129,7 +130,7 @@ def database(tmp_path, monkeypatch):
         "systemctl",
         f"""cd {tmp_path}; case $1 in
           show) cat $3;;
-          start) echo start >> log; echo active > ActiveState;;
+          start) echo start >> log; [ ! -e rejected ] && echo active > ActiveState;;
           stop) echo stop >> log; echo inactive > ActiveState; head -n 1 stops > Result; sed -i 1d stops;;
         esac""",
     )
@@ -166,6 +167,20 @@ def test_mariadb_that_is_killed_during_shutdown_is_started_and_stopped_once_more
     assert database("active", "success", -1, ("timeout", "success")) == ["stop", "start", "stop"]
     with pytest.raises(UpkeepError, match="does not stop by itself"):
         database("active", "success", -1, ("timeout", "timeout"))
+
+
+def test_crashed_mariadb_that_the_cluster_rejects_is_recovered_offline_before_an_upgrade(database, tmp_path):
+    (tmp_path / "rejected").touch()
+    fake_program(tmp_path, "runuser", f"echo recover >> {tmp_path}/log; echo --wsrep_start_position={UUID(int=1)}:7")
+    assert database("failed", "signal", -1) == ["start", "stop", "recover"]
+
+
+@pytest.mark.parametrize("recovery", ["exit 1", "echo"], ids=["failed", "skipped"])
+def test_upgrade_stops_if_a_crashed_mariadb_neither_starts_nor_recovers_offline(database, tmp_path, recovery):
+    (tmp_path / "rejected").touch()
+    fake_program(tmp_path, "runuser", recovery)
+    with pytest.raises(UpkeepError, match="If MariaDB cannot recover"):
+        database("failed", "signal", -1)
 
 
 def test_outdated_sbd_daemon_is_restarted_by_restarting_corosync(tmp_path, monkeypatch):
