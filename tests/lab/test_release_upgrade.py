@@ -46,7 +46,7 @@ pytestmark = [
 UPGRADE_TIMEOUT = 7200.0  # seconds to upgrade all packages on three nodes
 UPGRADE_TO_13 = ("tasks/upgrade.py", "--data", "release=trixie", "--data", "confirm=hacloud")
 READ_DEBIAN_VERSION = "cut -d. -f1 /etc/debian_version"
-READ_GALERA_SIZE = "mariadb -N -e \"SHOW STATUS LIKE 'wsrep_cluster_size'\" | cut -f2"
+COUNT_GALERA_REJECTIONS = "journalctl -b -u mariadb | grep -c 'Upgrade the node before joining' || :"
 BROKEN_PROXY_FILE = "/etc/apt/apt.conf.d/99gone"
 COUNT_UPGRADED_PACKAGES = "grep -c ' upgrade ' /var/log/dpkg.log || :"
 CHECK_UPGRADE_LEFTOVERS = (
@@ -94,67 +94,78 @@ def test_cluster_is_upgraded_from_debian_12_to_13_while_serving_the_site() -> No
 
 
 @pytest.mark.usefixtures("debian_12_cluster")
-def test_upgrade_to_debian_13_resumes_after_a_power_cut_and_after_a_killed_run() -> None:
+def test_interrupted_upgrade_resumes_and_the_half_upgraded_cluster_survives_a_power_cut_of_any_node() -> None:
+    """The first node loses power during its upgrade, and the run is killed during the second node's."""
     prepare_backup_target()
     converge("tasks/backups.py", *TARGET_OPTIONS)
+    old_nodes = [*ADDRESSES]
+    for interrupt in (interrupt_upgrade_by_power_cut, interrupt_upgrade_by_killing_run):
+        upgraded_node = interrupt(old_nodes)
+        old_nodes.remove(upgraded_node)
+        resume_upgrade_of_one_node(upgraded_node, old_nodes)
+        assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *TARGET_OPTIONS).text
+        converge("tasks/backup.py", *TARGET_OPTIONS)
+        converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM)
+        for victim in (upgraded_node, *old_nodes[:-1]):
+            with under_client_load(1, scale_timeout(60)):  # an unplanned outage, so requests may fail
+                cycle_power(victim)
+                wait_for_healthy_cluster(300)
+    upgrade_last_node_after_power_cut(old_nodes[0], *TARGET_OPTIONS)
+    assert_upgrade_is_complete(*TARGET_OPTIONS)
+
+
+def cycle_power(node: str) -> None:
+    lab("cut", node)
+    time.sleep(20)
+    lab("boot", node)
+
+
+def upgrade_last_node_after_power_cut(node: str, *options: str) -> None:
+    """Pacemaker and Galera readmit the last old node only after its upgrade. It must then have every write."""
+    with under_client_load(1, scale_timeout(60)):
+        cycle_power(node)
+        wait_until(lambda: int(on(node, COUNT_GALERA_REJECTIONS)) > 1, 300, f"Galera rejects {node}")
+        assert "recovering its data outside the cluster" in run_upgrade(*options).text
+        wait_for_healthy_cluster(30)
+
+
+def interrupt_upgrade_by_power_cut(old_nodes: list[str]) -> str:
+    """Start the upgrade, cut the power of the node that installs packages, boot it again, and return it."""
     run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS)
-    victim = wait_for_upgrading_node([*ADDRESSES])
-    lab("cut", victim)
+    node = wait_for_upgrading_node(old_nodes)
+    lab("cut", node)
     output = run.communicate(timeout=UPGRADE_TIMEOUT)
     assert run.returncode != 0, output
-    lab("boot", victim)
-    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS, "--data", "takeover=True")
-    wait_for_upgrading_node([name for name in ADDRESSES if name != victim])
-    assert on(victim, READ_DEBIAN_VERSION) == "13"
+    lab("boot", node)
+    return node
+
+
+def interrupt_upgrade_by_killing_run(old_nodes: list[str]) -> str:
+    """Start the upgrade, kill the run while a node installs packages, and return that node."""
+    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS)
+    node = wait_for_upgrading_node(old_nodes)
     os.killpg(run.pid, signal.SIGKILL)
     run.communicate()
     assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *TARGET_OPTIONS).text
     converge("tasks/backup.py", *TARGET_OPTIONS, "--data", "takeover=True")
-    run_upgrade(*TARGET_OPTIONS)
-    assert_upgrade_is_complete(*TARGET_OPTIONS)
+    return node
 
 
-@pytest.mark.usefixtures("debian_12_cluster")
-def test_half_upgraded_cluster_survives_a_power_cut_of_a_debian_12_or_a_debian_13_node() -> None:
-    prepare_backup_target()
-    converge("tasks/backups.py", *TARGET_OPTIONS)
-    old_nodes = [*ADDRESSES]
-    while len(old_nodes) > 1:
-        upgraded_node = upgrade_one_node(old_nodes)
-        old_nodes.remove(upgraded_node)
-        assert "an upgrade to Debian 13 is under way" in pyinfra("tasks/status.py", *TARGET_OPTIONS).text
-        converge("tasks/backup.py", *TARGET_OPTIONS)
-        converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM)
-        for victim in (upgraded_node, old_nodes[0]):
-            with under_client_load(1, scale_timeout(60)):  # an unplanned outage, so requests may fail
-                lab("cut", victim)
-                time.sleep(20)
-                lab("boot", victim)
-                if len(old_nodes) > 1 or victim == upgraded_node:
-                    wait_for_healthy_cluster(300)
-                else:  # Pacemaker readmits the last old node only after its upgrade
-                    wait_until(
-                        lambda upgraded_node=upgraded_node: on(upgraded_node, READ_GALERA_SIZE) == "3",
-                        300,
-                        "its database is back",
-                    )
-    run_upgrade(*TARGET_OPTIONS)
-    assert_upgrade_is_complete(*TARGET_OPTIONS)
-
-
-def upgrade_one_node(old_nodes: list[str]) -> str:
-    """Upgrade one more node and return it. The run then fails, because the other nodes' mirror is made unreachable."""
-    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS)
-    upgraded_node = wait_for_upgrading_node(old_nodes)
-    remaining = [name for name in old_nodes if name != upgraded_node]
+def resume_upgrade_of_one_node(node: str, remaining: list[str]) -> None:
+    """Finish the node's upgrade. The run then fails, because the remaining nodes' mirror is made unreachable."""
+    run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS, "--data", "takeover=True")
+    output = ""
+    while f"{node}: the machine restarts" not in output:  # the checks before that may need every node's mirror
+        line = run.stderr.readline()
+        assert line, output[-6000:]
+        output += line
     for name in remaining:
         on(name, f"echo 'Acquire::http::Proxy \"http://127.0.0.1:9\";' > {BROKEN_PROXY_FILE}")
-    output = "".join(run.communicate(timeout=UPGRADE_TIMEOUT))
+    output += "".join(run.communicate(timeout=UPGRADE_TIMEOUT))
     assert run.returncode != 0, output[-6000:]
     everywhere(f"rm -f {BROKEN_PROXY_FILE}")
     wait_for_healthy_cluster(30)
     assert {name for name, version in everywhere(READ_DEBIAN_VERSION).items() if version == "12"} == {*remaining}
-    return upgraded_node
 
 
 def wait_for_upgrading_node(names: list[str]) -> str:
