@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple
 
 NO_HISTORY_UUID = "00000000-0000-0000-0000-000000000000"
+RECOVERY_COMMAND = ("runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery")  # prints the start position
 
 
 class Grastate(NamedTuple):

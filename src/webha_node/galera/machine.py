@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from webha_node.galera.decisions import LocalObservation, RecoveredPosition
-from webha_node.galera.grastate import Grastate, parse_grastate, parse_start_position
+from webha_node.galera.grastate import RECOVERY_COMMAND, Grastate, parse_grastate, parse_start_position
 from webha_node.system import attributes, files, sql
 from webha_node.system.commands import capture_stdout
 from webha_node.system.reachability import probe_tcp_port
@@ -169,7 +169,7 @@ class Machine:
         It runs as the same user as mariadb.service, and never while a mariadbd is running.
         """
         if not is_mariadb_running():
-            self._start_background_job("recovering", "runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery")
+            self._start_background_job("recovering", *RECOVERY_COMMAND)
 
     def collect_recovered_position(self) -> RecoveredPosition | None:
         """Return the result of galera_recovery once, after it has finished; otherwise return None."""

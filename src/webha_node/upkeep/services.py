@@ -153,7 +153,7 @@ def _recover_database_offline() -> bool:
     """
     print(f"{DATABASE_UNIT} does not start: recovering its data outside the cluster", flush=True)
     stop_units(DATABASE_UNIT)  # systemd would keep restarting it
-    process = run("runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery", seconds=START_TIMEOUT_SECONDS)
+    process = run(*grastate.RECOVERY_COMMAND, seconds=START_TIMEOUT_SECONDS)
     return process.returncode == 0 and grastate.parse_start_position(process.stdout) is not None
 
 
