@@ -39,7 +39,8 @@ def ca(tmp_path_factory):
         options = {"httpPort": ports[0], "domainBlocklist": [FORBIDDEN], "certificateValidityPeriod": 90 * DAY}
         write_pebble_config(folder, listenAddress=listen, managementListenAddress="", **options)
         unused = ("-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=")
-        environment = {**os.environ, "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_VA_NOSLEEP": "1", "PEBBLE_AUTHZREUSE": "0"}
+        environment = {**os.environ, "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_VA_NOSLEEP": "1"}
+        environment["PEBBLE_AUTHZREUSE"] = "100"  # percent; at 0, Pebble still reuses one authorization in a hundred
         log = stack.enter_context((folder / "log").open("w"))
         for command in (
             (sys.executable, "-m", "http.server", "-b", "127.0.0.1", "-d", str(folder), str(ports[0])),
@@ -69,6 +70,8 @@ class Node:
     def hide_alias_from_ca(self):
         """Make the CA's challenge fail, although the node's own check of the name passes."""
         self._change_dns("add-a", host=ALIAS, addresses=["127.0.0.2"])
+        # The CA's clock does not advance, so its authorizations never expire. A new account has none.
+        shutil.rmtree(program.CertificateManager(self.values).shared_dir / "accounts", ignore_errors=True)
 
     @property
     def values(self):
