@@ -1,8 +1,12 @@
 """Access to the lab for tests: lab commands, pyinfra runs, and testinfra hosts."""
 
 import json
+import os
+import re
+import signal
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -81,6 +85,27 @@ def start(*arguments: str, inventory: str = "inventory.py", **environment: str) 
         cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         env={**access.build_environment(), **environment}, start_new_session=True,
     )  # fmt: skip
+
+
+def wait_for_output(process: subprocess.Popen[str], pattern: str, timeout: float = 1200) -> str:
+    """Return a started run's output up to the first line that matches. Kill the run if none does in time."""
+    assert process.stderr is not None
+    timer = threading.Timer(scale_timeout(timeout), os.killpg, (process.pid, signal.SIGKILL))
+    timer.start()
+    output = ""
+    try:
+        for line in process.stderr:
+            output += line
+            if re.search(pattern, line):
+                return output
+    finally:
+        timer.cancel()
+    raise AssertionError(f"the run ended or timed out before it printed {pattern!r}:\n{output[-6000:]}")
+
+
+def wait_for_operation(process: subprocess.Popen[str], name: str) -> None:
+    """Wait until a started run begins an operation whose name contains ``name``."""
+    wait_for_output(process, f"Starting operation: .*{re.escape(name)}")
 
 
 def pyinfra(*arguments: str, inventory: str = "inventory.py", timeout: float = 1200, **environment: str) -> Run:

@@ -64,14 +64,7 @@ def read_status_screen(*options: str) -> list[str]:
 def kill_run_at(step: str, *arguments: str) -> None:
     """Start a run, and kill it just after it has begun the operation ``step``."""
     process = nodes.start(*arguments, "--data", "takeover=True", "-y")
-    assert process.stderr is not None
-    lines = []
-    for line in process.stderr:
-        lines.append(line)
-        if "Starting operation: " in line and step in line:
-            break
-    else:
-        pytest.fail("".join(lines[-60:]))
+    nodes.wait_for_operation(process, step)
     time.sleep(0.3)
     process.kill()
     assert process.wait() == -signal.SIGKILL

@@ -23,6 +23,7 @@ from tests.lab.nodes import (
     pyinfra,
     start,
     wait_for_healthy_cluster,
+    wait_for_output,
     wait_until,
 )
 from tests.lab.restorepoints import (
@@ -154,11 +155,8 @@ def interrupt_upgrade_by_killing_run(old_nodes: list[str]) -> str:
 def resume_upgrade_of_one_node(node: str, remaining: list[str]) -> None:
     """Finish the node's upgrade. The run then fails, because the remaining nodes' mirror is made unreachable."""
     run = start(*UPGRADE_TO_13, "-y", *TARGET_OPTIONS, "--data", "takeover=True")
-    output = ""
-    while f"{node}: the machine restarts" not in output:  # the checks before that may need every node's mirror
-        line = run.stderr.readline()
-        assert line, output[-6000:]
-        output += line
+    # The checks before the reboot may need every node's mirror.
+    output = wait_for_output(run, f"{node}: the machine restarts", UPGRADE_TIMEOUT)
     for name in remaining:
         on(name, f"echo 'Acquire::http::Proxy \"http://127.0.0.1:9\";' > {BROKEN_PROXY_FILE}")
     output += "".join(run.communicate(timeout=UPGRADE_TIMEOUT))

@@ -26,6 +26,7 @@ from tests.lab.nodes import (
     pyinfra,
     start,
     wait_for_healthy_cluster,
+    wait_for_operation,
     wait_until,
 )
 from tests.lab.states import Machines
@@ -135,11 +136,8 @@ def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None
 def start_replacement(operation: str, name: str) -> subprocess.Popen[str]:
     """Start the replacement, and return the process a second after it has begun ``operation``."""
     process = start(*build_replace_arguments(name), "--data", "takeover=True", "-y")
-    assert process.stderr is not None
-    for line in process.stderr:
-        if operation in line and "Starting operation" in line:
-            time.sleep(1)
-            break
+    wait_for_operation(process, operation)
+    time.sleep(1)
     return process
 
 
