@@ -25,6 +25,7 @@ SENDER_TURN_SECONDS = 45.0  # time that each node gives the previous node to sen
 RESOLVE_DELAY_SECONDS = 15.0  # a problem must be absent this long to count as resolved; longer if it is flapping
 FLAPPING_FACTOR = 8  # multiplies that time for each resolution within the last hour
 RESOLVE_GROUP_WAIT_SECONDS = 120.0  # a recovery message waits this long for other topics to be resolved too
+RESOLVE_GROUP_LIMIT_SECONDS = 180.0  # or up to this long, if they are all clear and will be resolved by then
 
 # Problem codes that mean that the site, or a node, is not serving. Each maps to the seconds that the problem must last
 # before an alert: first normally, then while a node or the site is already reported down. In that case most new
@@ -304,13 +305,21 @@ class AlertSelector:
             topic for topic, since in self._clear_since.items() if now - since >= self._get_resolve_delay(topic, now)
         }
         self._resolved_since = {topic: self._resolved_since.get(topic, now) for topic in resolved}
-        longest_wait = (
-            max((now - since for since in self._resolved_since.values()), default=0.0) + RESOLVE_DELAY_SECONDS
-        )
         unresolved_outages = open_topics & {SITE_TOPIC, *view.nodes} - resolved
-        if not resolved or longest_wait < (RESOLVE_GROUP_WAIT_SECONDS if unresolved_outages else RESOLVE_DELAY_SECONDS):
+        if not resolved or (unresolved_outages and self._can_wait_for_topics(unresolved_outages, now)):
             return ()
         return tuple(sorted(resolved))
+
+    def _can_wait_for_topics(self, topics: set[str], now: float) -> bool:
+        """Return True if the recovery message can be held back, so that it includes these unresolved topics."""
+        waiting_since = min(self._resolved_since.values()) - RESOLVE_DELAY_SECONDS
+        all_resolved_at = max(
+            self._clear_since.get(topic, float("inf")) + self._get_resolve_delay(topic, now) for topic in topics
+        )
+        return (
+            now < waiting_since + RESOLVE_GROUP_WAIT_SECONDS
+            or all_resolved_at <= waiting_since + RESOLVE_GROUP_LIMIT_SECONDS
+        )
 
     def _get_resolve_delay(self, topic: str, now: float) -> float:
         """Return how many seconds a topic must be clear to count as resolved; more if it is flapping."""

@@ -183,6 +183,22 @@ def test_flapping_node_does_not_send_an_alert_for_every_flap():
     assert cluster.list_alerts()[-1] == ((), (C,))
 
 
+@pytest.mark.parametrize(("lag", "message_count"), [(0, 1), (5, 1), (55, 1), (90, 2), (600, 2)])
+def test_recovery_message_waits_briefly_for_a_node_that_failed_twice_within_an_hour(lag, message_count):
+    cluster = SimulatedCluster().run(60)
+    cluster.down[C] = cluster.now
+    cluster.run(100).down.clear()
+    cluster.run(100).down.update({B: cluster.now, C: cluster.now})
+    cluster.run(100).down.clear()
+    cluster.sent.clear()
+    cluster.faults[C, "database"] = served_at = cluster.now
+    cluster.run(lag).faults.clear()
+    cluster.run(600)
+    assert len(cluster.sent) == message_count
+    assert {topic for alert in cluster.sent for topic in alert.update.end} == {SITE_TOPIC, B, C}
+    assert cluster.sent[0].at - served_at <= (180 if message_count == 1 else 125)
+
+
 def test_clock_skew_on_another_node_does_not_change_alert_timing():
     for skew in (-300, 3600):
         cluster = SimulatedCluster().run(60)
