@@ -4,8 +4,8 @@ from pyinfra.context import host
 
 from webha.apache.facts import SWITCH_MARKER, UNREADABLE_CONFIGURATION, WebConfiguration
 from webha.apache.manifest import get_fpm_pools_path, get_fpm_unit
-from webha.apache.state import PHP_VERSIONS
 from webha.ground import shell
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse

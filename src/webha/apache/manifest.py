@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from webha.apache.facts import RELOAD_MARKER, SERVER_CONF, SWITCH_MARKER
-from webha.apache.state import APACHE_UNIT, PHP_VERSIONS, RESOURCE_AGENT_PATH
+from webha.apache.state import APACHE_UNIT, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.ports import Port
 from webha.proxy import manifest as proxy
 from webha.settings.schema import Settings

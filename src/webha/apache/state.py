@@ -1,13 +1,12 @@
 """Apache's state on a node, and the modules and settings that it needs."""
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
 from webha.ground.conversions import JsonSerializable
-
-PHP_VERSIONS: Mapping[int, str] = {12: "8.2", 13: "8.4"}  # by Debian release
+from webha.ground.php_versions import PHP_VERSIONS
 
 APACHE_UNIT = "apache2.service"
 PREFORK_MPM, THREADED_MPMS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM

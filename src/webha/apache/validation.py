@@ -5,7 +5,7 @@ and certificate.
 """
 
 from webha.apache.manifest import SITE_CERTIFICATE_PATH, get_fpm_pools_path, get_php_ini_path
-from webha.apache.state import PHP_VERSIONS
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.scripts import load_script
 from webha.machine.validation import ConfigValidator
 

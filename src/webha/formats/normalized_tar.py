@@ -29,6 +29,7 @@ from webha.formats.archive_reader import (
 from webha.formats.compression import ZIP_MAGIC
 from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember
+from webha.formats.php_requirements import COMPOSER_CHECK, parse_minimum_php
 from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS
 
@@ -48,6 +49,7 @@ class ArchiveContents:
     left: frozenset[int]  # indexes of the members that are excluded
     dotted: bool  # packed as ".", so there is no enclosing directory
     versions: Mapping[int, str] = field(compare=False)  # application versions, by member index
+    minimum_php: Mapping[int, tuple[int, int]] = field(compare=False)  # required PHP versions, by member index
     top: str = ""  # the directory, with a trailing slash
 
     @property
@@ -116,22 +118,23 @@ def read_archive_contents(path: Path) -> ArchiveContents:
 def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
     """Scan an archive. The result is cached, because scanning decompresses the whole file."""
     versions: dict[int, str] = {}
-    listing = Listing(
-        iter_with_progress(
-            _iter_members_recording_versions(path, versions), attrgetter("size"), path, _PROGRESS_TEMPLATE
-        )
-    )
+    minimum_php: dict[int, tuple[int, int]] = {}
+    members = _iter_members_recording_versions(path, versions, minimum_php)
+    listing = Listing(iter_with_progress(members, attrgetter("size"), path, _PROGRESS_TEMPLATE))
     excluded = frozenset(_find_macos_metadata(path, listing)) | _find_superseded_members(path, listing)
     return ArchiveContents(
-        path, listing, excluded, all(f"{member.name}/".startswith("./") for member in listing), versions
+        path, listing, excluded, all(f"{member.name}/".startswith("./") for member in listing), versions, minimum_php
     )
 
 
-def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> Iterator[ArchiveMember]:
-    """Yield the archive's members, and record in ``versions`` the application versions they declare."""
+def _iter_members_recording_versions(
+    path: Path, versions: dict[int, str], minimum_php: dict[int, tuple[int, int]]
+) -> Iterator[ArchiveMember]:
+    """Yield the archive's members, and record the application versions and PHP requirements that they declare."""
     version_files = [
         (f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version and not app.variant_of
     ]
+    version_files.append((f"/{COMPOSER_CHECK}", b""))
     total_bytes = 0
     with translate_archive_errors(path):
         is_zip = read_magic_bytes(path) == ZIP_MAGIC
@@ -145,9 +148,11 @@ def _iter_members_recording_versions(path: Path, versions: dict[int, str]) -> It
         for suffix, pattern in version_files:
             if member.kind == "file" and f"/{member.name}".endswith(suffix):
                 with translate_archive_errors(path), content() as file:
-                    match = re.search(pattern, file.read(CHUNK_BYTES))
-                if match:
+                    code = file.read(CHUNK_BYTES)
+                if pattern and (match := re.search(pattern, code)):
                     versions[index] = match[1].decode()
+                if minimum := parse_minimum_php(code):
+                    minimum_php[index] = minimum
         yield member
 
 

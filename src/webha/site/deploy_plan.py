@@ -24,6 +24,7 @@ from webha.site.source.composer import pack_project
 from webha.site.source.download import choose_release
 from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
+from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.sites import add_label
@@ -51,7 +52,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
     elif not has_code:  # only an update follows a branch
         named = context.call_or_abort(_build_git_release, data.site, is_local, ())
     if named is not None and state is not None and not has_code:
-        to_unpack = context.call_or_abort(resolve_release, named, is_local)
+        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local)
     if data.site.staging_of and state is not None and not has_code:
         summary.add_final_note(
             f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
@@ -70,7 +71,15 @@ def plan_update(data: Settings) -> RequestedRelease:
         release = context.call_or_abort(_build_git_release, site, is_local, volume.placed if volume else ())
     else:
         release = _choose_release(data, None)
-    return context.call_or_abort(resolve_release, release, is_local)
+    return context.call_or_abort(_resolve_compatible_release, release, is_local)
+
+
+def _resolve_compatible_release(release: Release, is_local: bool) -> RequestedRelease:
+    """Resolve a release, and check a local archive against the node's PHP. A URL is checked after its download."""
+    requested = resolve_release(release, is_local)
+    if not (release.is_url or release.origin or release.package_version):
+        require_compatible_php(Path(release.archive).expanduser(), release.app, context.get_debian_release())
+    return requested
 
 
 def _build_git_release(site: ConfiguredSite, is_local: bool, stored: Collection[str]) -> Release | None:
@@ -82,6 +91,7 @@ def _build_git_release(site: ConfiguredSite, is_local: bool, stored: Collection[
         return release
     release = replace(release, archive=str(pack_project(checkout.build(origin), CACHE_DIR, site.app)))
     find_application_root(Path(release.archive), site.app)  # reject an incomplete site before anything is changed
+    require_compatible_php(Path(release.archive), site.app, context.get_debian_release())
     return release
 
 

@@ -15,6 +15,7 @@ from webha.ground.conversions import to_tuple
 from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
+from webha.run.context import get_debian_release
 from webha.run.fact_cache import operation
 from webha.run.remote import (
     NodeRunner,
@@ -109,9 +110,12 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
         return
     base = volume.running if wanted.is_local and volume.running in volume.placed else ""
     all_nodes = NodeRunner() if base else None
+    debian = get_debian_release()
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
-        upload = prepare_upload(wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {})
+        upload = prepare_upload(
+            wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian
+        )
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error
     yield require_free_space(

@@ -11,6 +11,7 @@ from tests.unit.site.source.test_archive import write_release
 from webha import compat_operations
 from webha.machine.facts import Files
 from webha.run import remote
+from webha.run.distribution import Distribution
 from webha.site import operations as site
 from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -23,13 +24,13 @@ from .test_drupal import build_site_state as drupal
 from .test_release_decisions import ACTIVE, FLAT, NEW, OLD, SITE, build_node_states
 
 LOCATION = Site("/srv/www", "10.0.0.250", "drupal", "drupal")
+DEBIAN_12 = {Distribution: SimpleNamespace(name="debian", release=12)}
 REQUESTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
 
 
 def unpack_release(volume, release: RequestedRelease):
-    return execute_operation(
-        site.unpack_release, release, LOCATION, facts={SiteReleases: volume, SiteInstallation: SITE}
-    )
+    facts = {SiteReleases: volume, SiteInstallation: SITE} | DEBIAN_12
+    return execute_operation(site.unpack_release, release, LOCATION, facts=facts)
 
 
 def test_site_archive_is_not_uploaded_or_unpacked_again_if_it_is_already_unpacked(tmp_path: Path):
@@ -266,7 +267,7 @@ def test_deprecated_drupal_release_operation_still_installs_the_initial_site_cod
     release = Release(str(write_release(tmp_path / "drupal-11.2.10.tar.gz")), None)
     kwargs = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
     facts = {SiteInstallation: drupal(code="none"), SiteReleases: FLAT, Files: {}}
-    outcome = execute_operation(former_release, release, facts=facts, **kwargs)
+    outcome = execute_operation(former_release, release, facts=facts | DEBIAN_12, **kwargs)
     assert json.loads(get_stdin(outcome.commands[-2]))["do"] == "place"
     assert hasattr(outcome.commands[-1], "function")
     assert execute_operation(former_release, release, facts={SiteInstallation: drupal()}, **kwargs).idle

@@ -11,12 +11,12 @@ from datetime import date
 from typing import NamedTuple
 from xml.etree import ElementTree as ET
 
+from webha.ground.php_versions import PHP_BY_DEBIAN
 from webha.settings.schema import Settings
 from webha.site.source.archive import Release, ReleaseError
 from webha_node.site.apps import DRUPAL, App
 
 FEED_HOST = "updates.drupal.org"
-PHP_BY_DEBIAN = {12: (8, 2), 13: (8, 4)}
 # The minimum PHP version of each major Drupal version (core's composer.json,
 # www.drupal.org/docs/getting-started/system-requirements). Other major versions are never chosen, because their
 # requirements are unknown.

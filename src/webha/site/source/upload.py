@@ -10,6 +10,7 @@ from webha.run.summary import add_final_note
 from webha.site.source.archive import build_archive_metadata, find_application_root, find_upload_links, verify_archive
 from webha.site.source.difference import pack_difference
 from webha.site.source.download import download_release
+from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease
 from webha_node.site.file_list import FileList
 
@@ -30,11 +31,12 @@ class Upload:
         return self.path.stat().st_size
 
 
-def prepare_upload(requested: RequestedRelease, base: str, base_files: FileList) -> Upload:
+def prepare_upload(requested: RequestedRelease, base: str, base_files: FileList, debian: int) -> Upload:
     """Return the release's difference from ``base``, or all of it without ``base_files``. Raises ReleaseError."""
     release, name = requested.release, f"{requested.name}.tar"
     archive = download_release(release)
     metadata = build_archive_metadata(archive, verify_archive(archive, release.checksum, release.app), release.app)
+    require_compatible_php(archive, release.app, debian)
     if release.origin:
         metadata |= {"commit": release.origin.commit, "repository": release.origin.repository}
     contents = find_application_root(archive, release.app)
