@@ -12,31 +12,43 @@ import sys
 from pathlib import Path
 
 from lab import network, vm
-from lab.layout import CLOUD, NODES, SHARE_DIR, SPARES, Node
+from lab.layout import CLOUD, NODES, SHARE_DIR, SPARES, Node, has_kvm
 from lab.node import get_machine_cgroup
 
 _REBOOT_EXIT_CODE = 133
 _VM_NICENESS = -5
+_GLUSTER_CLIENT_NICENESS = 12
 _NSPAWN_ENVIRONMENT = {
     "UNIFIED_CGROUP_HIERARCHY": "1",  # systemd 257 boots only with cgroup v2
     "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",  # allows sysctl net.* in the node's own namespace
 }
 
 
+def _lower_priority_of_gluster_clients() -> None:
+    """Keep the containers' Gluster clients from starving an emulated VM.
+
+    They busy-wait while a TLS handshake waits for the VM's starting daemons. Four of them would take half of two cores.
+    """
+    for pid in (pid for node in (*NODES, *SPARES) for pid in get_machine_cgroup(node).list_pids()):
+        with contextlib.suppress(OSError):  # the process has exited, or the kernel has no autogroups
+            if Path(f"/proc/{pid}/comm").read_text() == "glusterfs\n":
+                Path(f"/proc/{pid}/autogroup").write_text(str(_GLUSTER_CLIENT_NICENESS))
+
+
 def run_vm(node: Node) -> int:
     """Run a VM node until it powers off. QEMU handles reboots itself."""
-    # Gluster's daemons busy-wait while a TLS handshake waits for a starting glusterd. At equal priority, the daemons in
-    # the containers would starve the VM that they are waiting for. With autogroups, only the session's priority counts
-    # (sched(7)).
+    # One process does the work of all the VM's daemons. With autogroups, only the session's priority counts (sched(7)).
     os.nice(_VM_NICENESS)
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text(str(_VM_NICENESS))
     network.create_node_network(node)
-    exit_code = subprocess.run(
-        get_machine_cgroup(node).wrap_command(*vm.build_qemu_command(node)), check=False
-    ).returncode
+    with subprocess.Popen(get_machine_cgroup(node).wrap_command(*vm.build_qemu_command(node))) as qemu:
+        while not has_kvm() and qemu.poll() is None:
+            _lower_priority_of_gluster_clients()  # repeated, because every mount starts a new client
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                qemu.wait(10)
     network.remove_node_network(node)
-    return exit_code
+    return qemu.returncode
 
 
 def supervise_node(node: Node) -> int:
