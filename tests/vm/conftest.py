@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from lab import access, lifecycle, network
-from lab.layout import NODES, RUN_DIR
+from lab.layout import NODES, RUN_DIR, has_kvm
 from lab.variant import PACKAGED, PLAIN
 from tests.lab import patching, standin
 from tests.lab.nodes import ROOT, lab, on
@@ -73,6 +73,9 @@ def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
                 on(container.name, "systemctl stop mariadb")  # Debian starts it at boot, and the deploy refuses that
         shutil.rmtree(FOLDER, ignore_errors=True)
         subprocess.run([VENV / "bin/webha", "init", FOLDER], check=True, capture_output=True)
+        if not has_kvm():  # an emulated VM stalls for longer than the timers of a new folder allow
+            with (FOLDER / "group_data/all.py").open("a") as settings:
+                settings.write('failover = "document"\n')
         _OWNS_LAB.touch()
     real = os.environ.get("WEBHA_DRUPAL_ARCHIVE") if is_bare else None
     result = Cluster(Path(real) if real else standin.write(HOME / "drupal-stand-in.tar"))
