@@ -8,9 +8,12 @@ Options:
 
 from pyinfra import local
 
-from webha.backup import operations
+from webha.backup import decisions, operations
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
+
+context.validate_settings()
+context.call_or_abort(decisions.require_backup_target, context.get_settings().backup_target)
 
 tolerate_absent_nodes()
 

@@ -61,7 +61,7 @@ if context.is_cluster_node():
 
         if data.galera_binlog:
             machine.unit(name="Backup: binary log timer", unit=manifest.LOGS_TIMER, starts=(manifest.LOGS_SERVICE,))
-        else:
+        elif not context.is_command_run():
             operations.disable_backups(
                 name="Backup: binary logs disabled",
                 parts=(manifest.BINLOGS_PART,),

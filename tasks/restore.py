@@ -16,7 +16,7 @@ A part, a table or a path can also be restored while one node is down. See docs/
 """
 
 from webha.apache.site_files import render_site_description
-from webha.backup import operations
+from webha.backup import decisions, operations
 from webha.layers.lists import list_steps
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -31,6 +31,9 @@ from webha.web_tier.proxy_steps import pause_rendering_for_restore
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
 is_full_restore = selection.keys() <= {"point", "until"}
+context.validate_settings()
+context.call_or_abort(decisions.require_backup_target, data.backup_target)
+context.get_run_plan().restores_site = is_full_restore
 
 if is_full_restore:
     include_steps(list_steps(needs_site=False))
@@ -40,7 +43,6 @@ else:
 if context.is_cluster_node():
     nodes = context.start_run()
     names = [node.name for node in context.get_run_hosts()]
-    context.get_run_plan().restores_site = True
     context.get_run_plan().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))

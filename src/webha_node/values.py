@@ -64,6 +64,12 @@ def validate_values(values_class: type[T], data: dict[str, Any], location: str =
     return values_class(**data)
 
 
+def select_valid_values(values_class: type[T], data: dict[str, Any]) -> dict[str, Any]:
+    """Return the entries of ``data``, which another version may have written, that fit a field of ``values_class``."""
+    hints = get_type_hints(values_class)
+    return {name: value for name, value in data.items() if name in hints and _is_valid_value(value, hints[name])}
+
+
 def _is_valid_value(value: Any, expected_type: Any) -> bool:
     if isinstance(value, bool):
         return False

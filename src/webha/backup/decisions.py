@@ -23,6 +23,15 @@ _HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
 MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported
 
 
+def require_backup_target(target: str | None) -> None:
+    """Raise ValueError if the settings name no backup target."""
+    if target is None:
+        raise ValueError(
+            "nothing was changed, because backup_target is None: set it in group_data/all.py (docs/backup.md). "
+            "If the cluster already makes backups, this folder is out of date"
+        )
+
+
 def decide_repository_init(states: Mapping[str, BackupState | None], target: str, site: SiteState | None) -> Verdict:
     """Decide whether to create a repository in ``target``; if so, the verdict's action is ``begin``."""
     objection = next(_find_repository_init_problems(states, target), None)

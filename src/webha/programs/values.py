@@ -6,6 +6,7 @@ from dataclasses import fields
 from importlib import import_module
 from typing import Any
 
+from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.firewall.state import RULES_FILE
@@ -14,34 +15,64 @@ from webha.ground.inventory import Node
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE
 from webha.machine.operations import File
 from webha.programs.archive import build_zipapp
-from webha.run import context
+from webha.programs.facts import ProgramValues
+from webha.run import command_line, context
 from webha_node import PROGRAMS
-from webha_node.values import validate_values
+from webha_node.values import select_valid_values, validate_values
+
+
+_FIELDS_BY_SETTING = {"backup_limit": "limit", "backup_keep": "keep", "backup_max_age": "point_age"}
+_BACKUP_SWITCHES = ("point_age", "log_days")  # 0 while backups or binary logs are off
 
 
 def build_program_files(nodes: Iterable[Node]) -> list[File]:
     """Return the files that the node programs need: the zipapp and this node's settings file.
 
-    Every step that installs a program uploads both files in full, so that each step can run on its own.
+    Every step that installs a program uploads both files in full, so that each step can run on its own. A command
+    other than a deploy keeps the deployed settings, and only adds those that a newer version needs.
     """
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
     all_values = _collect_program_values({node.name: node.address for node in nodes})
+    deployed = _read_values_to_keep()
     settings = context.get_settings()
     has_acme = settings.https == "acme"
     is_enabled = {"backup": settings.backup_target is not None, "acme": has_acme, "acme-renewal": has_acme}
     is_enabled["copy"] = settings.has_site_accounts
     for program, module in PROGRAMS.items():
-        if is_enabled.get(program, True):
+        if is_enabled.get(program, True) or program in deployed:
             values_class = import_module(module).Values
             program_values = {
                 field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name))
                 for field in fields(values_class)
             }
+            program_values |= select_valid_values(values_class, deployed.get(program, {}))
             content[program] = vars(
                 context.call_or_abort(validate_values, values_class, program_values, f"the nodes' values: {program}")
             )
     text = json.dumps(content, indent=1, ensure_ascii=True)
     return [File(NODE_VALUES_FILE, f"{text}\n"), File(NODE_ARCHIVE, build_zipapp())]
+
+
+def _read_values_to_keep() -> dict[str, dict[str, Any]]:
+    """Return the deployed values that this run must not change, by program."""
+    if not context.is_command_run():
+        return {}
+    deployed = host.get_fact(ProgramValues)
+    if deployed is None:
+        raise PyinfraError(f"cannot read {NODE_VALUES_FILE} on {host.name}: run tasks/status.py")
+    return {
+        program: {name: value for name, value in values.items() if not _is_set_by_backup_task(name, value)}
+        for program, values in deployed.items()
+    }
+
+
+def _is_set_by_backup_task(field: str, deployed_value: object) -> bool:
+    """Return True if this run is tasks/backup.py, and it turns the value on or has it on its command line."""
+    if "backup.py" not in command_line.get_deploy_files():
+        return False
+    if field in _BACKUP_SWITCHES and not deployed_value:
+        return True
+    return field in map(_FIELDS_BY_SETTING.get, command_line.get_raw_cli_data())
 
 
 def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:

@@ -21,6 +21,13 @@ STATUS_TASK_FILE = "status.py"
 CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can work on the control machine alone
 # These tasks decide themselves which nodes they need.
 EMERGENCY_TASK_FILES = ("backup.py", "recover.py", "restore.py", "rollback.py")
+EVICT_TASK_FILE = "evict.py"
+# These tasks work with the settings that the nodes' programs already have, because the folder's may be out of date.
+COMMAND_TASK_FILES = (
+    *("alert.py", "back.py", "backup.py", "copy_site.py", "drill.py", "drush.py", "erase_site.py", EVICT_TASK_FILE),
+    *("export_site.py", "import_site.py", "maintenance.py", "promote.py", "restart.py", "restore.py", "rollback.py"),
+    *("rotate.py", "site.py", STATUS_TASK_FILE, "upgrade.py"),
+)
 SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
 LOGIN_TIMEOUT_SECONDS = 10  # for the whole login once sshd has responded, so the node is merely slow
 DISABLED_LOGGER_NAME = "webha.unheard"
@@ -68,6 +75,8 @@ def configure() -> None:
         outcome.require_nodes(reports_failed_logins=is_status_run)
     if is_status_run:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
+    if get_deploy_files() == [EVICT_TASK_FILE]:
+        pyinfra_patches.SSH_LOGIN.wrap(_connect_unless_evicted)
     outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)
 
@@ -79,6 +88,12 @@ def _needs_nodes() -> bool:
     if is_limited and get_raw_cli_data().get("layer", "").strip('"') == "cloud":
         own_files.discard(RESET_TASK_FILE)
     return not own_files.isdisjoint(get_deploy_files())
+
+
+def _connect_unless_evicted(connect: Callable[[SSHConnector], None], connector: SSHConnector) -> None:
+    """Skip the login to the node that is to be evicted. It gets no command, and may be too slow to answer."""
+    if connector.host.name != str(connector.host.data.get("node")):
+        connect(connector)
 
 
 def _has_sent_banner(connector: SSHConnector) -> bool:

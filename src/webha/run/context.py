@@ -210,6 +210,12 @@ def is_restore_run() -> bool:
     return get_run_plan().restores_site
 
 
+def is_command_run() -> bool:
+    """Return True if this run only has tasks that must not reconfigure the cluster. A full restore is a deploy."""
+    files = command_line.get_deploy_files()
+    return bool(files) and set(files) <= set(command_line.COMMAND_TASK_FILES) and not is_restore_run()
+
+
 def require_control_host() -> None:
     """Raise PyinfraError if the run has no control machine, whose steps would be skipped silently."""
     active = set(inventory.get_active_hosts())
