@@ -17,6 +17,7 @@ from webha_node.site import layout, tools
 from webha_node.site.model import Site, select_site
 from webha_node.system.hangup import call_on_hangup
 from webha_node.system.refusal import ChangeError, exit_with_error
+from webha_node.system.vip import is_vip_local
 
 Values = Site
 _GRACE_SECONDS = 5.0  # between the interrupt and the kill of a tool whose caller is gone
@@ -54,6 +55,12 @@ def main(first_site: Site) -> None:
     if not has_terminal:
         call_on_hangup(stop_tool)
     status = process.wait()
+    if status in (-signal.SIGTERM, -signal.SIGKILL) and not is_vip_local(first_site.vip):
+        print(
+            f"{request.words[0]} was stopped, because another node became active and has the object cache now. "
+            "Check what it has done so far, and run it again.",
+            file=sys.stderr,
+        )
     sys.exit(status if status >= 0 else _EXIT_SIGNAL_BASE - status)
 
 

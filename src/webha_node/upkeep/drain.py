@@ -13,8 +13,10 @@ from contextlib import contextmanager
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
 from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.web import object_cache
 from webha_node.web.apache import reload_apache
 
+JOB_TIMEOUT_SECONDS = 30.0  # to wait for the jobs that the move would stop (templates/vip/cache-agent.sh.j2)
 IDLE_TIMEOUT_SECONDS = 20.0  # to wait for requests to finish while new ones are still accepted
 FINAL_DRAIN_SECONDS = 0.5  # to wait for requests to finish while new connections are dropped
 VIP_MOVE_TIMEOUT_SECONDS = 20.0  # for the address to leave this node
@@ -79,6 +81,8 @@ def drain_virtual_ip(values: Values) -> None:
     if not vip.is_vip_local(values.vip):
         return
     print(f"{values.vip} moves to another node", flush=True)
+    if not wait_until(lambda: not object_cache.has_running_jobs(), JOB_TIMEOUT_SECONDS, 0.5):
+        print(f"cron, wp or drush is still running after {JOB_TIMEOUT_SECONDS:.0f} s, and is stopped", flush=True)
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
     if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
         print(f"requests are still running after {IDLE_TIMEOUT_SECONDS:.0f} s, and may be aborted", flush=True)
