@@ -1,12 +1,13 @@
 """Make one site a copy of another: its code, database and uploads.
 
-The copy keeps its own settings files, and WordPress's stored URLs are rewritten. A site that is not staging is saved as
-a restore point first.
+The copy keeps its own settings files, and WordPress's stored URLs are rewritten. With backup_target, the site is saved
+as a restore point first.
 
 Options:
     --data origin=FROM        the site to copy (required)
     --data to=TO              the site to overwrite (required)
     --data confirm=CLUSTER    the cluster's name, to overwrite a site that is not staging
+    --data before=False       do not back up a staging site first
 
 See docs/several-sites.md.
 """
@@ -41,7 +42,7 @@ if context.is_cluster_node():
             target=target.site,
             nodes=names,
             commands=update_commands.read_update_commands(target),
-            save_first=not target.site.staging_of,
+            save_first=not target.site.staging_of or (target.before and target.backup_target is not None),
         )
 
         operations.prune_releases(

@@ -45,6 +45,9 @@ if context.is_cluster_node():
     dump = context.call_or_abort(dumps.prepare_dump, dump_path, CACHE_DIR) if dump_path else None
     if dump_path and dump:
         require_usable_tables(dump_path, dump.tables, data.site.app, data.site.root)
+        # An earlier task of the same run may still have to create the site.
+        if (uploads_path or private_path) and context.is_command_run() and context.is_first_node():
+            preflight.require_importable_dump(data, dump.checksum)
 
     machine.managed_files(
         name=f"{step}: programs on the nodes",

@@ -1,11 +1,11 @@
 """Restore the site from a restore point, onto a running cluster or onto bare machines.
 
-If a site exists and the confirmation is missing, it only lists the restore points.
+It first shows which point it takes. If a site exists and the confirmation is missing, it stops there.
 
 Options:
     --data site=NAME                       the site, if there are several; or all
     --data confirm=CLUSTER                 the cluster's name, to confirm that the current data is replaced
-    --data point=ID                        the restore point; by default the newest
+    --data point=ID                        the restore point; by default the newest regular one (see webha points)
     --data part=database|files|settings    restore only this part
     --data table=NAME                      restore only this table
     --data path=PATH                       restore only this file or directory, relative to the docroot
@@ -16,7 +16,7 @@ A part, a table or a path can also be restored while one node is down. See docs/
 """
 
 from webha.apache.site_files import render_site_description
-from webha.backup import decisions, operations
+from webha.backup import decisions, operations, restore_plan
 from webha.layers.lists import list_steps
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -26,7 +26,7 @@ from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.settings.further_sites import ALL_SITES
 from webha.site import fences, installation, preflight
-from webha.web_tier.proxy_steps import pause_rendering_for_restore
+from webha.web_tier.proxy_steps import render_on_active_node
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
@@ -35,9 +35,7 @@ context.validate_settings()
 context.call_or_abort(decisions.require_backup_target, data.backup_target)
 context.get_run_plan().restores_site = is_full_restore
 
-if is_full_restore:
-    include_steps(list_steps(needs_site=False))
-else:
+if not is_full_restore:
     tolerate_absent_nodes()
 
 if context.is_cluster_node():
@@ -46,7 +44,13 @@ if context.is_cluster_node():
     context.get_run_plan().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
+    if context.is_first_node():
+        restore_plan.plan_restore(data, requested_site, selection)
 
+if is_full_restore:
+    include_steps(list_steps(needs_site=False))
+
+if context.is_cluster_node():
     machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
 
     for settings in context.iterate_sites(requested_site):
@@ -73,8 +77,8 @@ if context.is_cluster_node():
         )
 
     for settings in context.iterate_sites(requested_site):
-        if data.confirm == data.cluster_name:
-            pause_rendering_for_restore(settings, selection)
+        if is_full_restore and settings.render_on_all_nodes and data.confirm == data.cluster_name:
+            render_on_active_node(settings.site.name_step("Restore"), [settings.site_name])
 
         operations.restore_backup(
             name=f"{settings.site.name_step('Restore')}: data from the repository",

@@ -120,6 +120,7 @@ class ActivateFirstRelease(SiteRequest, verb="begin"):
     """Make a release the current one on a volume that has none."""
 
     release: str
+    without_settings: bool = False  # leave out the release's settings files, which are another site's
 
 
 class ActivateRelease(SiteRequest, verb="update"):
@@ -203,6 +204,12 @@ class CheckFrontPage(SiteRequest, verb="check-page"):
     """Print why this node does not serve the site's front page, or nothing if it does."""
 
 
+class CompareSettings(SiteRequest, verb="compare-settings"):
+    """Print the names of the owner's settings files that are the same in another site."""
+
+    other: str
+
+
 class CopyRequest(OneSiteRequest):
     """A request to :mod:`webha_node.site_copy.program`. Its site is the one that receives the copy."""
 
@@ -221,6 +228,8 @@ class CopyData(CopyRequest, verb="data"):
     new_release: str
     url: str
     wp_cli: str
+    command: str = ""  # the command that repeats the copy, for messages
+    saved_point: str = ""  # the restore point that undoes it
 
 
 class BackupRequest(OneSiteRequest):
@@ -243,10 +252,8 @@ class ListRestorePoints(BackupRequest, verb="points"):
     """Print the restore points as JSON."""
 
 
-class CreateRestorePoint(BackupRequest, verb="make"):
-    """Create a restore point on this node now."""
-
-    tags: Sequence[str]
+class SaveBeforeCopy(BackupRequest, verb="save"):
+    """Save a site that is about to be overwritten, and print the restore point with its last complete state."""
 
 
 class Restore(BackupRequest, verb="restore"):
@@ -257,6 +264,12 @@ class Restore(BackupRequest, verb="restore"):
     table: str = ""  # restore only this table
     path: str = ""  # restore only this path below the docroot
     until: str = ""  # roll the database forward to the start of this second, using the binary logs
+    save_first: bool = False  # save the current state once the restore point has passed all checks
+
+    @property
+    def selection(self) -> dict[str, str]:
+        """The options of tasks/restore.py that say what is restored. Empty ones do not apply."""
+        return {"part": "" if self.part == "all" else self.part, "table": self.table, "path": self.path}
 
 
 class CheckRestorePoint(BackupRequest, verb="check-point"):

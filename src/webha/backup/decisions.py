@@ -1,24 +1,16 @@
 """Decisions on creating a repository and restoring a site, and backup health checks (pure functions)."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import UTC, datetime
-from typing import Any
 
 from webha.backup.manifest import LOGS_SERVICE
 from webha.backup.state import BackupState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
-from webha_node.backup.coordinator import MAX_CLOCK_SKEW_SECONDS
-from webha_node.backup.repository import BEFORE_RESTORE_TAG, INCONSISTENT_TAG, UNVERIFIED_TAG
+from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
 
 DISK_FULL_PERCENT = 90
 USABLE_TARGET_STATES = ("repository", "remote")
 MAX_DRILL_AGE_SECONDS = 8 * 86400.0  # the drill is weekly; allow one extra day
-TAG_DESCRIPTIONS = {
-    BEFORE_RESTORE_TAG: "saved before a restore",
-    INCONSISTENT_TAG: "database and files from different moments",
-    UNVERIFIED_TAG: "made after a recovery, and may lack files",
-}
 _HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
 MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported
 
@@ -98,11 +90,14 @@ def decide_restore(
                 "(its docroot is not mounted, or its MariaDB is in no reachable primary component: tasks/status.py)"
             )
         )
-        return refuse(
-            f"{warning}. To go on, repeat with --data confirm={cluster}; "
-            "the current state is saved as a restore point first"
-        )
+        return refuse(request_confirmation(warning, cluster))
     return Verdict(Action.REPLACE, "asked for")
+
+
+def request_confirmation(warning: str, cluster: str, *, saves_first: bool = True) -> str:
+    """Return the message that refuses an unconfirmed restore."""
+    safety = "is saved as a restore point first" if saves_first else "is not saved"
+    return f"{warning}. To go on, repeat with --data confirm={cluster}; the current state {safety}"
 
 
 def find_backup_problems(
@@ -214,18 +209,6 @@ def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -
     return (
         f"last point {last.point}, {format_age(now - last.when)} ago ({last.files} files, {last.rows} rows, "
         f"{last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
-    )
-
-
-def describe_restore_point(point: Mapping[str, Any], now: float) -> str:
-    """Describe a restore point in one line: its ID, time (UTC), age and, if tagged, its size."""
-    tags = dict(word.partition("=")[::2] for word in point["tags"])
-    taken_at = datetime.fromtimestamp(point["when"], UTC)
-    size = f", {int(tags['size']) / 1e6:.0f} MB" if tags.get("size", "").isdigit() else ""
-    notes = ", ".join(description for tag, description in TAG_DESCRIPTIONS.items() if tag in tags)
-    return (
-        f"restore point {point['id']} of {taken_at:%Y-%m-%d %H:%M:%S} UTC, {format_age(now - point['when'])} ago{size}"
-        + (f" ({notes})" if notes else "")
     )
 
 

@@ -1,14 +1,16 @@
-"""The fact that reports the backup state as seen from one node."""
+"""The facts that report the backup state and the restore points, as seen from one node."""
 
 import json
+from dataclasses import replace
 from shlex import quote
 from typing import Any, ClassVar
 
+from webha.backup.listing import LIST_SCRIPT, Listing, parse_listing
 from webha.backup.manifest import BACKUP_TIMER
 from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
 from webha.backup.target import is_remote_target
 from webha.ground import probe
-from webha.ground.fact import Probe
+from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.manifest import UNIT_DIR
 from webha.ground.volume import build_enter_script
 from webha_node.backup.consistency import CONTROL_DIR_NAME
@@ -74,6 +76,33 @@ class RestorePoints(Probe[BackupState]):
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
         )
+
+
+class RepositoryListing(Probe[Listing]):
+    """The restore points of all sites in the repository that this node is set up to use.
+
+    Returns a :class:`webha.backup.listing.Listing` and needs root. It is empty if the repository cannot be opened.
+
+    + until: a time in the node's time zone, to convert into seconds since the epoch
+
+    Example::
+
+        host.get_fact(RepositoryListing)
+        # Listing(target="/mnt/backup/webha", points=(RestorePoint(id="4f2a9c1b", ...),), until=None)
+    """
+
+    statuses: ClassVar = {"snapshots": ANY_EXIT_STATUS, "until": (1,)}
+
+    def command(self, until: str = "") -> str:
+        return probe.build_script(
+            {"snapshots": LIST_SCRIPT, "until": f"date -d {quote(until)} +%s" if until else "false"}
+        )
+
+    def answer(self, answers: probe.Answers) -> Listing:
+        if not answers["snapshots"].ok:
+            return Listing()
+        until = float(answers["until"].text) if answers["until"].ok else None
+        return replace(parse_listing(answers["snapshots"].lines), until=until)
 
 
 def _build_dataclass(cls: Any, values: dict[str, Any] | None) -> Any:

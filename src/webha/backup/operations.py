@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -11,7 +12,7 @@ from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host, inventory
 
-from webha.backup import decisions
+from webha.backup import decisions, restore_plan
 from webha.backup.facts import RestorePoints
 from webha.backup.manifest import BACKUP_SERVICE
 from webha.backup.target import is_remote_target
@@ -23,6 +24,7 @@ from webha.machine.facts import Files
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import (
+    CommandError,
     NodeRunner,
     build_program_call,
     get_fact_from_hosts,
@@ -30,13 +32,15 @@ from webha.run.remote import (
     run_or_none,
     run_or_refuse,
 )
-from webha.run.summary import add_final_note
+from webha.run.summary import add_closing_note, add_final_note
+from webha.run.undo import add_undo_note
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState
 from webha_node import protocol
-from webha_node.backup.consistency import CONTROL_DIR_NAME
+from webha_node.backup import restore
+from webha_node.backup.consistency import CONTROL_DIR_NAME, PAUSE_ATTEMPT_PREFIX
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
-from webha_node.backup.repository import BEFORE_RESTORE_TAG
+from webha_node.backup.repository import BackupRefusedError
 from webha_node.site.model import Site
 from webha_node.system.sites import get_site_path
 
@@ -243,7 +247,7 @@ def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner)
 
 @operation()
 def restore_backup(
-    wish: dict[str, str],
+    wish: dict[str, Any],
     target: str | None,
     nodes: Iterable[str],
     where: Site,
@@ -293,29 +297,49 @@ def restore_backup(
         target,
         host.get_fact(RestorePoints, root=where.root, target=target),
     )
-    all_nodes = NodeRunner(root=where.root)
     if verdict.action == Action.REFUSE:
-        yield from run_or_refuse(lambda: _report_restore_points(all_nodes))
+        restore_plan.report_restore_points(where, cluster)
         raise shell.RefusedError(verdict.reason)
+    all_nodes = NodeRunner(root=where.root)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    active_node = _find_active_node(volumes)
+    replaces_data = verdict.action == Action.REPLACE and not settings_only
+    request = protocol.Restore(**wish)
+    yield shell.build_command("true")  # keeps the choice below out of the change detection phase
+    try:
+        restore.validate_request(request)
+        point_id = restore_plan.announce_restore(where, request, target, cluster)
+    except BackupRefusedError as error:
+        raise shell.RefusedError(str(error)) from error
+    if point_id and not request.until:  # with until, the node may need an older point that the logs reach
+        request = replace(request, point=point_id)
+    request = replace(request, save_first=replaces_data and before)
 
     def save_and_restore() -> None:
-        if "until" in wish and binlog:
+        if request.until and binlog:
             for line in run_in_parallel(
                 {name: partial(_try_save_binlogs, name, all_nodes) for name in volumes}
             ).values():
                 add_final_note(line) if line else None
-        if verdict.action == Action.REPLACE and before and not settings_only:
-            output_words = all_nodes.call_program(
-                active_node, protocol.CreateRestorePoint(tags=[BEFORE_RESTORE_TAG])
-            ).split()
-            add_final_note(f"the previous state is saved as the restore point {output_words[-1]}")
-        for line in all_nodes.call_program(active_node, protocol.Restore(**wish)).splitlines():
-            add_final_note(where.message_prefix + line)
+        try:
+            _report_restore(all_nodes.call_program(_find_active_node(volumes), request), where, request)
+        except CommandError as error:
+            _report_restore(error.stdout, where, request)
+            raise
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
+        if replaces_data and not before:
+            add_closing_note(f"{where.message_prefix}The previous state was not saved, so this cannot be undone.")
 
     yield from run_or_refuse(save_and_restore)
+
+
+def _report_restore(output: str, where: Site, request: protocol.Restore) -> None:
+    """Show the node's messages at the end of the run, and the command that undoes the restore."""
+    lines = [line for line in output.splitlines() if line and not line.startswith(PAUSE_ATTEMPT_PREFIX)]
+    for line in lines:
+        add_final_note(where.message_prefix + line)
+        if line.startswith(restore.SAVED_PREFIX) and restore.NOTHING_REPLACED not in lines:
+            options = {"point": line.removeprefix(restore.SAVED_PREFIX), **request.selection}
+            add_undo_note("the restore", "restore", where.name, options)
 
 
 @operation()
@@ -399,14 +423,6 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
         return all_nodes.run(node, build_program_call(protocol.SaveBinlogs()), BACKUP_TIMEOUT_SECONDS) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
-
-
-def _report_restore_points(all_nodes: NodeRunner) -> None:
-    points = json.loads(all_nodes.call_program(host.name, protocol.ListRestorePoints()) or "[]")
-    for point in points:
-        add_final_note(decisions.describe_restore_point(point, time.time()))
-    if not points:
-        add_final_note("the repository has no restore points of this cluster yet")
 
 
 def _get_site_fact(where: Site) -> Any:

@@ -1,4 +1,4 @@
-"""The commands ``wp``, ``drush``, ``sql``, ``ssh`` and ``logs``, which need no pyinfra run."""
+"""The commands ``wp``, ``drush``, ``sql``, ``ssh``, ``logs`` and ``points``, which need no pyinfra run."""
 
 import signal
 import sys
@@ -73,6 +73,16 @@ def _show_logs(
     _run(print_logs, **values)
 
 
+def _show_points(site: str | None, as_json: bool, **values: Any) -> None:
+    from webha.console.points import format_restore_points  # noqa: PLC0415 (it would slow down every other command)
+
+    def print_points(cluster: Cluster) -> int:
+        click.echo(format_restore_points(cluster, site, as_json=as_json))
+        return exit_codes.SUCCESS
+
+    _run(print_points, **values)
+
+
 def _build_command(
     name: str, callback: Callable[..., None], description: str, example: str, *parameters: click.Parameter
 ) -> click.Command:
@@ -93,6 +103,19 @@ def _build_command(
     )
 
 
+POINTS_COMMAND = click.Command(
+    "points",
+    callback=_show_points,
+    params=[
+        click.Option(["--site"], metavar="NAME", help="Show only this site's restore points."),
+        click.Option(["--json", "as_json"], is_flag=True, help="Print JSON; docs/backup.md describes the fields."),
+        options.build_data_option(),
+        options.build_inventory_option(),
+    ],
+    help="List the restore points of every site in the backup repository.\n\nIt changes nothing, and needs one node.",
+    short_help="List the restore points.",
+    epilog="\b\nExample:  webha points --site main",
+)
 COMMANDS = (
     _build_command(
         "drush",

@@ -16,11 +16,11 @@ from webha.cli import catalog, options, tasks
 from webha.cli.catalog import TaskCommand
 from webha.settings.further_sites import SITE_TASKS
 
-_ASSIGNMENT = r"""--data (?P<key>\w+)(?:=(?P<value>"[^"]*"|[^\s'"`)]*[^\s'"`).,;:])?)?"""
+_ASSIGNMENT = r"""--data (?P<key>\w+)(?:=(?P<value>"[^"]*"|'[^']*'(?:"'"'[^']*')*|[^\s'"`)]*[^\s'"`).,;:])?)?"""
 _HINT_PATTERN = re.compile(
     # A file's name is no hint in a path, a traceback or the header of a managed file, nor in pyinfra's own log.
     r"""(?<![\w/"-])(?<!Loading: )(?<!Ready: )(?<!occurred in: )(?<!pyinfra-webha \()"""
-    r"(?:pyinfra inventory\.py )?(?P<file>tasks/\w+\.py|deploy\.py)(?! \||( line |:)\d|\.?\w)"
+    r"(?:pyinfra \S+\.py )?(?P<file>tasks/\w+\.py|deploy\.py)(?! \||( line |:)\d|\.?\w)"
     rf"(?P<assignments>(?: {re.sub(r'[?]P<[a-z]+>', '?:', _ASSIGNMENT)})*)|{_ASSIGNMENT}"
 )
 _LIMIT_ADVICE_PATTERN = re.compile(r",? and run without --limit")  # webha has no such option

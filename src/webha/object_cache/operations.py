@@ -143,7 +143,7 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     node = next((name for name, volume in volumes.items() if volume is not None and volume.holds), host.name)
     all_nodes = NodeRunner(root=where.root)
-    if site is None or (site.tables and not site.importing):
+    if site is None or (site.tables and not site.interruption):
         yield shell.build_command("sleep", str(_OPCACHE_SECONDS))
         if not (yield from run_or_refuse(lambda: all_nodes.call_program(node, protocol.RebuildCaches()))):
             return

@@ -20,7 +20,6 @@ from webha.run import command_line, context
 from webha_node import PROGRAMS
 from webha_node.values import select_valid_values, validate_values
 
-
 _FIELDS_BY_SETTING = {"backup_limit": "limit", "backup_keep": "keep", "backup_max_age": "point_age"}
 _BACKUP_SWITCHES = ("point_age", "log_days")  # 0 while backups or binary logs are off
 

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, TypeVar, cast
 
@@ -192,6 +192,7 @@ class RunPlan:
 
     restores_site: bool = False  # tasks/restore.py brings the site and its code
     restored_site: object = None  # the option site of that task
+    restore_points: dict[tuple[str, object], str] = field(default_factory=dict)  # announced, by site and request
     includes_cluster_step: bool = False
     includes_vip_step: bool = False
     absent_nodes: tuple[str, ...] = ()  # the nodes that are down, in a task that works without them

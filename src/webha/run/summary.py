@@ -23,6 +23,17 @@ class _Verbatim(str):
     __slots__ = ()
 
 
+class _Closing(str):
+    """A note that comes after all others."""
+
+    __slots__ = ()
+
+
+def add_closing_note(sentence: str) -> None:
+    """Print ``sentence`` after all other final notes."""
+    add_final_note(_Closing(sentence))
+
+
 def add_final_note(sentence: str) -> None:
     """Print ``sentence`` once on standard error, after pyinfra's own results."""
     if fact_cache.defer_output(lambda: add_final_note(sentence)):
@@ -77,7 +88,7 @@ def report_page_served(address: str, active_node: str) -> None:
 def end_failed_run() -> None:
     """Print the notes now, without the summary of a successful run, so that the error comes last."""
     if _notes:
-        _print_lines(["", *_notes, ""])
+        _print_lines(["", *_notes, _Closing()])
     _notes.clear()
     _rows.clear()
 
@@ -89,7 +100,7 @@ def list_summary_lines() -> list[str]:
 
 
 def _print_lines(lines: list[str]) -> None:
-    for line in lines:
+    for line in sorted(lines, key=lambda line: isinstance(line, _Closing)):
         print(line, file=sys.__stderr__ if isinstance(line, _Verbatim) else sys.stderr)
 
 

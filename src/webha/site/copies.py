@@ -2,27 +2,29 @@
 
 from collections.abc import Iterable, Mapping
 
+from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.galera.facts import SQL_COMMAND
 from webha.ground import shell
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands
+from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
-from webha.run.summary import add_final_note
-from webha.site import copy_decisions
+from webha.run.summary import add_closing_note, add_final_note
+from webha.run.undo import add_undo_note
+from webha.site import copy_decisions, staging_notes
 from webha.site.facts import SiteReleases
 from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS, apply_release_change, read_site_state
 from webha.site.release_decisions import decide_activation
 from webha.site.state import ReleaseState
 from webha_node import protocol
-from webha_node.backup.repository import BEFORE_RESTORE_TAG
+from webha_node.backup.consistency import PAUSE_ATTEMPT_PREFIX
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
-
-_PAUSE_ATTEMPT_PREFIX = "database and files could not be saved"  # such an attempt is repeated
+from webha_node.system.hints import format_task_hint
 
 
 def _plan_copy(
@@ -51,7 +53,7 @@ def copy_site(
     + target: the site to overwrite
     + nodes: names of all nodes in the cluster
     + commands: the target's URL, and the path of wp-cli
-    + save_first: whether to create a restore point of the target first
+    + save_first: whether to create a restore point of the target first; a staging site is copied even if that fails
 
     Example::
 
@@ -65,23 +67,53 @@ def copy_site(
     """
     volumes, request = _plan_copy(origin, target, nodes)
     active_node, all_nodes = _find_node(volumes, is_active=True), NodeRunner(root=target.root)
+    state, is_staging = read_site_state(target), staging_notes.get_original(target) is not None
+    is_empty = is_staging and state is not None and state.has_lost_tables
+    confirm = "" if is_staging else context.get_settings().cluster_name
+    command = format_task_hint("copy_site", origin=origin.name, to=target.name, confirm=confirm)
 
     def copy_on_nodes() -> None:
-        if save_first:
-            point = all_nodes.call_program(active_node, protocol.CreateRestorePoint([BEFORE_RESTORE_TAG])).split()[-1]
-            add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
-        release = all_nodes.call_program(_find_node(volumes, is_active=False), request).split()[-1]
+        release = _copy_release(all_nodes, volumes, request)
         if release.endswith(LOCAL_SUFFIX):
             all_nodes.call_program_on_all(volumes, protocol.FetchRelease(release))
-        data_request = protocol.CopyData(request.source, request.release, release, commands.url, commands.wp_cli)
+        point = _save_target(all_nodes, active_node, target, is_staging) if save_first and not is_empty else ""
+        data_request = protocol.CopyData(
+            request.source, request.release, release, commands.url, commands.wp_cli, command, point
+        )
         output = all_nodes.call_program(active_node, data_request)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         for line in output.splitlines():
-            if line and not line.startswith(_PAUSE_ATTEMPT_PREFIX):
+            if line and not line.startswith(PAUSE_ATTEMPT_PREFIX):
                 add_final_note(line)
         add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {commands.url}")
+        add_final_note(f"Keys that are stored in the database, such as payment keys, are now those of {origin.name}.")
+        staging_notes.report_identical_settings(target, origin.name, all_nodes)
+        if not point and not is_empty:
+            add_closing_note(f"The previous state of {target.name} was not saved, so this cannot be undone.")
 
     yield from run_or_refuse(copy_on_nodes)
+
+
+def _copy_release(all_nodes: NodeRunner, volumes: Mapping[str, ReleaseState], request: protocol.CopyRelease) -> str:
+    """Copy a release on a passive node, and return the copy's name."""
+    *notes, release = all_nodes.call_program(_find_node(volumes, is_active=False), request).splitlines()
+    for note in notes:
+        add_final_note(note)
+    return release
+
+
+def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool) -> str:
+    """Save the site that a copy overwrites, and return the restore point, or an empty string."""
+    try:
+        point = all_nodes.call_program(node, protocol.SaveBeforeCopy()).split()[-1]
+    except PyinfraError as error:
+        if not is_optional:
+            raise
+        add_final_note(f"{target.name} could not be saved first: {error}")
+        return ""
+    add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
+    add_undo_note("the copy", "restore", target.name, {"point": point})
+    return point
 
 
 @operation()
@@ -110,10 +142,10 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
     all_nodes, output = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, target.root), list[str]()
 
     def copy_release() -> None:
-        output.append(all_nodes.call_program(_find_node(volumes, is_active=False), request))
+        output.append(_copy_release(all_nodes, volumes, request))
 
     if (yield from run_or_refuse(copy_release)):
-        release = output[0].split()[-1]
+        release = output[0]
         verdict = decide_activation(volumes, site, release, None)
         if verdict.action == Action.NOTHING:
             add_final_note(f"{target.name} already runs the release {release}")
@@ -142,3 +174,6 @@ def erase_further_site(where: Site) -> Commands:
             *(where.database, where.user, where.root),
         )
         add_final_note(f"the site {where.name} is erased. Its restore points and its files in secrets/ are kept.")
+        if context.get_settings().backup_target is not None:
+            action = "this as far as its last restore point allows, put the site back into further_sites, and run"
+            add_undo_note(action, "restore", where.name, {})

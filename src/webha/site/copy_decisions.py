@@ -55,6 +55,8 @@ def decide_copy(
         return refuse(NO_ACTIVE_NODE_MESSAGE)
     if volume.running is None or known[0].running is None:
         return refuse("both sites must be deployed first: run deploy.py")
+    if site.replacement:
+        return refuse(f"site {origin}: {site.replacement}")
     if site.importing or not site.is_installed or volume.unfinished:
         return refuse(f"{origin} is empty, or a change to it was interrupted: see tasks/status.py")
     return Verdict(Action.CHANGE, "asked for")

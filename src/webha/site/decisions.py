@@ -8,10 +8,6 @@ from webha.site.state import SiteState
 from webha_node.site.apps import APPS
 from webha_node.system.sites import get_further_name
 
-IMPORT_INTERRUPTED_MESSAGE = (
-    "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
-)
-INTERRUPTED_COPY_MESSAGE = "an import or a copy into it was interrupted: repeat that command"
 FOREIGN_TABLES_MESSAGE = (
     "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, "
     "if they are your site's, put its settings.php in place first"
@@ -59,10 +55,10 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
 
 def find_site_problems(site: SiteState, root: str) -> list[str]:
     """Return the problems of a site whose state could be read, each with its remedy."""
+    if site.interruption:
+        return [site.interruption]
     if site.code != "complete":
         return [f"the code on the volume is {site.code}: run tasks/drupal.py"]
-    if site.importing:
-        return [IMPORT_INTERRUPTED_MESSAGE]
     if site.has_lost_tables:
         return ["the site is not installed, or its database was emptied: import its dump, or run tasks/drupal.py"]
     if not site.is_installed:
@@ -96,8 +92,8 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
             "cannot tell whether a site exists: the database is not in a reachable primary component. "
             "Run tasks/status.py"
         )
-    if site.importing:
-        return refuse(IMPORT_INTERRUPTED_MESSAGE)
+    if site.interruption:
+        return refuse(site.interruption)
     if site.has_foreign_tables:
         return refuse(FOREIGN_TABLES_MESSAGE.format(site.tables))
     if site.settings == "foreign":

@@ -26,12 +26,13 @@ from webha.site.state import (
     ReleaseState,
     SiteState,
 )
-from webha_node.site import layout
+from webha_node.site import layout, replacement
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.change import REASON_REQUESTED
 from webha_node.site.htaccess import METADATA_KEY
 from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
+from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system.sites import get_site_name, get_site_path
@@ -45,6 +46,12 @@ def _detect_app_name(settings: list[str], marker: dict[str, str]) -> str | None:
     """
     app_name = next((line.removeprefix("app ") for line in settings if line.startswith("app ")), None)
     return app_name or marker.get("app") or (DRUPAL.name if marker else None)
+
+
+def _describe_replacement(settings: list[str]) -> str:
+    text = "".join(line.removeprefix("replacing") for line in settings if line.startswith("replacing"))
+    unfinished = replacement.parse_marker(text)
+    return unfinished.describe() if unfinished else ""
 
 
 class AptCandidate(Probe[PackageCandidate]):
@@ -128,6 +135,7 @@ class SiteInstallation(Probe[SiteState]):
                     INCLUDED=CLUSTER_SETTINGS_FILE,
                     CLOSED=MAINTENANCE_STATEMENT,
                     MARKER=RELEASE_MARKER,
+                    REPLACING=REPLACEMENT_MARKER,
                     OWN_USER=Account(get_site_name(root)).user,
                 ),
                 "status": f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep%'\"",
@@ -188,6 +196,7 @@ class SiteInstallation(Probe[SiteState]):
             made=answers["made"].text.strip() == "1",
             closed="closed" in settings,
             unmarked="unmarked" in settings,
+            replacement=_describe_replacement(settings),
             writable=tuple(line.removeprefix("writable ") for line in settings if line.startswith("writable ")),
         )
 

@@ -11,19 +11,22 @@ from webha.galera.facts import SQL_COMMAND, SQL_STDIN_COMMAND
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.scripts import load_script
-from webha.ground.verdict import Action
+from webha.ground.verdict import Action, Verdict
 from webha.machine.facts import Directories, Files
 from webha.machine.operations import Commands, File, build_write_command, build_write_if_absent_command
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.summary import add_final_note
-from webha.site.decisions import (
-    FOREIGN_TABLES_MESSAGE,
-    IMPORT_INTERRUPTED_MESSAGE,
-    INTERRUPTED_COPY_MESSAGE,
-    decide_install,
-)
+from webha.site.decisions import FOREIGN_TABLES_MESSAGE, decide_install
 from webha.site.facts import SiteInstallation
-from webha.site.state import CLUSTER_SETTINGS_FILE, IMPORTING_TABLE, INSTALLING_TABLE, NO_NATIVE_PASSWORD, SiteState
+from webha.site.state import (
+    CLUSTER_SETTINGS_FILE,
+    IMPORT_INTERRUPTED_MESSAGE,
+    IMPORTING_TABLE,
+    INSTALLING_TABLE,
+    NO_NATIVE_PASSWORD,
+    SiteState,
+)
+from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.system.sites import get_further_name
 from webha_node.system.sql import hash_native_password
 from webha_node.web.account import APACHE_ACCOUNT, Account
@@ -249,10 +252,10 @@ def site(
     _validate_identifiers(database, user)
     state = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     verdict = decide_install(state, confirm if install else None)
-    if state is not None and state.importing and get_further_name(root) and state.settings != "absent":
-        add_final_note(f"site {get_further_name(root)}: {INTERRUPTED_COPY_MESSAGE}")  # the other sites go on
-        host.noop(IMPORT_INTERRUPTED_MESSAGE)
-        return
+    if state is not None and state.interruption and get_further_name(root) and state.settings != "absent":
+        # The other sites go on. This one still gets its settings, because the repair needs the current password.
+        add_final_note(f"site {get_further_name(root)}: {state.interruption}")
+        verdict = Verdict(Action.NOTHING, state.interruption)
     is_foreign = state is not None and state.settings == "foreign"
     if is_foreign and values is not None and state is not None and not state.included:
         add_final_note(
@@ -260,7 +263,7 @@ def site(
             f"    include $app_root . '/' . $site_path . '/{CLUSTER_SETTINGS_FILE}';"
         )
     desired_file = (values or settings) if is_foreign else settings
-    extra_files = () if is_foreign else looked_for
+    extra_files = (File(f"{root}/{REPLACEMENT_MARKER}", ""), *(() if is_foreign else looked_for))
     files = host.get_fact(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
     if files is None or verdict.action == Action.REFUSE:
         raise shell.RefusedError(

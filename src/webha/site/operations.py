@@ -27,6 +27,8 @@ from webha.run.remote import (
     run_or_refuse,
 )
 from webha.run.summary import add_final_note
+from webha.run.undo import add_undo_note
+from webha.site import staging_notes
 from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.release_decisions import (
@@ -258,7 +260,9 @@ def activate_first_release(
 
     def activate_on_nodes() -> None:
         _distribute_release(volumes if wait else [host.name], wanted.name, all_nodes)
-        all_nodes.call_program(host.name, protocol.ActivateFirstRelease(release=wanted.name))
+        request = protocol.ActivateFirstRelease(wanted.name, staging_notes.has_source_of_original(where))
+        staging_notes.report_omitted_settings(where, all_nodes.call_program(host.name, request).strip().splitlines())
+        staging_notes.report_identical_settings(where, staging_notes.get_original(where), all_nodes)
         if wait:
             all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         elif wanted.is_local:
@@ -395,8 +399,22 @@ def apply_release_change(
         if result:
             note = f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}"
             add_final_note(where.message_prefix + note)
+            _add_rollback_note(request, result, where)
+            staging_notes.report_identical_settings(where, staging_notes.get_original(where), all_nodes)
 
     yield from run_or_refuse(change_on_nodes)
+
+
+def _add_rollback_note(request: protocol.SiteRequest, result: dict[str, Any], where: Site) -> None:
+    """Name the rollback that undoes an update, or a rollback of the database."""
+    if isinstance(request, protocol.RollBackRelease) and request.restore:
+        add_undo_note(
+            "the rollback, and discard all later writes", "rollback", where.name, {"release": result["before"]}
+        )
+    elif isinstance(request, protocol.ActivateRelease):
+        has_changed_database = bool(result.get("schema"))
+        action = "the update, and discard all later writes" if has_changed_database else "the update"
+        add_undo_note(action, "rollback", where.name, {"release": result["before"]}, confirm=has_changed_database)
 
 
 def _distribute_release(node_names: Iterable[str], release: str, all_nodes: NodeRunner) -> None:

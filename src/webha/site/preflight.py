@@ -3,12 +3,15 @@
 from functools import partial
 
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
 
+from webha.ground.verdict import Action
 from webha.run import context, summary, survey
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.decisions import find_app_mismatches, find_data_conflicts
 from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.release_decisions import decide_import
 from webha_node.system.sites import FIRST_SITE
 
 
@@ -48,6 +51,14 @@ def require_site_in_releases(data: Settings) -> None:
         root=data.volume_mount,
         vip=data.active_address,
     )
+
+
+def require_importable_dump(data: Settings, checksum: str) -> None:
+    """Stop the run if the dump would be refused, so that the uploads that belong to it are not imported either."""
+    volume = host.get_fact(SiteReleases, root=data.site.root, vip=data.site.vip)
+    verdict = decide_import(volume, host.get_fact(SiteInstallation, **data.site.storage), "database", checksum)
+    if verdict.action == Action.REFUSE:
+        raise PyinfraError(data.site.message_prefix + verdict.reason)
 
 
 def require_clear_restore(data: Settings, requested: object, *, is_partial: bool) -> None:

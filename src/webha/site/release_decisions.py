@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 
 from webha.ground.verdict import Action, Verdict, refuse
-from webha.site.decisions import IMPORT_INTERRUPTED_MESSAGE, decide_unpack
+from webha.site.decisions import decide_unpack
 from webha.site.state import ReleaseState, SiteState
 from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
@@ -31,8 +31,8 @@ def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | No
             "the volume has no release from pyinfra-webha: run tasks/drupal.py first (a site that somebody else put "
             "there is left to its owner)"
         )
-    if site.importing:
-        return IMPORT_INTERRUPTED_MESSAGE
+    if site.interruption:
+        return site.interruption
     if not site.is_installed:
         return "the site is not installed: run tasks/drupal.py first"
     if site.settings == "foreign" and not site.included:

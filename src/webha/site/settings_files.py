@@ -18,7 +18,7 @@ from webha.site.manifest import (
 from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
-from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.system.sites import add_label, get_site_path
 from webha_node.web.account import APACHE_ACCOUNT, Account
@@ -64,6 +64,7 @@ def render_app_scripts(
         needs=f"{root}/index.php" if app.program else cron_script,
         run_as=" ".join(account.run_as) if account.label else None,
         restoring=get_site_path(RESTORING_MARKER, root),
+        replacing=f"{root}/{REPLACEMENT_MARKER}",
     )
     timer = render.render("drupal/webha-cron.timer.j2", minutes=minutes, title=app.title)
     units = {CRON_SERVICE: service, CRON_TIMER: timer}
@@ -117,6 +118,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
     gates = [add_label(path, account.label) for path in GATE_PATHS]
     return {
         "restoring": get_site_path(RESTORING_MARKER, root),
+        "replacing": f"{root}/{REPLACEMENT_MARKER}",
         "gates": gates,
         "is_staging": False,
         "cache_socket": None,

@@ -10,6 +10,9 @@ from webha_node.site.transfer import importer
 INSTALLING_TABLE = importer.INSTALL_MARKER_TABLE  # marker table that exists while the installer runs
 IMPORTING_TABLE = importer.IMPORT_MARKER_TABLE  # marker table that exists while a dump is imported
 MARKER_TABLES = (INSTALLING_TABLE, IMPORTING_TABLE)
+IMPORT_INTERRUPTED_MESSAGE = (
+    "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
+)
 NO_NATIVE_PASSWORD = "otherwise"  # replaces the hash if the account exists but has none
 
 
@@ -42,6 +45,12 @@ class SiteState(JsonSerializable):
     importing: bool = False  # a dump import is running or was interrupted
     app: str | None = None  # application that the settings file belongs to
     commit: str | None = None  # the git commit that the release was built from
+    replacement: str = ""  # the description of a restore or a copy that is running or was interrupted
+
+    @property
+    def interruption(self) -> str:
+        """The reason why the site's data is incomplete, with the remedy; empty if it is complete."""
+        return self.replacement or (IMPORT_INTERRUPTED_MESSAGE if self.importing else "")
 
     @property
     def is_installed(self) -> bool:
@@ -78,7 +87,7 @@ class SiteState(JsonSerializable):
     def has_lost_tables(self) -> bool:
         """True if the volume holds a managed site that was once live, but its database has no tables."""
         was_live = self.settings == "ours" and not self.closed and (self.release is not None or self.unmarked)
-        is_empty = self.tables == 0 and self.needs_tables and not self.installing
+        is_empty = self.tables == 0 and self.needs_tables and not self.installing and not self.replacement
         return self.mounted and self.code == "complete" and was_live and is_empty
 
 

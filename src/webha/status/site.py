@@ -53,6 +53,8 @@ def _view_site(status: NodeStatus, further_name: str) -> NodeStatus:
 def _check_site_or_empty_staging(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     site = expected.data.site
     states = [status.site.drupal for status in statuses.values() if status.site.drupal]
+    if replacement := next((state.replacement for state in states if state.replacement), ""):
+        return LayerStatus("", (replacement,))
     if site.staging_of and any(state.importing for state in states):
         return LayerStatus(
             "", (f"a copy is under way or was interrupted: webha copy {site.staging_of} {site.name} repeats it",)

@@ -21,7 +21,10 @@ def build_gateway_agent_files(settings: Settings) -> list[File]:
 def build_cache_agent_files(settings: Settings) -> list[File]:
     """Return the resource agent that empties the object caches, if any site has one."""
     agent = render.render(
-        "vip/cache-agent.sh.j2", sockets=object_cache.get_socket_path("*"), marker=manifest.CACHE_MARKER, job_pattern=object_cache.JOB_PATTERN
+        "vip/cache-agent.sh.j2",
+        sockets=object_cache.get_socket_path("*"),
+        marker=manifest.CACHE_MARKER,
+        job_pattern=object_cache.JOB_PATTERN,
     )
     return [File(manifest.CACHE_AGENT_PATH, agent, mode="755")] if settings.cached_sites else []
 

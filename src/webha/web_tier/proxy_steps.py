@@ -1,6 +1,6 @@
 """Start the PHP proxy before Apache turns to it, and stop the other nodes' rendering before it would break."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 
 from webha.apache import limits
 from webha.ground.inventory import Node
@@ -40,21 +40,3 @@ def render_on_active_node(step: str, sites: Iterable[str]) -> None:
     """Add the operation that keeps all pages of ``sites`` on the active node. tasks/drupal.py undoes it."""
     if paths := [manifest.get_check_page(site) for site in sites]:
         machine.remove_managed_files(name=f"{step}: pages only on the active node", paths=paths)
-
-
-def pause_rendering_for_restore(data: Settings, selection: Mapping[str, str]) -> None:
-    """Keep a site's pages on the active node if a restore may bring settings files that know no other node's sockets.
-
-    ``selection`` holds the options of tasks/restore.py. A full restore ends with tasks/drupal.py.
-    """
-    path, part = selection.get("path"), selection.get("part", "all")
-    if path:
-        restores_settings = data.site.app.uploads not in path
-    else:
-        restores_settings = part in ("all", "files") and "table" not in selection
-    if data.render_on_all_nodes and restores_settings:
-        render_on_active_node(data.site.name_step("Restore"), [data.site_name])
-        if path or "part" in selection:
-            summary.add_final_note(
-                f"Only the active node renders the site {data.site_name} until you run: webha deploy"
-            )

@@ -27,6 +27,7 @@ SHARED_SITE_EXTRA_SECONDS = 2.0
 ANSWER_TIMEOUT_SECONDS = 4.0  # time the active node has to answer
 MAX_SNAPSHOT_ATTEMPTS = 8
 RETRY_DELAY_SECONDS = 2.0
+PAUSE_ATTEMPT_PREFIX = "database and files could not be saved at the same moment"  # such an attempt is repeated
 _POLL_SECONDS = 0.02
 
 
@@ -53,7 +54,7 @@ def take_consistent_snapshot(
         )
         if not failure:
             return ""
-        print(f"database and files could not be saved at the same moment: {failure}", flush=True)
+        print(f"{PAUSE_ATTEMPT_PREFIX}: {failure}", flush=True)
         discard_snapshot()
     take_snapshot()
     return failure

@@ -10,11 +10,12 @@ from functools import cached_property
 from pathlib import Path
 from typing import IO
 
-from webha_node.backup import consistency, record, repository, staging
-from webha_node.backup.repository import BackupError, BackupRefusedError, LocalBackupError
+from webha_node.backup import consistency, record, repository, retention, staging
+from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
+from webha_node.site import replacement
 from webha_node.site.model import Site, select_site
-from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
+from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE, is_importing
 from webha_node.system import sites, sql, vip
 from webha_node.system.commands import wait_until
 from webha_node.web.account import find_account
@@ -31,7 +32,6 @@ RECENT_BACKUP_SECONDS = (
     3600.0  # the same for a node that has been up longer: an earlier manual backup does not replace the timer's
 )
 CATCH_UP_WINDOW_SECONDS = 3600.0  # time after a boot in which a timer may catch up on a missed run
-MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
 RELEASE_CHANGE_TIMEOUT_SECONDS = 900.0  # time to wait for a change of the site's release to finish
 MAX_COPY_ATTEMPTS = 3
 MOUNT_TIMEOUT_SECONDS = 90.0  # time to wait for the volume to be mounted after a boot
@@ -224,8 +224,22 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
             values.control_dir, failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
         )
         raise BackupError(str(error)) from error
-    record.update_backup_state(values.control_dir, last=summary, failed=None)
+    if repository.BEFORE_RESTORE_TAG not in tags:  # such a point must not hide that regular ones are missing
+        record.update_backup_state(values.control_dir, last=summary, failed=None)
     return str(summary["point"])
+
+
+def save_current_state(values: Values, tag: str) -> str:
+    """Save a site whose data is about to be replaced, and return the restore point that undoes the replacement.
+
+    After an interrupted replacement, that is the point which the first attempt saved. The caller must hold the backup
+    lock and the site's release lock.
+    """
+    unfinished = replacement.read_marker(values.staging_area.root)
+    _, unfinished_update = values.staging_area.read_release_state()
+    is_incomplete = unfinished or unfinished_update or is_importing(values.database)
+    point_id = create_restore_point(values, (repository.BEFORE_RESTORE_TAG if is_incomplete else tag,))
+    return unfinished.saved_point if unfinished and unfinished.saved_point else point_id
 
 
 def _prepare_repository(control_dir: Path) -> None:
@@ -267,6 +281,8 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             "the site's release kept changing while its files were copied: "
             "run tasks/backup.py again when the update has finished"
         )
+    if not tags and (unfinished := replacement.read_marker(staging_area.root)):
+        raise BackupError(f"{values.site.message_prefix}{unfinished.describe()}")
     if IMPORT_MARKER_TABLE in backup_record.rows and not tags:
         raise BackupError("an import or a copy into the site is unfinished: finish it, then run tasks/backup.py")
     unverified_flags = [
@@ -299,7 +315,7 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
     if not tags:  # otherwise a restore follows, possibly of the oldest restore point
         with suppress(BackupError):  # the account may be append-only
             log_days = values.log_days or int("logs" in record.read_backup_state(folder))
-            repository.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
+            retention.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
     return summary
 
 

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from webha_node.backup import coordinator, record, repository, restore, scratch_database
+from webha_node.backup import coordinator, record, repository, scratch_database, selection
 from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.site.apps import APPS
 from webha_node.site.transfer.table_prefix import find_prefixes
@@ -54,7 +54,7 @@ def run_restore_drill(values: coordinator.Values) -> None:
     started_at, details = time.time(), {"node": values.name}
     try:
         repository.remove_stale_locks()
-        point = restore.select_restore_point(repository.list_restore_points(values.cluster, values.tag), "latest")
+        point = selection.select_restore_point(repository.list_restore_points(values.cluster, values.tag), "latest")
         details |= {"point": point.id, "when": point.time}
         quarter = f"{int(time.time() // 604800) % CHECK_SUBSET_COUNT + 1}/{CHECK_SUBSET_COUNT}"
         if not values.site.further_name:  # all sites share the repository

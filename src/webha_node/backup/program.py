@@ -8,10 +8,13 @@ import json
 import sys
 from collections.abc import Callable
 from contextlib import suppress
+from typing import Any
 
 from webha_node import protocol
 from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
 from webha_node.backup.coordinator import Values
+from webha_node.site.layout import LayoutError
+from webha_node.site.program import lock_releases
 from webha_node.system import files
 from webha_node.system.refusal import ChangeError, exit_with_error
 
@@ -24,7 +27,7 @@ def main(values: Values) -> None:
     try:
         request = protocol.decode_request(text, ACTIONS) if text.strip() else protocol.RunScheduledBackup()
         ACTIONS[type(request)](values.for_site(request.site), **request.arguments)
-    except (repository.BackupError, ChangeError, OSError, ValueError) as error:
+    except (repository.BackupError, ChangeError, LayoutError, OSError, ValueError) as error:
         exit_with_error(error)
 
 
@@ -38,10 +41,10 @@ def run_scheduled_backup(values: Values) -> None:
     )
 
 
-def run_immediate_backup(values: Values, tags: list[str]) -> None:
-    """Create a restore point on this node now and print its ID."""
-    with coordinator.hold_backup_lock(values):
-        print(coordinator.create_restore_point(values, tuple(tags)))
+def save_before_copy(values: Values) -> None:
+    """Save a site that a copy is about to overwrite, and print the ID of the restore point that undoes the copy."""
+    with coordinator.hold_backup_lock(values), lock_releases(values.staging_area.root):
+        print(coordinator.save_current_state(values, repository.BEFORE_COPY_TAG))
 
 
 def initialize_repository(values: Values, second: str = "") -> None:
@@ -79,7 +82,7 @@ def print_restore_points(values: Values) -> None:
     )
 
 
-def run_restore(values: Values, **options: str) -> None:
+def run_restore(values: Values, **options: Any) -> None:
     """Restore data from a restore point; see :mod:`webha_node.backup.restore`."""
     restore.restore_from_repository(values, protocol.Restore(**options))
     record.update_backup_state(values.control_dir, begun=repository.read_environment()["RESTIC_REPOSITORY"])
@@ -94,7 +97,7 @@ def run_immediate_drill(values: Values) -> None:
 # The actions that timers and pyinfra runs can request. A request's fields are its handler's arguments.
 ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.RunScheduledBackup: run_scheduled_backup,
-    protocol.CreateRestorePoint: run_immediate_backup,
+    protocol.SaveBeforeCopy: save_before_copy,
     protocol.InitializeRepository: initialize_repository,
     protocol.CheckRepository: print_repository_exists,
     protocol.ListRestorePoints: print_restore_points,

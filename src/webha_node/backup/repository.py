@@ -17,13 +17,13 @@ from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
-from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
 from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT, explain_restic_error
 from webha_node.system.commands import run
 from webha_node.system.refusal import RefusedError
+from webha_node.system.sites import FIRST_SITE
 
 # Holds RESTIC_REPOSITORY, RESTIC_PASSWORD and the target's credentials. Only root can read it.
 ENVIRONMENT_FILE = Path("/etc/webha/backup.env")
@@ -31,11 +31,10 @@ SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh c
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
 RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"  # a further site's restore points have the tag webha@NAME
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
-BEFORE_RESTORE_TAG = "before-restore"  # marks the backup that is made before a restore
+BEFORE_RESTORE_TAG = "before-restore"  # marks the backup of a site that is presumably damaged
+BEFORE_COPY_TAG = "before-copy"  # marks the backup of a working site that a copy then overwrites
 UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery that may lack files
-KEEP_ALL_WITHIN = (
-    "2d"  # all restore points this recent are kept, including manual ones and those saved before a restore
-)
+MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
 _MIN_ID_LENGTH = 8  # hexadecimal digits
 _LOW_PRIORITY_PREFIX = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
 _INTERACTIVE_COMMANDS = ("restore", "snapshots", "cat")
@@ -77,6 +76,24 @@ class RestorePoint:
                 if tag.startswith("at="):
                     return float(tag.removeprefix("at="))
         return datetime.fromisoformat(self.time).timestamp()
+
+    @property
+    def utc_time(self) -> str:
+        return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(self.timestamp))
+
+    @property
+    def site(self) -> str:
+        """The name of the site, or an empty string if the snapshot is not a restore point."""
+        for tag in self.tags:
+            kind, _, name = tag.partition("@")
+            if kind == RESTORE_POINT_TAG:
+                return name or FIRST_SITE
+        return ""
+
+    @property
+    def is_regular(self) -> bool:
+        """False for a point that was saved before a restore, and may hold the very damage that was repaired."""
+        return BEFORE_RESTORE_TAG not in self.tags
 
 
 def read_environment() -> dict[str, str]:
@@ -222,48 +239,26 @@ def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = R
 def list_restore_points(cluster: str | None = None, tag: str = RESTORE_POINT_TAG) -> list[RestorePoint]:
     """Return the snapshots that have ``tag``, oldest first, optionally only those of one cluster."""
     host_options = ("--host", cluster) if cluster else ()
-    snapshots = json.loads(run_restic("snapshots", "--tag", tag, "--no-lock", *host_options, timeout=600) or "[]") or []
-    return [
+    return parse_snapshots(run_restic("snapshots", "--tag", tag, "--no-lock", *host_options, timeout=600))
+
+
+def list_all_restore_points() -> list[RestorePoint]:
+    """Return the restore points of all sites and clusters, oldest first."""
+    return [point for point in parse_snapshots(run_restic("snapshots", "--no-lock", timeout=600)) if point.site]
+
+
+def parse_snapshots(output: str) -> list[RestorePoint]:
+    """Parse the output of ``restic snapshots --json``, and return the snapshots, oldest first."""
+    points = [
         RestorePoint(
             shorten_snapshot_id(snapshot["id"]),
             snapshot["time"],
-            snapshot["hostname"],
+            snapshot.get("hostname", ""),
             tuple(snapshot.get("tags") or ()),
         )
-        for snapshot in sorted(snapshots, key=lambda snapshot: str(snapshot["time"]))
+        for snapshot in json.loads(output or "[]") or []
     ]
-
-
-def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0, tag: str = RESTORE_POINT_TAG) -> None:
-    """Remove expired restore points and binary log snapshots, and free their space.
-
-    A restore point stays if a rule in ``keep`` retains it or if it is from the last two days. Binary log snapshots are
-    removed once they are ``log_days`` older than the newest one; 0 leaves them alone. An unverified restore point
-    and the one before it stay too, because only that one may have the files that the recovery lacked.
-    """
-    rules = [word for period, number in keep.items() for word in (f"--keep-{period}", number)]
-    removed = [_forget_snapshots(cluster, BINLOG_TAG, f"{log_days}d") if log_days else False]
-    if rules:
-        rules += [
-            word for kept in _list_protected_tags(list_restore_points(cluster, tag)) for word in ("--keep-tag", kept)
-        ]
-        removed.append(_forget_snapshots(cluster, tag, KEEP_ALL_WITHIN, *rules))
-    if any(removed):  # "forget --prune" frees space only if that same call removed something (cmd/restic/cmd_forget.go)
-        run_restic("prune")
-
-
-def _list_protected_tags(points: list[RestorePoint]) -> list[str]:
-    """Return the tags that identify the unverified restore points and the last good one before each."""
-    candidates = [point for point in points if BEFORE_RESTORE_TAG not in point.tags or UNVERIFIED_TAG in point.tags]
-    before_unverified = [older for older, newer in pairwise(candidates) if UNVERIFIED_TAG in newer.tags]
-    return [UNVERIFIED_TAG, *(tag for point in before_unverified for tag in point.tags if tag.startswith("at="))]
-
-
-def _forget_snapshots(cluster: str, tag: str, within: str, *rules: str) -> bool:
-    output = run_restic(
-        "forget", "--host", cluster, "--tag", tag, "--group-by", "host", "--keep-within", within, *rules
-    )
-    return any(group["remove"] for group in json.loads(output or "[]"))
+    return sorted(points, key=lambda point: point.timestamp)
 
 
 def remove_stale_locks() -> None:

@@ -5,7 +5,7 @@ import shutil
 from collections.abc import Iterable
 from pathlib import Path
 
-from webha_node.site import layout
+from webha_node.site import layout, own_settings
 from webha_node.site.apps import DRUPAL
 from webha_node.web.account import find_account
 
@@ -13,12 +13,14 @@ STAGING_DIR = ".webha-unpack"  # marks an activation in progress: files next to 
 UPLOAD_GLOBS = {"drupal": "*/files", "wordpress": "uploads", "php": "files"}  # globs in the shared directory
 
 
-def activate_first_release(root: Path, release: str) -> None:
+def activate_first_release(root: Path, release: str, without_settings: bool = False) -> list[str]:
     """Make an unpacked release the current one, and create the shared directory from it.
 
     The shared directory starts as a copy of what the release has in its place (Drupal's ``sites``). Its settings are
     made readable only to the web server, and its uploads are given to the web server. An interrupted call can be
     repeated. Raises LayoutError if the volume has foreign files.
+
+    With ``without_settings``, the release's settings files are left out, and their intended paths are returned.
     """
     served_names, release_dir = layout.list_served_names(root, release), layout.get_release_dir(root, release)
     app = layout.detect_app(release_dir)
@@ -37,6 +39,7 @@ def activate_first_release(root: Path, release: str) -> None:
             raise layout.LayoutError(
                 f"{path} already exists and is not from this release of the site: move it away, then run this again"
             )
+    left_out = []
     if not shared_dir.exists():
         partial_dir = root / ".webha-sites"
         shutil.rmtree(partial_dir, ignore_errors=True)
@@ -45,6 +48,10 @@ def activate_first_release(root: Path, release: str) -> None:
         if bundled_dir.is_dir():
             shutil.copytree(bundled_dir, partial_dir, symlinks=True, dirs_exist_ok=True)
             partial_dir.chmod(0o700)
+        if without_settings:
+            for path in own_settings.list_shared_files(partial_dir, app):
+                path.unlink()
+                left_out.append(str(shared_dir / path.relative_to(partial_dir)))
         _grant_site_access(
             [*partial_dir.glob("*/settings*.php")]
             if app is DRUPAL
@@ -56,6 +63,7 @@ def activate_first_release(root: Path, release: str) -> None:
         partial_dir.rename(shared_dir)
     layout.switch_release(root, release)
     shutil.rmtree(root / STAGING_DIR)
+    return left_out
 
 
 def _is_release_symlink(path: Path) -> bool:

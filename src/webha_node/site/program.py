@@ -28,7 +28,9 @@ from webha_node.site import (
     journal,
     layout,
     local_releases,
+    own_settings,
     release_store,
+    replacement,
     web_server,
     writable,
 )
@@ -38,8 +40,8 @@ from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
-from webha_node.system.sites import get_site_path
-from webha_node.web import apache
+from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
+from webha_node.web import apache, object_cache
 
 LOCK_FILE = ".lock"
 LOCK_TIMEOUT_SECONDS = 900.0  # for work that a killed run left running, on any node
@@ -151,9 +153,9 @@ def remove_local_copies(application: Application, releases: list[str]) -> None:
     local_releases.remove_local_copies(application.root, releases)
 
 
-def activate_first_release(application: Application, release: str) -> None:
-    """Make an unpacked release the current one on a volume that has none yet."""
-    first_release.activate_first_release(application.root, release)
+def activate_first_release(application: Application, release: str, without_settings: bool = False) -> None:
+    """Make an unpacked release the current one on a volume that has none yet, and print the files left out."""
+    print("\n".join(first_release.activate_first_release(application.root, release, without_settings)))
     web_server.reload_with_current_release(
         application.root
     )  # after a reset, PHP may still hold the previous site's code
@@ -175,17 +177,23 @@ def fetch_local_release(application: Application, release: str) -> None:
 
 
 def serve_current_release(application: Application) -> None:
-    """Switch this node's web server to the current release, and empty its page cache."""
+    """Switch this node's web server to the current release, and empty its object cache and page cache."""
     web_server.follow_current_release(application.root)
     unblock_pages_after_failed_copy(application)
+    object_cache.empty_cache(application.root)  # the address may have moved here while another node did the work
     apache.empty_page_cache()
 
 
 def unblock_pages_after_failed_copy(application: Application) -> None:
-    """Open the site on a node where a copy failed, once another node has replaced the data."""
+    """Open the site on a node where a copy of version 0.5.0 failed, once another node has replaced the data."""
     pid_file = get_site_path(RESTORE_PID_FILE, application.root)
     if pid_file.exists() and pid_file.read_text() == "1" and not importer.is_importing(application.site.database):
         pid_file.unlink()
+
+
+def print_identical_settings(application: Application, other: str) -> None:
+    other_root = get_site_root(get_volume_mount(application.root), other)
+    print("\n".join(own_settings.list_identical_files(application.root, other_root)))
 
 
 def check_front_page(application: Application) -> None:
@@ -207,6 +215,7 @@ def import_database_or_uploads(
     try:
         if what == "database":
             importer.import_database(application, application.site.database, Path(path), checksum)
+            replacement.clear_marker(application.root)
             verify_imported_front_page(application)
         else:
             importer.import_uploads(application.root, Path(path), checksum, files, private=what == "private")
@@ -229,6 +238,8 @@ def verify_imported_front_page(application: Application) -> None:
 
 
 def export_site(application: Application) -> None:
+    if unfinished := replacement.read_marker(application.root):
+        raise ChangeRefusedError(unfinished.describe())
     print(exporter.create_export_archives(application.root, application.site.database))
 
 
@@ -252,12 +263,13 @@ def run_drush(application: Application, words: list[str]) -> None:
 def print_change_result(application: Application, entry: Journal, requested: bool = False) -> None:
     """Print the result of a release change as the last line of output, in JSON.
 
-    The result names the current release, the other release, and the reason if the change was reverted.
+    The result names the current release, the other release, the reason if the change was reverted, and whether the
+    database was changed.
     """
     current_release = layout.get_current_release(application.root)
     other_release = entry.old if current_release == entry.new else entry.new
     reason = "" if requested or entry.phase == "done" else entry.why
-    print(json.dumps({"running": current_release, "before": other_release, "why": reason}))
+    print(json.dumps({"running": current_release, "before": other_release, "why": reason, "schema": entry.schema}))
 
 
 # Actions that all nodes run at the same time, each for itself, without the cluster-wide lock.
@@ -266,6 +278,7 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.FetchRelease: fetch_local_release,
     protocol.RemoveLocalCopies: remove_local_copies,
     protocol.CheckFrontPage: check_front_page,
+    protocol.CompareSettings: print_identical_settings,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
 }

@@ -65,6 +65,13 @@ def create_folders(root: Path, release: str) -> None:
     link_folders(root, release)
 
 
+def remove_cache_folders(root: Path, app: App) -> None:
+    """Remove the folders of the kind ``cache``, after the site's data was replaced. :func:`create_folders` follows."""
+    for folder, kind in read_folders(root).items():
+        if kind == "cache":
+            shutil.rmtree(root / get_volume_path(app, folder, kind), ignore_errors=True)
+
+
 def link_folders(root: Path, release: str) -> None:
     """Make the release's symlinks match the list. A folder that the volume lacks so far gets none.
 

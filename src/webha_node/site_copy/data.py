@@ -1,5 +1,6 @@
 """Replace a site's database and uploads by a consistent copy of another site's. This runs on the active node."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -10,10 +11,10 @@ from pathlib import Path
 
 from webha_node import protocol
 from webha_node.backup import consistency, record
-from webha_node.backup.restore import restore_directory
+from webha_node.backup.file_restore import restore_uploads
 from webha_node.backup.staging import BACKUP_WORK_DIR, StagingArea
-from webha_node.site import apps, journal, layout, ownership, web_server, writable
-from webha_node.site.application import Application, UpdateCommands, block_pages_during_restore
+from webha_node.site import apps, journal, layout, ownership, replacement, web_server, writable
+from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.model import Site
 from webha_node.site.transfer import importer
 from webha_node.sql.database import DatabaseError
@@ -21,11 +22,6 @@ from webha_node.system.refusal import ChangeError
 from webha_node.web.account import find_account
 
 SNAPSHOT_DIR = BACKUP_WORK_DIR / "copy"
-# Each site keeps these files in its shared directory, because they hold its passwords and API keys.
-SETTINGS_PATTERNS = (
-    *("/*/settings*.php", "/default/*.settings.php", "/default/settings/***"),
-    *("/wp-config*.php", "/bedrock-config.php", "/.env*", "/webha.php"),
-)
 
 
 @contextmanager
@@ -49,15 +45,17 @@ def take_snapshot(site: Site, node: str, brick: Path, volume: str) -> Iterator[P
 
 
 def replace_data(source: Site, target: Site, snapshot: Path, request: protocol.CopyData) -> None:
-    """Give the target the snapshot's data and the copied release. Its pages answer 503 meanwhile."""
+    """Give the target the snapshot's data and the copied release. Its pages answer 503 until that has succeeded."""
     application, root, files = Application(target), Path(target.root), snapshot / record.FILES_DIR_NAME
     app = layout.detect_app(layout.get_release_dir(root, request.new_release))
     ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
-    with block_pages_during_restore(root, until_success=True):
+    if app.family == apps.WORDPRESS.name:
+        rewrite_style_sheets(files / app.shared, source.hosts.split(), target.hosts.split()[0])
+    with replacement.close_site(root, replacement.Replacement("copy", "all", request.command, request.saved_point)):
         with suppress(DatabaseError):  # the data of a request that takes this long is replaced anyway
             application.wait_for_open_requests()
         importer.begin_import(target.database)
-        restore_directory(files / app.shared, root / app.shared, SETTINGS_PATTERNS)
+        restore_uploads(files, root, app)
         _forget_former_state(root, app)
         writable.create_folders(root, request.new_release)
         layout.switch_release(root, request.new_release)
@@ -81,14 +79,28 @@ def _forget_former_state(root: Path, app: apps.App) -> None:
     """Remove the caches and the means of a rollback, which belong to the data that is being replaced."""
     for path in (*(root / layout.RELEASES_DIR).glob("*.sql.gz"), root / layout.RELEASES_DIR / journal.FILE_NAME):
         path.unlink(missing_ok=True)
-    for folder, kind in writable.read_folders(root).items():
-        if kind == "cache":
-            shutil.rmtree(root / writable.get_volume_path(app, folder, kind), ignore_errors=True)
+    importer.forget_imports(root, "files", "private")
+    writable.remove_cache_folders(root, app)
+
+
+def rewrite_style_sheets(folder: Path, hosts: list[str], new_host: str) -> None:
+    """Replace ``hosts`` in the URLs of all CSS files. Page builders such as Elementor generate them in the uploads."""
+    pattern = re.compile(f"(?<=//){_build_host_pattern(hosts)}".encode(), re.IGNORECASE)
+    for directory, _, names in os.walk(folder):
+        for path in (Path(directory, name) for name in names if name.endswith(".css")):
+            if path.is_file() and not path.is_symlink():
+                content, count = pattern.subn(new_host.encode(), path.read_bytes())
+                if count:
+                    path.write_bytes(content)
+
+
+def _build_host_pattern(hosts: list[str]) -> str:
+    return rf"(?:{'|'.join(map(re.escape, hosts))})(?!\.?[\w-])"
 
 
 def build_url_pattern(hosts: list[str]) -> str:
     """Return a regular expression for these host names in a URL, which may be escaped for JSON or in another URL."""
-    return rf"(?<=//|\\/\\/|\\\\\\/\\\\\\/|%2F%2F)(?:{'|'.join(map(re.escape, hosts))})(?!\.?[\w-])"
+    return rf"(?<=//|\\/\\/|\\\\\\/\\\\\\/|%2F%2F){_build_host_pattern(hosts)}"
 
 
 def _rewrite_wordpress_urls(application: Application, source: Site, request: protocol.CopyData) -> None:

@@ -166,7 +166,11 @@ def _lock_account(account: str) -> Generator[None]:
     try:
         yield
     finally:
-        run_sql(f"ALTER USER '{account}'@localhost ACCOUNT UNLOCK")
+        unlock_account(account)
+
+
+def unlock_account(account: str) -> None:
+    run_sql(f"ALTER USER IF EXISTS '{account}'@localhost ACCOUNT UNLOCK")
 
 
 def wait_for_open_connections(database: str) -> None:

@@ -8,6 +8,7 @@
 # $INCLUDED: the name of the file that a foreign settings file should include
 # $CLOSED: the statement that closes the site during its installation
 # $MARKER: the name of the release marker
+# $REPLACING: the marker of an unfinished restore or copy
 # $OWN_USER: the site's user, if it has one of its own
 timeout 10 ls "$ROOT/sites/default" >/dev/null 2>&1
 [ $? != 124 ] || exit 1
@@ -28,6 +29,7 @@ fi
 ! grep -qsF "$CLOSED" "$file" || echo closed
 [ -z "$app" ] || echo "app $app"
 [ -e "$ROOT/$MARKER" ] || ! ls "$ROOT"/.webha-ready.* >/dev/null 2>&1 || echo unmarked
+[ ! -s "$ROOT/$REPLACING" ] || printf 'replacing %s\n' "$(head -n 1 "$ROOT/$REPLACING")"
 cd "$ROOT" 2>/dev/null || exit 0
 user=www-data
 ! getent passwd "$OWN_USER" >/dev/null || user=$OWN_USER

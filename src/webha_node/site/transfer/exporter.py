@@ -7,8 +7,8 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from webha_node.site import apps, layout, writable
-from webha_node.site.transfer.importer import UPLOADS_STAGING_DIR, detect_current_app, has_managed_header, list_uploads
+from webha_node.site import apps, layout, own_settings, writable
+from webha_node.site.transfer.importer import UPLOADS_STAGING_DIR, detect_current_app, list_uploads
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError
 
@@ -102,7 +102,7 @@ def _list_exportable_names(folder: Path, app: apps.App) -> list[str]:
 
 
 def _is_foreign_settings_file(settings: Path) -> bool:
-    return settings.is_file() and not has_managed_header(settings.read_text(errors="replace"))
+    return settings.is_file() and not own_settings.is_managed_file(settings)
 
 
 def _pack_entries(path: Path, folder: Path, prefix: str, names: list[str]) -> None:

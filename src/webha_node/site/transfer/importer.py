@@ -17,6 +17,7 @@ from pathlib import Path
 
 from webha_node.site import apps, layout, progress, release_store
 from webha_node.site.application import Application
+from webha_node.site.own_settings import has_managed_header
 from webha_node.site.transfer import table_prefix
 from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
@@ -72,6 +73,13 @@ def record_import(root: Path, kind: str, checksum: str) -> None:
     write_atomically(root / IMPORT_RECORD_FILE, json.dumps(read_import_checksums(root) | {kind: checksum}))
 
 
+def forget_imports(root: Path, *kinds: str) -> None:
+    """Let the same files be imported again, because what they brought has been replaced."""
+    if checksums := read_import_checksums(root):
+        remaining = {kind: checksum for kind, checksum in checksums.items() if kind not in kinds}
+        write_atomically(root / IMPORT_RECORD_FILE, json.dumps(remaining))
+
+
 def is_importing(database_name: str) -> bool:
     return _count_tables(database_name, IMPORT_MARKER_TABLE) > 0
 
@@ -79,7 +87,8 @@ def is_importing(database_name: str) -> bool:
 def begin_import(database_name: str) -> None:
     """Empty the database, and mark it as being imported into."""
     database.drop_all_objects(database_name)
-    database.run_sql(f"CREATE TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
+    # USE: binary logs are filtered by database
+    database.run_sql(f"USE `{database_name}`; CREATE TABLE `{IMPORT_MARKER_TABLE}` (id INT PRIMARY KEY)")
 
 
 def import_database(
@@ -100,6 +109,7 @@ def import_database(
             f"the database {database_name} is not empty any more, and a dump can only be imported into an empty one"
         )
     begin_import(database_name)
+    database.unlock_account(application.site.user)  # an interrupted restore leaves it locked
     with open_temporary_login(application.site.user, find_account(application.root)) as login:
         value_warnings = _load_foreign_dump(database_name, path, login)
         sequences.convert_tables_to_sequences(database_name)
@@ -124,7 +134,7 @@ def import_database(
         print(f"{len(check.updates)} updates of the database")
         application.run_database_updates(release)
     application.rebuild_caches(release)
-    database.run_sql(f"DROP TABLE `{database_name}`.`{IMPORT_MARKER_TABLE}`")
+    database.run_sql(f"USE `{database_name}`; DROP TABLE `{IMPORT_MARKER_TABLE}`")
     record_import(application.root, "database", checksum)
     print("\n".join(messages))
 
@@ -212,14 +222,6 @@ def _add_settings_include(root: Path) -> None:
         return
     has_closing_tag = text.rstrip().endswith("?>")
     rewrite_keeping_permissions(path, text.rstrip() + ("\n<?php" if has_closing_tag else "") + "\n" + SETTINGS_INCLUDE)
-
-
-def has_managed_header(settings: str) -> bool:
-    """Return True if the text of a settings.php has this project's header.
-
-    The header is webha.ground.manifest.MANAGED_HEADER.
-    """
-    return any("Written by pyinfra-webha" in line for line in settings.splitlines()[:3])
 
 
 def _is_settings_include(line: str) -> bool:

@@ -1,0 +1,92 @@
+"""The plan of a restore: its point is chosen and shown before anything is saved or changed."""
+
+import math
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from pyinfra import logger
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
+
+from webha.backup import decisions, listing
+from webha.backup.facts import RepositoryListing
+from webha.run import context
+from webha.run.pyinfra_patches import get_cli_parameter
+from webha.run.summary import add_final_note
+from webha.settings.schema import Settings
+from webha.site.facts import SiteInstallation
+from webha_node.backup import restore, selection
+from webha_node.backup.repository import BackupRefusedError, RestorePoint
+from webha_node.protocol import Restore
+from webha_node.site.model import Site
+
+_MAX_NEWER_POINTS = 10
+
+
+def plan_restore(data: Settings, requested_site: object, options: Mapping[str, Any]) -> None:
+    """Show what a restore will do while the run is prepared, and stop the run if it lacks a point or a confirmation.
+
+    Nodes that cannot read the target yet, such as bare ones, get their plan when the operation runs.
+    """
+    request = Restore(**options)
+    sites = [settings.site for settings in context.iterate_sites(requested_site)]
+    try:
+        restore.validate_request(request)
+        if not all(announce_restore(site, request, data.backup_target, data.cluster_name) for site in sites):
+            return
+    except BackupRefusedError as error:
+        raise PyinfraError(f"nothing was changed: {error}") from error
+    if data.confirm == data.cluster_name or request.part == "settings" or get_cli_parameter("dry"):
+        return
+    states = [host.get_fact(SiteInstallation, **site.storage) for site in sites]
+    if any(state is not None and state.mounted and state.tables for state in states):
+        for site in sites:
+            report_restore_points(site, data.cluster_name, request.until)
+        warning = f"this replaces {restore.describe_selection(request)}"
+        raise PyinfraError(decisions.request_confirmation(warning, data.cluster_name, saves_first=data.before))
+
+
+def announce_restore(site: Site, request: Restore, target: str | None, cluster: str) -> str:
+    """Choose and show a site's restore point, once in a run, and return its ID. Raises BackupRefusedError.
+
+    Return an empty string if this node cannot read ``target``.
+    """
+    chosen = context.get_run_plan().restore_points
+    if (site.name, request) in chosen:
+        return chosen[site.name, request]
+    repository = host.get_fact(RepositoryListing, until=request.until)
+    if repository is None or repository.target != target:
+        return ""
+    if note := listing.describe_unknown_sites(repository.points, context.get_settings().by_site):
+        add_final_note(note)
+    candidates = selection.list_candidates(repository.points, site.name, cluster, request.point)
+    point = selection.select_restore_point(candidates, request.point, repository.until or math.inf)
+    newer = [other for other in repository.points if other.site == site.name and other.timestamp > point.timestamp]
+    for line in describe_plan(request, point, newer, cluster, time.time()):
+        logger.info("%s%s", site.message_prefix, line)
+    chosen[site.name, request] = point.id
+    return point.id
+
+
+def describe_plan(
+    request: Restore, point: RestorePoint, newer: list[RestorePoint], cluster: str, now: float
+) -> list[str]:
+    """Return the lines that say what is restored from where, and which newer points are passed over."""
+    subject = restore.describe_selection(request)
+    lines = [f"This restores {subject} from the {listing.describe_restore_point(point, cluster, now)}."]
+    if request.until:
+        lines.append(f"The database is then rolled forward to {request.until}.")
+    if request.part != "settings":
+        lines.append(f"Later changes to {subject} are discarded.")
+    if len(newer) > _MAX_NEWER_POINTS:
+        lines.append(f"There are {len(newer)} newer points, which webha points lists. These are the last:")
+    lines += [f"Newer: {listing.describe_restore_point(other, cluster, now)}" for other in newer[-_MAX_NEWER_POINTS:]]
+    return lines
+
+
+def report_restore_points(site: Site, cluster: str, until: str = "") -> None:
+    """List a site's restore points at the end of the run."""
+    repository = host.get_fact(RepositoryListing, until=until)
+    for line in listing.describe_site_points(repository.points if repository else (), site.name, cluster, time.time()):
+        add_final_note(site.message_prefix + line)

@@ -1,0 +1,14 @@
+#!/bin/sh
+# Print the location of the deployed repository, and then its snapshots as JSON. Print nothing if backups are not set up.
+# This changes nothing in the repository, and works whichever version deployed the node.
+# $ENVIRONMENT: restic's environment file
+# $CACHE: restic's cache directory
+[ -e "$ENVIRONMENT" ] || exit 0
+set -a
+# shellcheck source=/dev/null
+. "$ENVIRONMENT"
+printf '%s\n' "$RESTIC_REPOSITORY"
+set -- --no-lock --json
+if [ -d "$CACHE" ]; then set -- "$@" --cache-dir "$CACHE"; else set -- "$@" --no-cache; fi
+[ -z "${WEBHA_SFTP_COMMAND-}" ] || set -- "$@" -o "sftp.command=$WEBHA_SFTP_COMMAND"
+timeout 600 restic "$@" snapshots

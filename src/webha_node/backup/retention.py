@@ -1,0 +1,80 @@
+"""Retention: which restore points and binary logs stay in the repository.
+
+restic applies its policy to all snapshots that have a tag, and cannot leave out those with another tag. Changing a
+snapshot's tags would change its ID. The policy for restore points is therefore applied here, by restic's rules
+(internal/restic/snapshot_policy.go).
+"""
+
+import json
+import time
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
+
+from webha_node.backup import repository
+from webha_node.backup.repository import BEFORE_COPY_TAG, BINLOG_TAG, RESTORE_POINT_TAG, UNVERIFIED_TAG, RestorePoint
+
+KEEP_ALL_DAYS = 2
+KEEP_UNDO_DAYS = 30  # for the points that were saved before a restore or a copy
+_DAY_SECONDS = 86400
+_PERIOD_FORMATS = {"daily": "%Y-%m-%d", "weekly": "%G-%V", "monthly": "%Y-%m"}
+
+
+def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0, tag: str = RESTORE_POINT_TAG) -> None:
+    """Remove a site's expired restore points and the expired binary logs, and free their space.
+
+    Binary log snapshots are removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
+    """
+    has_removed_logs = bool(log_days) and _forget_binlogs(cluster, log_days)
+    expired = select_expired_points(repository.list_restore_points(cluster, tag), keep, time.time()) if keep else []
+    if expired:
+        repository.run_restic("forget", *(point.id for point in expired))
+    if expired or has_removed_logs:
+        repository.run_restic("prune")
+
+
+def select_expired_points(points: Sequence[RestorePoint], keep: Mapping[str, str], now: float) -> list[RestorePoint]:
+    """Return those of one site's ``points``, which are sorted by age, that no rule keeps.
+
+    Ages count from the newest regular point, so nothing expires while no backups are made. Points that are dated in
+    the future stay, and displace no others.
+    """
+    points = [point for point in points if point.timestamp <= now + repository.MAX_CLOCK_SKEW_SECONDS]
+    regular = [point for point in points if point.is_regular]
+    if not regular:
+        return []
+    kept = _select_by_period(regular, keep) | _select_around_recoveries(points)
+    for point in points:
+        days = KEEP_ALL_DAYS if point.is_regular and BEFORE_COPY_TAG not in point.tags else KEEP_UNDO_DAYS
+        if point.timestamp > regular[-1].timestamp - days * _DAY_SECONDS:
+            kept.add(point)
+    # Up to version 0.5.0, a point from before a restore could displace its day's regular one, and is all that is left.
+    regular_days = {_get_period(point, "daily") for point in regular}
+    kept |= {point for point in _select_by_period(points, keep) if _get_period(point, "daily") not in regular_days}
+    return [point for point in points if point not in kept]
+
+
+def _select_by_period(points: Sequence[RestorePoint], keep: Mapping[str, str]) -> set[RestorePoint]:
+    """Return the last point of each of the newest periods, and also the oldest point while there are too few."""
+    selected = set()
+    for period, count in keep.items():
+        last_by_period = {_get_period(point, period): point for point in points}
+        selected.update([*reversed(last_by_period.values()), points[0]][: int(count)])
+    return selected
+
+
+def _select_around_recoveries(points: Sequence[RestorePoint]) -> set[RestorePoint]:
+    """Return each unverified point and the one before it, which alone may have the files that a recovery lacked."""
+    candidates = [point for point in points if point.is_regular or UNVERIFIED_TAG in point.tags]
+    unverified = {point for point in points if UNVERIFIED_TAG in point.tags}
+    return unverified | {older for older, newer in pairwise(candidates) if newer in unverified}
+
+
+def _get_period(point: RestorePoint, period: str) -> str:
+    return time.strftime(_PERIOD_FORMATS[period], time.gmtime(point.timestamp))
+
+
+def _forget_binlogs(cluster: str, days: int) -> bool:
+    output = repository.run_restic(
+        "forget", "--host", cluster, "--tag", BINLOG_TAG, "--group-by", "host", "--keep-within", f"{days}d"
+    )
+    return any(group["remove"] for group in json.loads(output or "[]"))

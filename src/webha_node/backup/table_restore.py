@@ -1,0 +1,59 @@
+"""Restore one table or view from the dump of a whole database."""
+
+import mmap
+import re
+from pathlib import Path
+
+from webha_node.backup.repository import BackupError, BackupRefusedError
+from webha_node.sql import database
+from webha_node.system.sql import build_client_command
+
+# The section headings of mariadb-dump. Sequences come before all tables and the final definitions of views after them.
+# Events and routines belong to no table.
+_SECTION_HEADING_PATTERN = re.compile(
+    rb"^-- (?:(?:Table structure for table|Temporary table structure for view|Final view structure for view|Sequence "
+    rb"structure for)"
+    rb" `((?:[^`]|``)+)`|Dumping (?:events|routines) for database )",
+    re.MULTILINE,
+)
+
+
+def extract_table(dump: Path, table: str) -> Path:
+    """Write a dump of only one table beside ``dump``, and return its path. Raises BackupRefusedError."""
+    table_dump = dump.with_name("table.sql")
+    with (
+        dump.open("rb") as file,
+        mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as text,
+        table_dump.open("wb") as out,
+    ):
+        for byte_range in find_table_sections(text, table):
+            with memoryview(text) as view, view[byte_range] as chunk:
+                out.write(chunk)
+    return table_dump
+
+
+def load_table(table_dump: Path, table: str, database_name: str) -> None:
+    with table_dump.open("rb") as lines:
+        failure = database.load_dump(lines, (*build_client_command(), "--binary-mode", database_name))
+    if failure:
+        raise BackupError(f"the table {table} could not be restored: {failure}")
+
+
+def find_table_sections(dump: bytes | mmap.mmap, table: str) -> tuple[slice, ...]:
+    """Return the byte ranges of a dump that recreate one table or view.
+
+    These are the dump's header, the table's own sections and the dump's footer. Raises BackupError if the dump has no
+    such table.
+    """
+    headings = [(match.start(), match[1]) for match in _SECTION_HEADING_PATTERN.finditer(dump)]
+    names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in headings]
+    if table not in names:
+        available = list(dict.fromkeys(filter(None, names)))
+        raise BackupRefusedError(f"the restore point has no table {table}; it has {', '.join(available[:40])}")
+    tail = dump.rfind(b"\n/*!40103 SET TIME_ZONE=")
+    end = tail if tail > headings[-1][0] else len(dump)
+    ends = [*(start for start, _ in headings[1:]), end]
+    table_sections = [
+        slice(start, stop) for (start, _), name, stop in zip(headings, names, ends, strict=True) if name == table
+    ]
+    return slice(0, headings[0][0]), *table_sections, slice(tail if tail > 0 else len(dump), len(dump))

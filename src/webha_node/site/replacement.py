@@ -1,0 +1,61 @@
+"""The marker that keeps a site closed on all nodes from the start of a restore or a copy until one has succeeded.
+
+It is stored on the volume, so it outlasts a failover and a reboot.
+"""
+
+import json
+from collections.abc import Generator
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from webha_node.site.application import block_pages_during_restore
+from webha_node.site.state_folders import REPLACEMENT_MARKER
+from webha_node.system import files
+
+
+@dataclass(frozen=True)
+class Replacement:
+    """A restore or a copy that has begun to replace a site's data."""
+
+    kind: str = "restore or copy"
+    part: str = "all"  # or database, files
+    command: str = "the same command again"  # the command that finishes it
+    saved_point: str = ""  # the restore point with the site's last complete state
+
+    def describe(self) -> str:
+        return f"a {self.kind} is running or was interrupted, so the site answers 503. To finish it, run {self.command}"
+
+
+def parse_marker(text: str) -> Replacement | None:
+    """Return the unfinished replacement that the marker's text describes, or None if the text is empty."""
+    if not text:
+        return None
+    try:
+        return Replacement(**json.loads(text))
+    except (ValueError, TypeError):  # any content closes the site
+        return Replacement()
+
+
+def read_marker(root: Path) -> Replacement | None:
+    try:
+        return parse_marker((root / REPLACEMENT_MARKER).read_text(errors="replace"))
+    except FileNotFoundError:
+        return None
+
+
+def clear_marker(root: Path) -> None:
+    if read_marker(root):
+        files.write_atomically(root / REPLACEMENT_MARKER, "")
+
+
+@contextmanager
+def close_site(root: Path, replacement: Replacement) -> Generator[None]:
+    """Make the site answer 503 during the block, and also afterwards unless the block succeeds."""
+    marker = root / REPLACEMENT_MARKER
+    if not marker.parent.is_dir():
+        files.ensure_readable_directory(marker.parent)
+    files.write_atomically(marker, json.dumps(asdict(replacement)))
+    with block_pages_during_restore(root):
+        yield
+    clear_marker(root)
