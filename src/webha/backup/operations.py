@@ -324,6 +324,7 @@ def restore_backup(
             _report_restore(all_nodes.call_program(_find_active_node(volumes), request), where, request)
         except CommandError as error:
             _report_restore(error.stdout, where, request)
+            add_final_note(f"{where.message_prefix}the restore did not finish: remove the cause, and run it again")
             raise
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         if replaces_data and not before:

@@ -80,7 +80,11 @@ def copy_site(
         data_request = protocol.CopyData(
             request.source, request.release, release, commands.url, commands.wp_cli, command, point
         )
-        output = all_nodes.call_program(active_node, data_request)
+        try:
+            output = all_nodes.call_program(active_node, data_request)
+        except PyinfraError:
+            add_final_note(f"If the copy is incomplete, {target.name} answers 503 until you run {command}")
+            raise
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         for line in output.splitlines():
             if line and not line.startswith(PAUSE_ATTEMPT_PREFIX):
