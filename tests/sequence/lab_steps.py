@@ -1,0 +1,69 @@
+"""The steps of a sequence that need real nodes."""
+
+from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
+from tests.sequence import lab_folder
+from tests.sequence.lab_driver import finish_command, start_command
+from tests.sequence.model import OTHER, STAGING
+from tests.sequence.steps import Sequence
+from webha_node.system.sites import get_site_root
+
+
+class LabSequence(Sequence):
+    """A sequence with the commands in :data:`tests.sequence.plan.LAB_COMMANDS`."""
+
+    def deploy(self, name: str, number: int) -> None:
+        """Change a setting of PHP, of the site's settings file, or of the nodes' programs."""
+        changes = (
+            {"php_settings": {"max_input_vars": 2000 + number}},
+            {"drupal_trusted_hosts": [f"^alias{number}[.]example[.]org$"]},
+            {"backup_limit": 100_000 + number},
+        )
+        lab_folder.change_settings(**changes[number % len(changes)])
+        self.run(name, "deploy")
+
+    def toggle_site(self, name: str, _number: int) -> None:
+        """Remove the third site from the settings, or add it again. Its data must return with it."""
+        site = self.sites[OTHER]
+        if site.is_served:
+            self.write(OTHER, 0)
+        site.is_served = not site.is_served
+        names = (STAGING, OTHER) if site.is_served else (STAGING,)
+        lab_folder.change_settings(further_sites={name: lab_folder.FURTHER_SITES[name] for name in names})
+        self.run(name, "deploy")
+
+    def maintenance(self, name: str, number: int) -> None:
+        """Take the active node out of service and bring it back, sometimes while a wp command runs there."""
+        node = find_active_node()
+        if number % 6:
+            self.run(name, "maintenance", node)
+        else:
+            self._move_address_during_job(name, node)
+        self.run(name, "back", node)
+
+    def _move_address_during_job(self, name: str, node: str) -> None:
+        """The job writes once the new node has filled its cache. It must either fail, or its row must be visible."""
+        row, flag = self.make_value("row"), f"{get_site_root(DOCROOT, name)}/.webha-state/temporary/job"
+        script = (
+            f"touch('{flag}'); for ($i = 0; $i < 3000 && file_exists('{flag}'); $i++) usleep(200000); "
+            f"sequence_insert('orders', '{row}');"
+        )
+        job = start_command("wp", "--site", name, "eval", script)
+        wait_until(lambda: bool(on(node, f"ls {flag}", check=False)), 60, "the job to start", pause=0.3)
+        self.run(name, "maintenance", node)
+        self.check_sites()
+        on(node, f"rm {flag}")
+        result = finish_command(job)
+        if result.code == 0:
+            self.sites[name].content.tables.setdefault("orders", []).append(row)
+        else:
+            assert "run it again" in result.output, result.output
+        self.check_sites()
+
+    def check_health(self) -> None:
+        """Check that the status is healthy once every site has a tested restore point."""
+        if not self.sites[OTHER].is_served:
+            self.toggle_site(OTHER, 0)
+        for command in ("backup", "drill", "status"):
+            result = self.driver.run(command)
+            assert result.code == 0, result.output
+        self.check_sites()
