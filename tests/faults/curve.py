@@ -19,7 +19,7 @@ _SIMULATED = """
 import json, os, random, shutil, sys, time
 sys.path.insert(0, "/usr/local/lib/webha/node.pyz")
 from pathlib import Path
-from webha_node.backup import repository
+from webha_node.backup import repository, retention
 days, files, new, dump, changed, keep = json.loads(sys.argv[1])
 place = Path("/var/tmp/webha-curve")
 shutil.rmtree(place, ignore_errors=True)
@@ -43,7 +43,7 @@ for day in range(days):
     (site / "database.sql").write_text("\\n".join(rows))
     since = time.monotonic()
     said = repository.save_snapshot(site, "ha", (repository.RESTORE_POINT_TAG,), begin + day * 86400, 0)
-    repository.prune_snapshots("ha", keep)
+    retention.prune_snapshots("ha", keep)
     size = sum(path.stat().st_size for path in (place / "repository").rglob("*") if path.is_file())
     print(json.dumps([day + 1, size, said.get("data_added_packed", said.get("data_added")), len(repository.list_restore_points("ha")), round(time.monotonic() - since, 1)]), flush=True)
 site = sum(path.stat().st_size for path in site.rglob("*"))

@@ -9,6 +9,7 @@ from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, everywhere, find_active_node, lab, on, wait_until
 from tests.lab.restorepoints import CONFIRM
+from webha.vip.manifest import CACHE_AGENT_PATH
 from webha_node.web.object_cache import get_socket_path
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
@@ -70,6 +71,21 @@ def test_no_entry_survives_a_move_of_the_address_and_back() -> None:
         move_address(node)
         wait_until(lambda: read_entry() != "", 30, "the page", pause=0.1)
         assert read_entry() == "none"
+
+
+@pytest.mark.usefixtures("page")
+def test_move_of_the_address_stops_the_sites_jobs_and_a_late_write_on_that_node_empties_the_cache() -> None:
+    former = find_active_node()
+    active = next(name for name in ADDRESSES if name != former)
+    on(former, "mariadb drupal -e 'CREATE OR REPLACE TABLE late (id SERIAL PRIMARY KEY)'")
+    on(former, "systemd-run --collect --unit job --uid www-data -p Type=exec php -r 'sleep(600);'")
+    move_address(active)
+    assert on(former, "systemctl is-active job", check=False) != "active"
+    wait_until(lambda: read_entry("set=kept") == "kept", 30, "the page", pause=0.1)
+    on(active, f"yes 'INSERT INTO late VALUES ();' | head -n 2000 | mariadb drupal; {CACHE_AGENT_PATH} monitor")
+    assert read_entry() == "kept"
+    on(former, "mariadb drupal -e 'INSERT INTO late VALUES ()'")
+    wait_until(lambda: read_entry() == "none", 30, "an empty cache")
 
 
 @pytest.mark.usefixtures("page")

@@ -69,7 +69,7 @@ def test_point_in_time_restore_recovers_a_table_as_it_was_just_before_the_drop(b
     until = ("--data", f"until={stamp}")
     log = [(entry[0], entry[1], entry[2], entry[3:]) for entry in client["log"]]
     table_restore = converge("tasks/restore.py", *binlog_options, *CONFIRM, *until, "--data", "table=dropped")
-    assert re.search(r"is back: .*, and \d+ transactions after it, up to", table_restore.text)
+    assert re.search(r"restored the table .*, and \d+ transactions after it, up to", table_restore.text)
     assert set(everywhere(f"{DRUPAL_SQL} 'SELECT GROUP_CONCAT(a ORDER BY a) FROM dropped'").values()) == {"1,2,3"}
     assert read_saved_rows() == {name for *_, name, _ in log} - {
         deleted_name for *_, deleted in log for deleted_name in deleted

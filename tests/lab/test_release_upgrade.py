@@ -195,7 +195,7 @@ def test_backup_from_debian_12_is_restored_onto_new_debian_13_machines(
     boot_packaged_nodes("trixie")
     keep_only_backup_password()
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
-    assert "is back" in converge("tasks/restore.py", *TARGET_OPTIONS).text
+    assert "restored the site from the point" in converge("tasks/restore.py", *TARGET_OPTIONS).text
     wait_for_healthy_cluster()
     assert set(everywhere(READ_DEBIAN_VERSION).values()) == {"13"}
     assert page().split("served by")[0] == title

@@ -204,7 +204,7 @@ def test_overwriting_a_live_site_needs_a_confirmation_and_its_restore_point_undo
     assert read_words("shop") == ["first", "trial"]
     assert "several sites" in cluster.expect_refusal("tasks/restore.py", *CONFIRM)
     with Client() as visitor:
-        cluster.run("tasks/restore.py", *CONFIRM, site="shop", before="False")
+        cluster.run("tasks/restore.py", *CONFIRM, site="shop")
     assert (visitor.failed, read_words("shop"), read_words("test")) == (0, ["first"], ["first", "trial"])
 
 

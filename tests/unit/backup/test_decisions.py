@@ -9,7 +9,6 @@ from webha.backup.decisions import (
     decide_repository_init,
     decide_restore,
     describe_last_backup,
-    describe_restore_point,
     find_backup_problems,
 )
 from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
@@ -72,16 +71,6 @@ def test_remote_backup_repository_is_initialized_once_and_again_if_the_target_ch
         == []
     )
     assert decide_restore(EMPTY_SITE, False, "ha", "s3:https://h/b", remote).action == "restore"
-
-
-def test_restore_points_are_listed_with_their_age_and_size():
-    point = {"id": "0a1b2c3d", "when": 1_800_000_000.0, "time": "", "tags": ["webha", "at=1800000000.000"]}
-    description = "restore point 0a1b2c3d of 2027-01-15 08:00:00 UTC, 3 hours ago"
-    assert describe_restore_point(point, NOW + 3 * 3600) == description
-    tagged_point = {**point, "tags": [*point["tags"], "size=12345678", "torn", "before-restore"]}
-    assert describe_restore_point(tagged_point, NOW + 3 * 3600) == (
-        f"{description}, 12 MB (saved before a restore, database and files from different moments)"
-    )
 
 
 def test_status_reports_a_problem_if_the_last_trial_restore_is_dated_in_the_future():

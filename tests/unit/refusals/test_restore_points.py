@@ -5,7 +5,7 @@ import json
 import pytest
 
 from webha_node.backup.repository import BackupError, RestorePoint
-from webha_node.backup.restore import select_restore_point
+from webha_node.backup.selection import select_restore_point
 
 from ..stubs import NAMES
 from .nodes import CONVERGED, answer, on_all_nodes, refused
@@ -58,7 +58,7 @@ def test_backup_restore_and_trial_restore_tasks_all_report_a_damaged_backup_repo
     answers = {name: [answer("releases", CONVERGED, holds=("", 0 if name == "nodoha" else 1))] for name in NAMES}
     if task == "backup":
         answers = on_all_nodes(answer("points", CONVERGED, target="empty", state="{}"))
-    programs = {f'"do": "{verb}"': f"!{TARGET} is damaged: pack 1", '"do": "make"': "c1d17da3"}
+    programs = {f'"do": "{verb}"': f"!{TARGET} is damaged: pack 1"}
     options = {"confirm": "hacloud", "part": "database", "until": "2020-01-01 00:00"} if task == "restore" else {}
     assert f"{TARGET} is damaged: pack 1" in get_refusal(task, answers, at, programs=programs, **options)
 
@@ -66,7 +66,7 @@ def test_backup_restore_and_trial_restore_tasks_all_report_a_damaged_backup_repo
 def test_restore_to_a_time_before_the_oldest_restore_point_is_refused():
     with pytest.raises(BackupError) as error:
         select_restore_point([RestorePoint("c1d17da3", "2026-11-29T10:00:00Z", "ha")], "latest", before=1577836800)
-    programs = {'"do": "restore"': f"!{error.value}", '"do": "make"': "c1d17da3"}
+    programs = {'"do": "restore"': f"!{error.value}"}
     options = {"confirm": "hacloud", "part": "database", "until": "2020-01-01 00:00"}
     output = get_refusal("restore", at="Restore: data from", programs=programs, **options)
     assert "no restore point from before 20" in output

@@ -188,21 +188,20 @@ def test_point_in_time_recovery_is_refused_if_the_saved_binlogs_do_not_cover_the
         fetch_binlog_names(monkeypatch, tmp_path, saved, 5, replace(backup_record, log=""))
 
 
-def test_point_in_time_recovery_falls_back_to_an_older_restore_point_unless_one_was_named(monkeypatch):
+def test_point_in_time_recovery_falls_back_to_an_older_restore_point_unless_one_was_named():
     points = [RestorePoint(f"{number}aaaaaaa", f"2026-11-2{number}T10:00:00Z", "ha") for number in (1, 2, 3)]
     tried = []
 
-    def restore_from_point(_, __, point, ___):
+    def extract(point):
         tried.append(point.id[0])
         if point.id[0] != "1":
             raise point_in_time.MissingBinlogsError(point.id)
         return "back"
 
-    monkeypatch.setattr(restore, "_restore_from_point", restore_from_point)
-    end = points[2].timestamp + 60
-    assert restore._restore_to_point_in_time(None, restore.Restore(until="x"), points, end) == "back"
+    request = restore.Restore(until="2026-11-25 10:00")
+    assert restore._extract_first_usable_point(request, points, extract) == "back"
     assert tried == ["3", "2", "1"]
     with pytest.raises(point_in_time.MissingBinlogsError, match="2aaaaaaa"):
-        restore._restore_to_point_in_time(None, restore.Restore(point="2aaaaaaa", until="x"), points, end)
+        restore._extract_first_usable_point(replace(request, point="2aaaaaaa"), points, extract)
     with pytest.raises(point_in_time.MissingBinlogsError, match="3aaaaaaa"):  # the newest point's error
-        restore._restore_to_point_in_time(None, restore.Restore(until="x"), points[1:], end)
+        restore._extract_first_usable_point(request, points[1:], extract)

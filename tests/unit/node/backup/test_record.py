@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.backup import record, restore
+from webha_node.backup import file_restore, record, selection, table_restore
 from webha_node.backup.repository import BackupError, RestorePoint
 
 HEAD = b"-- MariaDB dump 10.19\n/*!40101 SET NAMES utf8mb4 */;\n\n"
@@ -55,7 +55,7 @@ def test_dump_row_counts_match_the_rows_written_for_each_table(tmp_path_factory,
 def test_table_extracted_from_a_dump_is_complete_and_contains_no_other_table(rows_by_table, data):
     name = data.draw(st.sampled_from(sorted(rows_by_table)))
     dump = HEAD + b"".join(build_table_section(key, rows) for key, rows in rows_by_table.items()) + TAIL
-    head, table_section, tail = (dump[key] for key in restore.find_table_sections(dump, name))
+    head, table_section, tail = (dump[key] for key in table_restore.find_table_sections(dump, name))
     assert table_section.replace(b"--\n-- Table", b"-- Table").startswith(
         build_table_section(name, rows_by_table[name])[3:].rstrip(b"-\n")
     )
@@ -67,7 +67,7 @@ def test_table_extracted_from_a_dump_is_complete_and_contains_no_other_table(row
 
 def test_restoring_a_table_missing_from_the_dump_is_refused_with_the_available_tables():
     with pytest.raises(BackupError, match="has no table nodes; it has node"):
-        restore.find_table_sections(HEAD + build_table_section("node", []) + TAIL, "nodes")
+        table_restore.find_table_sections(HEAD + build_table_section("node", []) + TAIL, "nodes")
 
 
 @settings(deadline=None)  # it runs a program
@@ -121,20 +121,20 @@ POINTS = [RestorePoint("0123abcd", "2026-11-24T03:15:00", "ha"), RestorePoint("0
 
 
 def test_restore_point_is_selected_by_id_or_latest_and_ambiguous_or_unknown_ids_are_refused():
-    assert restore.select_restore_point(POINTS, "latest") is POINTS[1]
-    assert restore.select_restore_point(POINTS, "0123abcd") is POINTS[0]
+    assert selection.select_restore_point(POINTS, "latest") is POINTS[1]
+    assert selection.select_restore_point(POINTS, "0123abcd") is POINTS[0]
     for name, message in (("0123", "more than one"), ("ffff", "no restore point")):
         with pytest.raises(BackupError, match=message):
-            restore.select_restore_point(POINTS, name)
+            selection.select_restore_point(POINTS, name)
     with pytest.raises(BackupError, match="no restore point"):
-        restore.select_restore_point([], "latest")
+        selection.select_restore_point([], "latest")
 
 
 @pytest.mark.parametrize("path", ["..", "../etc/passwd", "a/../../b", "/", "", "."])
 def test_restore_path_that_is_not_below_the_docroot_is_refused(path):
     with pytest.raises(BackupError, match="below the docroot"):
-        restore._normalize_docroot_path(path)
+        file_restore.normalize_docroot_path(path)
 
 
 def test_restore_path_is_normalized_relative_to_the_docroot():
-    assert restore._normalize_docroot_path("/sites//default/./files/x.jpg") == "sites/default/files/x.jpg"
+    assert file_restore.normalize_docroot_path("/sites//default/./files/x.jpg") == "sites/default/files/x.jpg"

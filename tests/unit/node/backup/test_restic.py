@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from webha_node.backup import repository, restore
+from webha_node.backup import repository, retention, selection
 
 from ...stubs import fake_program
 
@@ -54,7 +54,7 @@ def test_pruning_frees_the_space_of_old_binlogs_even_if_no_restore_point_expires
         repository.save_snapshot(folder, "ha", (repository.BINLOG_TAG, "node=a"), now - days * DAY, 0)
     repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG,), now, 0)
     before = int(subprocess.check_output(["du", "-sk", initialized_repository]).split()[0])
-    repository.prune_snapshots("ha", {}, 7)
+    retention.prune_snapshots("ha", {}, 7)
     after = int(subprocess.check_output(["du", "-sk", initialized_repository]).split()[0])
     assert len(repository.list_restore_points("ha", repository.BINLOG_TAG)) == 1
     assert before - after > 700
@@ -72,7 +72,7 @@ def test_new_backups_short_id_is_extended_from_restics_full_id_if_it_looks_like_
     )
     name = repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha")
     assert name == "1234e567a"
-    assert restore.select_restore_point(repository.list_restore_points("ha"), name).id == name
+    assert selection.select_restore_point(repository.list_restore_points("ha"), name).id == name
     fake_program(programs, "restic", "exit 1")
     assert repository.find_restore_point_id({"snapshot_id": snapshot_id}, "ha") == "1234e567a"
     assert repository.find_restore_point_id({"snapshot_id": "1234e567"}, "ha") == "1234e567"
@@ -100,10 +100,10 @@ def test_pruning_keeps_the_last_backup_made_before_an_unverified_recovery(tmp_pa
         (5, (repository.BEFORE_RESTORE_TAG,)),
         (12, (repository.UNVERIFIED_TAG,)),
         (20, ()),
-        (240, ()),
+        (960, ()),
     ):
         repository.save_snapshot(folder, "ha", (repository.RESTORE_POINT_TAG, *tags), day + hours * 3600, 0)
-    repository.prune_snapshots("ha", {"daily": "1"})
+    retention.prune_snapshots("ha", {"daily": "1"})
     points = repository.list_restore_points("ha")
-    assert [(point.timestamp - day) / 3600 for point in points] == [3, 12, 240]
-    assert restore.select_restore_point(points[:2], "latest") == points[0]
+    assert [(point.timestamp - day) / 3600 for point in points] == [3, 12, 960]
+    assert selection.select_restore_point(points[:2], "latest") == points[0]

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from webha_node.backup import record, staging
+from webha_node.backup.file_restore import restore_directory, restore_path, restore_uploads
 from webha_node.backup.listing import scan_tree
 from webha_node.backup.repository import BackupError
-from webha_node.backup.restore import _restore_path, restore_directory
 from webha_node.backup.staging import StagingArea, run_rsync
-from webha_node.site_copy.data import SETTINGS_PATTERNS
+from webha_node.site.apps import DRUPAL
 
 needs_rsync = pytest.mark.skipif(shutil.which("rsync") is None, reason="needs rsync")
 
@@ -68,14 +68,14 @@ def test_restore_replaces_a_folder_by_a_file_of_the_same_name(tmp_path):
 def test_restore_of_a_path_replaces_a_changed_file_with_the_same_size_and_time(tmp_path, path):
     source, target = write_files(tmp_path / "a", {"files/x": "good"}), write_files(tmp_path / "b", {"files/x": "evil"})
     shutil.copystat(source / "files/x", target / "files/x")
-    _restore_path(source / path, target / path)
+    restore_path(source / path, target / path)
     assert read_files(target) == {"files/x": "good"}
 
 
 @needs_rsync
 def test_copy_of_a_site_keeps_the_targets_settings_files(tmp_path):
     names = ("default/settings.local.php", "default/local.settings.php", "default/settings/live.php", ".env")
-    source = write_files(tmp_path / "a", dict.fromkeys((*names, "default/files/a.txt"), "production"))
-    target = write_files(tmp_path / "b", dict.fromkeys(names, "staging"))
-    restore_directory(source, target, SETTINGS_PATTERNS)
+    source = write_files(tmp_path / "a/sites", dict.fromkeys((*names, "default/files/a.txt"), "production"))
+    target = write_files(tmp_path / "b/sites", dict.fromkeys(names, "staging"))
+    restore_uploads(source.parent, target.parent, DRUPAL)
     assert read_files(target) == dict.fromkeys(names, "staging") | {"default/files/a.txt": "production"}

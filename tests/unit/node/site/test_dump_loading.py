@@ -4,7 +4,7 @@ import gzip
 
 import pytest
 
-from webha_node.backup import restore
+from webha_node.backup import table_restore
 from webha_node.backup.repository import BackupError
 from webha_node.sql import database
 from webha_node.sql.dump import strip_transaction_starts
@@ -58,7 +58,7 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     server.run_query("DELETE FROM large LIMIT 3")
     plain = tmp_path / "d.sql"
     plain.write_bytes(MARIADB_11_DUMP)
-    restore._restore_table(plain, "large", "drupal")
+    table_restore.load_table(table_restore.extract_table(plain, "large"), "large", "drupal")
     assert count_rows(server) == ROWS
     server.run_query("DROP TABLE large")
     server.load_dump(plain)  # as the restore drill does
@@ -120,10 +120,10 @@ def test_restoring_a_single_table_or_view_restores_no_other_database_objects(ser
     plain = tmp_path / "d.sql"
     plain.write_bytes(gzip.decompress((tmp_path / "d.sql.gz").read_bytes()))
     server.run_query("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
-    restore._restore_table(plain, "z", "drupal")
+    table_restore.load_table(table_restore.extract_table(plain, "z"), "z", "drupal")
     assert server.run_query("SELECT NEXT VALUE FOR s").strip() != "1"
     assert server.run_query("SHOW PROCEDURE STATUS WHERE db='drupal'") == ""
-    restore._restore_table(plain, "b", "drupal")
+    table_restore.load_table(table_restore.extract_table(plain, "b"), "b", "drupal")
     assert server.run_query("SELECT j FROM b").strip() == "2"
 
 
