@@ -8,7 +8,6 @@ from webha.settings.types import Duration, Options, ProviderOptions
 from webha.settings.validators import Validator, accept_number, collect_field_validators
 
 DEFAULT_TOKEN_COEFFICIENT_MS = 650  # Corosync adds this for each node beyond the second (corosync.conf(5))
-NEW_CLUSTER_PROFILE = "balanced"  # what `webha init` writes
 CONSENSUS_FACTOR = 1.2  # Corosync's default consensus timeout, as a multiple of the token timeout
 
 
