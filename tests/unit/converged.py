@@ -32,15 +32,18 @@ import webha.run.survey
 import webha.secrets.keys
 import webha.secrets.rotation
 import webha.site.installation
+from webha.apache.state import list_required_modules
 from webha.hosts.decisions import END_MARKER
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 from webha.machine.operations import File, build_write_if_absent_command
+from webha.settings.folder import NEW_CLUSTER_SETTINGS
+from webha.settings.schema import Settings
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, read_capture
 from .fast_pyinfra import speed_up_pyinfra
-from .prepared import NO_WEB_TIER, PLAIN_SITE, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
+from .prepared import DEPLOYED_WEB_TIER, PLAIN_SITE, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
 from .stubs import NAMES, ROOT, echo_marker, get_stdin
 
 SUITE = "trixie"
@@ -59,7 +62,8 @@ _FIXED = {
         unit="ActiveState=active\nUnitFileState=enabled", configured="a1", running="a1"
     ),
     tuple(RESOURCES): frame_answers(RESOURCES),
-    tuple(NO_WEB_TIER): frame_answers(NO_WEB_TIER | {"deployed": ""}),  # the captured nodes run mod_php
+    tuple(DEPLOYED_WEB_TIER): frame_answers(DEPLOYED_WEB_TIER),
+    ("proxy",): _frame(proxy="current"),
     **{tuple(answers): frame_answers(answers) for answers in PLAIN_SITE},
     ("grants",): _frame(grants="GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost`"),
     ("paths",): _frame(paths=""),
@@ -91,6 +95,24 @@ def _load_bare_captures() -> dict[tuple[str, ...], str]:
         tuple(_FRAME.findall(fact().command(**arguments))): read_capture(BARE[0], name)
         for name, (fact, arguments) in facts.items()
     }
+
+
+def _update_apache_capture(output: str) -> str:
+    """Give the captured Apache, which ran mod_php without TLS, the modules and configuration of a new cluster."""
+    modules = list_required_modules((), 13, encrypted=True, fpm=True, cached=True)
+    enabled = "".join(f"{name}.load\n" for name in modules)
+    output = re.sub(r"(?m)^(mpm_prefork|php[\d.]+)\.(conf|load)\n", "", output)
+    output = output.replace("ServerMPM: prefork", "ServerMPM: event")
+    output = output.replace("begin modules\n", f"begin modules\n{enabled}")
+    return output.replace("begin confs\n", "begin confs\nwebha-server.conf\n")
+
+
+def _update_gluster_capture(output: str) -> str:
+    """Give the captured volume the timeouts of a new cluster."""
+    profile = Settings.failovers[NEW_CLUSTER_SETTINGS["failover"]]
+    for option, value in profile["gluster_options"].items():
+        output = re.sub(rf"(<name>{option}</name>\s*<value>)[^<]*", rf"\g<1>{value}", output)
+    return output
 
 
 def _get_lock_reply(command: str) -> str:
@@ -163,12 +185,11 @@ class Cluster:
             return output.replace(END_MARKER, f"{LOCAL_SITE_ADDRESS} www.gonzalonazareno.com\n{END_MARKER}")
         if "pool" in sections:  # a node does not name itself among its peers
             output = re.sub(rf"\b{name}\b(?=</hostname>)", NAMES[0], output)
+            output = _update_gluster_capture(output)
         if "privileges" in sections:
             output = re.sub(r"\*[0-9A-F]{40}", hash_native_password(SECRETS["WEBHA_DRUPAL_DB_PASSWORD"]), output)
         if "modules" in sections:
-            return output.replace("begin modules\n", "begin modules\nssl.load\n").replace(
-                "begin confs\n", "begin confs\nwebha-server.conf\n"
-            )
+            return _update_apache_capture(output)
         if "in force" in sections and (rules := self.files.get((name, webha.firewall.state.RULES_FILE))):
             return re.sub(
                 r"(begin text\n).*?(\n*@@webha-end text)",

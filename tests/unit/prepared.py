@@ -30,11 +30,15 @@ import webha.secrets.keys
 import webha.secrets.rotation
 from webha.ground.manifest import NODE_VALUES_FILE
 from webha.machine.operations import File
+from webha.settings.folder import NEW_CLUSTER_SETTINGS
+from webha.settings.schema import Settings
 
 from .captured_facts import BARE, read_capture
 from .fast_pyinfra import speed_up_pyinfra
 from .stubs import ROOT, echo_marker
 
+# The nodes have the settings that `webha init` writes. These overrides undo that.
+PACKAGE_DEFAULTS = {key: getattr(Settings, key) for key in NEW_CLUSTER_SETTINGS}
 SECRETS = {
     "WEBHA_DRUPAL_DB_PASSWORD": "db secret it's",
     "WEBHA_DRUPAL_HASH_SALT": "salt secret",
@@ -64,6 +68,12 @@ NO_WEB_TIER = {
     "sites": "",
     "caches": "",
     "proxy": "",
+}
+DEPLOYED_WEB_TIER = NO_WEB_TIER | {
+    "deployed": "",
+    "choices": "php_handler fpm\npage_cache_seconds 5\nhtaccess all",
+    "apache runs": "",
+    "proxy": "installed",
 }
 NO_SITE_SERVICES = {"users": "root:0:root", "groups": "www-data:33:", "due": "", "apache": "2.4.72-1"}
 FURTHER_SITES = {
@@ -97,6 +107,8 @@ class MarkerEchoingConnector(FakeConnector):
 def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, control: bool) -> Inventory:
     nodes = runpy.run_path(str(root / "inventory.py"))["nodes"]
     defaults = {k: v for k, v in runpy.run_path(str(root / "group_data/all.py")).items() if k[0] != "_"}
+    if (root / "group_data").resolve() == (ROOT / "group_data").resolve():  # any other folder has its own settings
+        defaults |= NEW_CLUSTER_SETTINGS
     defaults["drupal_feed"] = None  # no test asks drupal.org
     defaults["drupal_archive"] = None  # or uses this machine's WEBHA_DRUPAL_ARCHIVE
     defaults["drupal_releases"] = dict.fromkeys(

@@ -113,7 +113,8 @@ class Server:
             }
         self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
         ports = {"health_port": self.ports["health"], "active_port": self.ports["active"]}
-        plan = prepare("tasks/apache.py", **{"status_page": True, **ports, **settings})
+        # No HAProxy runs here, so Apache connects directly to PHP-FPM.
+        plan = prepare("tasks/apache.py", **{"status_page": True, "client_limits": False, **ports, **settings})
         rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
         names = list_required_modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
         loaded = "\n".join(

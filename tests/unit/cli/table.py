@@ -131,7 +131,6 @@ def create_folder(folder: Path) -> Path:
     create_project_folder(folder, [InventoryEntry(*node) for node in ADDRESSES.items()])
     with (folder / "group_data/all.py").open("a") as file:
         file.writelines(f"{key} = {value!r}\n" for key, value in SETTINGS.items())
-        file.write("client_limits = False\n")  # the simulated nodes have mod_php
     (folder / ".ssh").mkdir()
     paramiko.ECDSAKey.generate().write_private_key_file(str(folder / "key"))
     write_tar(folder / "release.tar.gz", DRUPAL)

@@ -49,9 +49,8 @@ def test_combined_package_installation_covers_the_packages_of_every_deploy_step(
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
 def test_deploy_step_run_on_its_own_installs_its_packages(step):
     (names,) = record_packages(f"tasks/{step}.py").values()
-    assert names == set(DEFAULTS[f"{step}_packages"]) | {"firewall": {"python3"}, "apache": {"php-fpm"}}.get(
-        step, set()
-    )
+    extra_packages = {"firewall": {"python3"}, "apache": {"php-fpm", "haproxy", "socat"}}
+    assert names == set(DEFAULTS[f"{step}_packages"]) | extra_packages.get(step, set())
 
 
 def test_stunnel_is_installed_only_for_rsync_state_transfers_with_tls():

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.prepared import get_cached_plan
+from tests.unit.prepared import PACKAGE_DEFAULTS, get_cached_plan
 from tests.unit.stubs import run_probe
 from webha.apache.handler import WebNode, choose_web_tier
 from webha.layers.lists import list_deploy_packages, list_ports
@@ -35,7 +35,8 @@ shared:main,BACKEND,0,0,0,UP,
 
 def test_a_cluster_without_either_setting_gets_no_proxy_package_port_or_operation():
     assert "haproxy" not in list_deploy_packages(Settings({}))
-    assert [name for name in get_cached_plan("deploy.py").operations if "proxy" in name.lower()] == []
+    plan = get_cached_plan("deploy.py", **PACKAGE_DEFAULTS)
+    assert [name for name in plan.operations if "proxy" in name.lower()] == []
     limited, shared = Settings({"client_limits": True}), Settings({"render_on_all_nodes": True})
     assert "haproxy" in list_deploy_packages(limited)
     assert list_ports(limited) == list_ports(Settings({}))

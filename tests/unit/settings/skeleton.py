@@ -100,6 +100,7 @@ def extract_structure(template: str, text: str) -> list[str]:
         ".timer.j2": _parse_unit,
         ".mount.j2": _parse_unit,
         ".conf.j2": _parse_apache,
+        "haproxy.cfg.j2": _parse_apache,  # also one directive per line
         ".nft.j2": _parse_nft,
         ".php.j2": _parse_php,
         ".sh.j2": str.splitlines,
