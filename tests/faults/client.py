@@ -16,11 +16,11 @@ _lock = threading.Lock()
 _slots = threading.BoundedSemaphore(MAX_IN_FLIGHT)
 
 
-def send_request(address: str, kind: str, number: int) -> None:
+def send_request(address: str, kind: str, number: int, source: str) -> None:
     """Send one request and print its result. Times are seconds on the monotonic clock."""
     begin = time.monotonic()
     status, node = 0, ""
-    connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
+    connection = http.client.HTTPConnection(address, timeout=TIMEOUT, source_address=(source, 0))
     try:
         connection.request("GET", f"/webha-probe.php?{kind}={number}")
         if connection.sock is not None:
@@ -47,8 +47,11 @@ def print_result(kind: str, number: int, begin: float, status: int, node: str) -
         print(line, flush=True)
 
 
-def main(address: str, rate: float, first: int) -> None:
-    """Start ``rate`` requests a second, alternating reads and writes, numbered from ``first``."""
+def main(address: str, rate: float, first: int, sources: list[str]) -> None:
+    """Start ``rate`` requests a second, alternating reads and writes, numbered from ``first``.
+
+    They are sent from the addresses ``sources`` in turn.
+    """
     done = threading.Event()
 
     def wait_for_the_end() -> None:
@@ -60,7 +63,8 @@ def main(address: str, rate: float, first: int) -> None:
     while not done.is_set():
         kind = "write" if number % 2 else "read"
         if _slots.acquire(blocking=False):
-            threading.Thread(target=send_request, args=(address, kind, number), daemon=True).start()
+            source = sources[number % len(sources)]
+            threading.Thread(target=send_request, args=(address, kind, number, source), daemon=True).start()
         else:  # count it as failed, or an overloaded client would hide the outage
             print_result(kind, number, time.monotonic(), 0, "")
         number += 1
@@ -72,4 +76,4 @@ def main(address: str, rate: float, first: int) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], float(sys.argv[2]), int(sys.argv[3]))
+    main(sys.argv[1], float(sys.argv[2]), int(sys.argv[3]), sys.argv[4:])

@@ -106,10 +106,11 @@ def measure_gaps(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
     return found
 
 
-def request_path(kind: str, path: str) -> Request:
+def request_path(kind: str, path: str, source: str) -> Request:
     begin, status = time.monotonic(), 0
+    connection = http.client.HTTPConnection(VIP, timeout=BROWSER_TIMEOUT_SECONDS, source_address=(source, 0))
     try:
-        with closing(http.client.HTTPConnection(VIP, timeout=BROWSER_TIMEOUT_SECONDS)) as connection:
+        with closing(connection):
             connection.request("GET", path)
             answer = connection.getresponse()
             status = answer.status if answer.read() else 0
@@ -123,6 +124,7 @@ def browse(paths: dict[str, Callable[[], str]]) -> Iterator[list[Request]]:
     """Request each kind of path five times a second. The list is filled when the last answer has come."""
     requests: list[Request] = []
     futures, stop = [], Event()
+    sources = itertools.cycle(visitor.CROWD_ADDRESSES)
     enter = partial(enter_network_namespace, Path("/run/netns", visitor.VISITOR_NAMESPACE))
     with ThreadPoolExecutor(300, initializer=enter) as pool:
 
@@ -130,7 +132,7 @@ def browse(paths: dict[str, Callable[[], str]]) -> Iterator[list[Request]]:
             for kind, get_path in itertools.cycle(paths.items()):
                 if stop.wait(0.2 / len(paths)):
                     return
-                futures.append(pool.submit(request_path, kind, get_path()))
+                futures.append(pool.submit(request_path, kind, get_path(), next(sources)))
 
         sender = Thread(target=send)
         sender.start()

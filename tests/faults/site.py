@@ -97,6 +97,7 @@ PAGE
                     VIP,
                     str(self._rate),
                     str(first),
+                    *visitor.CROWD_ADDRESSES,
                 ],
                 stdin=subprocess.PIPE,
                 stdout=out,
