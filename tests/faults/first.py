@@ -6,7 +6,6 @@ checkout. The nodes are reset before each run. Prints one JSON object: seconds, 
 
 import argparse
 import os
-import runpy
 import sys
 import time
 from collections.abc import Callable
@@ -19,6 +18,9 @@ from lab.network import build_hub_command
 from tests.faults.report import describe_machine, print_result
 from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import DOCROOT, VIP, lab, on, page, wait_until
+from webha.layers.lists import list_deploy_packages
+from webha.settings.folder import NEW_CLUSTER_SETTINGS
+from webha.settings.schema import Settings
 
 BY_HAND = "by hand"
 SCRIPT = ROOT / "lab" / "yardsticks" / "by_hand.sh"
@@ -34,8 +36,7 @@ def get_release_archive() -> Path:
 
 def list_packages() -> list[str]:
     """Return the Debian packages that a deploy installs."""
-    data = runpy.run_path(str(ROOT / "group_data" / "all.py"))
-    return sorted({name for key, names in data.items() if key.endswith("_packages") for name in names})
+    return sorted(list_deploy_packages(Settings(NEW_CLUSTER_SETTINGS)))
 
 
 def cache_packages() -> None:

@@ -30,6 +30,7 @@ _BY_NAME = {node.name: node for node in (*NODES, *SPARES, CLOUD)}
 VIP = "10.0.0.250"
 DOCROOT = "/var/www/html/drupal"
 STEPS = ("hosts", "firewall", "galera", "apache", "cluster", "gluster", "drupal", "watch", "vip")
+NO_CLIENT_LIMITS = ("--data", "client_limits=False")
 MOUNT = "var-www-html-drupal.mount"
 
 

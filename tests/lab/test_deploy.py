@@ -27,6 +27,7 @@ UNITS = (
 "webha-docroot.timer"
 ), "webha-cron.timer", "webha-firewall"),
     *("webha-ready", "webha-guard", "webha-handover", "webha-galera-keeper", "webha-aside", "webha-watch"),
+    "webha-proxy",
 )  # fmt: skip
 
 
@@ -231,9 +232,13 @@ class TestSettingChange:
             "Cluster: self-isolation files",
             "Cluster: self-isolation service",
         }, run.changed
-        assert set(converge("tasks/vip.py", *setting).changed) == {"VIP: address guard service"}
+        # The readiness service's timeout for a hung daemon follows the token timeout.
+        assert set(converge("tasks/vip.py", *setting).changed) == {
+            "VIP: address guard service",
+            "VIP: readiness service",
+        }
         assert set(everywhere("corosync-cmapctl -g runtime.config.totem.token").values()) == {
-            "runtime.config.totem.token (u32) = 4150"
+            "runtime.config.totem.token (u32) = 3500"
         }
         assert everywhere("pidof corosync pacemakerd") == pids
         assert converge("tasks/cluster.py", *setting).converged

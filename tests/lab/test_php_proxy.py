@@ -21,9 +21,15 @@ from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 WORKERS = 12
-PLAIN = (*TARGET_OPTIONS, "--data", f"php_workers={WORKERS}", "--data", 'trusted_proxies=["10.0.0.1"]')
+COMMON = (*TARGET_OPTIONS, "--data", f"php_workers={WORKERS}", "--data", 'trusted_proxies=["10.0.0.1"]')
+PLAIN = (*COMMON, *nodes.NO_CLIENT_LIMITS)
 SHARED = (*PLAIN, "--data", "render_on_all_nodes=True")
-LIMITED = (*SHARED, "--data", "client_limits=True", "--data", 'client_limits_exempt=["192.0.2.0/24"]')
+LIMITED = (
+    *COMMON,
+    *("--data", "render_on_all_nodes=True"),
+    *("--data", "client_limits=True"),
+    *("--data", 'client_limits_exempt=["192.0.2.0/24"]'),
+)
 # Names the node that runs it, the node whose database it uses, and when it began and ended.
 PAGE = """<?php isset($_GET['number']) || exit('<title>Front page</title>');
 unset($_SERVER['WEBHA_PROXY']); // the stand-in for Drupal lacks Symfony

@@ -53,7 +53,7 @@ class TestResetAndInterruptedDeploys:
         on("nodoha2", f"rm -r /etc/apache2 {unmanaged_files[1]}; rmdir $(dirname {unmanaged_files[1]})")
         list_leftovers = (
             "dpkg-query -W -f='${db:Status-Abbrev} ${Package}\\n' | grep -E "
-            "'mariadb|galera|corosync|pacemaker|gluster|apache2|php' || true;"
+            "'mariadb|galera|corosync|pacemaker|gluster|apache2|php|haproxy' || true;"
             f"ls -d /etc/mysql /var/lib/mysql /etc/corosync /var/lib/pacemaker /var/lib/glusterd /gluster {DOCROOT} "
             "/etc/apache2 2>/dev/null || true;"
             "ls -d /etc/php /var/lib/apache2 /var/log/mysql /usr/local/lib/webha /etc/webha /var/lib/webha "
@@ -61,7 +61,7 @@ class TestResetAndInterruptedDeploys:
             "grep -rl pyinfra-webha /etc || true; systemctl --failed --no-legend"
         )
         leftovers = everywhere(list_leftovers)
-        assert not re.search("mariadb|galera|gluster|apache2|php|mysql|webha|failed", leftovers.pop("nodoha2"))
+        assert not re.search("mariadb|galera|gluster|apache2|php|haproxy|mysql|webha|failed", leftovers.pop("nodoha2"))
         assert set(leftovers.values()) == {""}, leftovers
         files_after = list_node_files()
         for name in leftovers:

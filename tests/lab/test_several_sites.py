@@ -165,7 +165,8 @@ def test_an_overloaded_site_leaves_the_others_their_workers() -> None:
     check = (
         f"sleep 1; curl -s -o /dev/null -m 30 -b a=1 -w '%{{http_code}} ' http://{VIP}/; jobs | grep -c Running; wait"
     )
-    status, waiting = lab("run", "bash", "-c", f"{flood}; {check}").split()
+    # Sent from a node, because client_limits would keep any other address from occupying all workers.
+    status, waiting = on("nodoha", f"{flood}; {check}").split()
     assert status == "200"
     assert int(waiting) > 0
 

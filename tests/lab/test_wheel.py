@@ -22,10 +22,7 @@ def project_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run_command(str(directory / "venv/bin/pip"), "install", "-q", *map(str, directory.glob("*.whl")))
     run_command(str(directory / "venv/bin/webha"), "init", str(directory / "own"))
     with (directory / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
-        settings.writelines(
-            f"{key} = {DEFAULTS[key]!r}\n"
-            for key in ("domain", "server_name", "floating_ip", "failover", "client_limits")
-        )
+        settings.writelines(f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip"))
     (directory / "own/secrets").symlink_to(ROOT / "secrets")
     return directory / "own"
 
