@@ -13,7 +13,7 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.web import proxy
 
 PROXY_VALIDATOR = ConfigValidator("HAProxy", manifest.CONFIG_PATH, '/usr/sbin/haproxy -c -f "$1"')
-_LOADED_FILES = (manifest.CONFIG_PATH, manifest.TMPFILES, TLS_KEY_PAIR_PATH, TLS_CA_PATH, "/usr/sbin/haproxy")
+_LOADED_FILES = (manifest.CONFIG_PATH, manifest.TMPFILES, "/usr/sbin/haproxy")
 
 
 class ProxyIsCurrent(Probe[bool]):
@@ -26,7 +26,9 @@ class ProxyIsCurrent(Probe[bool]):
     """
 
     def command(self) -> str:
-        changed = f"find {' '.join(_LOADED_FILES)} -cnewer {manifest.LOADED_MARKER} 2>/dev/null"
+        # Only a proxy that passes pages to other nodes loads the keys, and only then does a rotation reload it.
+        keys = f"$(grep -osF -e {TLS_KEY_PAIR_PATH} -e {TLS_CA_PATH} {manifest.CONFIG_PATH})"
+        changed = f"find {' '.join(_LOADED_FILES)} {keys} -cnewer {manifest.LOADED_MARKER} 2>/dev/null"
         return probe.build_script(
             {
                 "proxy": f"systemctl -q is-active {manifest.UNIT} && systemctl -q is-enabled {manifest.UNIT} && "
