@@ -44,8 +44,8 @@ def test_deploy_sets_up_the_cluster_components_in_the_expected_order(plan):
     assert [layer for layer in layers if layer in LAYERS] == LAYERS
 
 
-def test_a_full_restore_runs_every_operation_of_a_deploy(plan):
-    restore = get_cached_plan("tasks/restore.py").operations
+def test_a_full_restore_runs_every_operation_of_a_deploy():
+    plan, restore = prepare("deploy.py", **BACKUPS), prepare("tasks/restore.py", **BACKUPS).operations
     assert sorted(name for name in restore if not name.startswith("Restore: ")) == sorted(plan.operations)
 
 
@@ -112,7 +112,11 @@ def test_galera_join_and_config_activation_are_planned_as_a_separate_step_for_ea
 
 
 DUMP = str(Path(__file__).parent / "site" / "mysql8.sql")
-SITE_OPTIONS = {
+BACKUPS = {"backup_target": "/srv/share/points"}
+TASK_OPTIONS = {
+    "tasks/backup.py": BACKUPS,
+    "tasks/restore.py": BACKUPS | {"part": "database"},
+    "tasks/rotate.py": {"part": "ca"},
     "tasks/copy_site.py": {"further_sites": FURTHER_SITES, "origin": "main", "to": "test"},
     "tasks/promote.py": {"further_sites": FURTHER_SITES, "origin": "test", "to": "main"},
     "tasks/erase_site.py": {"site": "gone", "confirm": "hacloud"},
@@ -121,11 +125,11 @@ SITE_OPTIONS = {
 
 @pytest.mark.parametrize("task", TASKS)
 def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
-    data = {"openstack_cloud": "lab", "part": "ca", "database": DUMP, "node": NAMES[0]}
+    data = {"openstack_cloud": "lab", "database": DUMP, "node": NAMES[0]}
     assert prepare(
         f"tasks/{task}.py",
         **data,
-        **SITE_OPTIONS.get(f"tasks/{task}.py", {}),
+        **TASK_OPTIONS.get(f"tasks/{task}.py", {}),
         sbd_nodes=list(NAMES) if task == "sbd" else [],
     ).operations
 
@@ -199,10 +203,9 @@ def test_cluster_lock_of_another_run_blocks_the_deploy_and_every_node_task(task)
         prepare(
             task,
             runs=LOCKED,
-            part="ca",
             database=DUMP,
             node=NAMES[0],
-            **{"confirm": "hacloud", **SITE_OPTIONS.get(task, {})},
+            **{"confirm": "hacloud", **TASK_OPTIONS.get(task, {})},
         )
 
 

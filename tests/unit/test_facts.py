@@ -10,9 +10,11 @@ from pyinfra.api.exceptions import FactProcessError
 from pyinfra_cli.util import json_encode
 
 from webha.apache.facts import WebConfiguration
+from webha.backup.facts import RepositoryListing
 from webha.fencing.sbd import Sbd
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
+from webha.programs.facts import ProgramValues
 from webha.recover.facts import Survivor
 from webha.replace.facts import ClusterMembership, HealthPage, Readiness
 from webha.upkeep.facts import PendingUpdates, PythonWorks, ReleaseUpgradeReadiness
@@ -42,6 +44,8 @@ FACTS_WITHOUT_CAPTURE = {WebConfiguration, NodeResources} | {
     ReleaseUpgradeReadiness,
     PendingUpdates,
     PublicLinkProblem,
+    ProgramValues,
+    RepositoryListing,  # tested with the real restic
     Sbd,
     Survivor,
 }

@@ -38,7 +38,7 @@ from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState
 from webha_node import protocol
 from webha_node.backup import restore
-from webha_node.backup.consistency import CONTROL_DIR_NAME, PAUSE_ATTEMPT_PREFIX
+from webha_node.backup.consistency import CONTROL_DIR_NAME, list_final_messages
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
 from webha_node.backup.repository import BackupRefusedError
 from webha_node.site.model import Site
@@ -321,13 +321,14 @@ def restore_backup(
             ).values():
                 add_final_note(line) if line else None
         try:
-            _report_restore(all_nodes.call_program(_find_active_node(volumes), request), where, request)
+            output = all_nodes.call_program(_find_active_node(volumes), request)
         except CommandError as error:
             _report_restore(error.stdout, where, request)
             add_final_note(f"{where.message_prefix}the restore did not finish: remove the cause, and run it again")
             raise
+        _report_restore(output, where, request)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
-        if replaces_data and not before:
+        if replaces_data and restore.SAVED_PREFIX not in output:
             add_closing_note(f"{where.message_prefix}The previous state was not saved, so this cannot be undone.")
 
     yield from run_or_refuse(save_and_restore)
@@ -335,7 +336,7 @@ def restore_backup(
 
 def _report_restore(output: str, where: Site, request: protocol.Restore) -> None:
     """Show the node's messages at the end of the run, and the command that undoes the restore."""
-    lines = [line for line in output.splitlines() if line and not line.startswith(PAUSE_ATTEMPT_PREFIX)]
+    lines = list_final_messages(output)
     for line in lines:
         add_final_note(where.message_prefix + line)
         if line.startswith(restore.SAVED_PREFIX) and restore.NOTHING_REPLACED not in lines:

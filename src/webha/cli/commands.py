@@ -21,7 +21,6 @@ class SectionedGroup(click.Group):
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         sections = {"Folder": ["init", "refresh", "settings"]}
         sections |= {title: [task.name for task in commands] for title, commands in catalog.SECTIONS.items()}
-        sections["Backups"].insert(1, "points")
         sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
         for title, names in sections.items():
@@ -65,5 +64,5 @@ cli.add_command(project.refresh)
 for _commands in catalog.SECTIONS.values():
     for _task in _commands:
         cli.add_command(tasks.build_command(_task, hints.translate_hints))
-for _command in (*console.COMMANDS, console.POINTS_COMMAND):
+for _command in console.COMMANDS:
     cli.add_command(_command)

@@ -103,7 +103,7 @@ def _build_command(
     )
 
 
-POINTS_COMMAND = click.Command(
+_POINTS_COMMAND = click.Command(
     "points",
     callback=_show_points,
     params=[
@@ -151,4 +151,5 @@ COMMANDS = (
         click.Option(["-f", "--follow"], is_flag=True, help="Keep showing new entries."),
         click.Option(["--node"], multiple=True, metavar="NAME", help="Show only this node's logs."),
     ),
+    _POINTS_COMMAND,
 )

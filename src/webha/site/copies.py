@@ -20,7 +20,7 @@ from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS, apply_release_
 from webha.site.release_decisions import decide_activation
 from webha.site.state import ReleaseState
 from webha_node import protocol
-from webha_node.backup.consistency import PAUSE_ATTEMPT_PREFIX
+from webha_node.backup.consistency import list_final_messages
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
@@ -86,9 +86,8 @@ def copy_site(
             add_final_note(f"If the copy is incomplete, {target.name} answers 503 until you run {command}")
             raise
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
-        for line in output.splitlines():
-            if line and not line.startswith(PAUSE_ATTEMPT_PREFIX):
-                add_final_note(line)
+        for line in list_final_messages(output):
+            add_final_note(line)
         add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {commands.url}")
         add_final_note(f"Keys that are stored in the database, such as payment keys, are now those of {origin.name}.")
         staging_notes.report_identical_settings(target, origin.name, all_nodes)
@@ -109,14 +108,15 @@ def _copy_release(all_nodes: NodeRunner, volumes: Mapping[str, ReleaseState], re
 def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool) -> str:
     """Save the site that a copy overwrites, and return the restore point, or an empty string."""
     try:
-        point = all_nodes.call_program(node, protocol.SaveBeforeCopy()).split()[-1]
+        point = "".join(list_final_messages(all_nodes.call_program(node, protocol.SaveBeforeCopy())))
     except PyinfraError as error:
         if not is_optional:
             raise
         add_final_note(f"{target.name} could not be saved first: {error}")
         return ""
-    add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
-    add_undo_note("the copy", "restore", target.name, {"point": point})
+    if point:
+        add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
+        add_undo_note("the copy", "restore", target.name, {"point": point})
     return point
 
 

@@ -27,8 +27,13 @@ SHARED_SITE_EXTRA_SECONDS = 2.0
 ANSWER_TIMEOUT_SECONDS = 4.0  # time the active node has to answer
 MAX_SNAPSHOT_ATTEMPTS = 8
 RETRY_DELAY_SECONDS = 2.0
-PAUSE_ATTEMPT_PREFIX = "database and files could not be saved at the same moment"  # such an attempt is repeated
+_PAUSE_ATTEMPT_PREFIX = "database and files could not be saved at the same moment"
 _POLL_SECONDS = 0.02
+
+
+def list_final_messages(output: str) -> list[str]:
+    """Return the lines of a program's output, without those about snapshot attempts that were repeated."""
+    return [line for line in output.splitlines() if line and not line.startswith(_PAUSE_ATTEMPT_PREFIX)]
 
 
 def take_consistent_snapshot(
@@ -54,7 +59,7 @@ def take_consistent_snapshot(
         )
         if not failure:
             return ""
-        print(f"{PAUSE_ATTEMPT_PREFIX}: {failure}", flush=True)
+        print(f"{_PAUSE_ATTEMPT_PREFIX}: {failure}", flush=True)
         discard_snapshot()
     take_snapshot()
     return failure

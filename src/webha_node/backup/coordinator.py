@@ -232,14 +232,14 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
 def save_current_state(values: Values, tag: str) -> str:
     """Save a site whose data is about to be replaced, and return the restore point that undoes the replacement.
 
-    After an interrupted replacement, that is the point which the first attempt saved. The caller must hold the backup
-    lock and the site's release lock.
+    After an interrupted replacement, that is the point which the first attempt saved, or an empty string if it saved
+    none. The caller must hold the backup lock and the site's release lock.
     """
     unfinished = replacement.read_marker(values.staging_area.root)
     _, unfinished_update = values.staging_area.read_release_state()
     is_incomplete = unfinished or unfinished_update or is_importing(values.database)
     point_id = create_restore_point(values, (repository.BEFORE_RESTORE_TAG if is_incomplete else tag,))
-    return unfinished.saved_point if unfinished and unfinished.saved_point else point_id
+    return unfinished.saved_point if unfinished else point_id
 
 
 def _prepare_repository(control_dir: Path) -> None:

@@ -1,5 +1,6 @@
 """Put the files of an extracted restore point, or of another site, onto the volume."""
 
+import heapq
 import os
 import shutil
 from collections.abc import Collection
@@ -13,6 +14,7 @@ from webha_node.site import apps, own_settings, writable
 from webha_node.site.layout import RELEASES_DIR
 
 PARALLEL_WRITERS = 8  # creating one file on the volume takes a dozen round trips
+MAX_COMPARED_FILES, MAX_COMPARED_FILE_BYTES = 200, 1 << 20  # reading all files through the mount takes too long
 _rsync = partial(run_rsync, "the files could not be restored")
 
 
@@ -30,19 +32,30 @@ def restore_directory(source: Path, target: Path, kept: Collection[str] = ()) ->
     # Releases share archives through hard links, so writing one in place could change another.
     names = [name for name in names if not (name.startswith(f"{RELEASES_DIR}/") and name.endswith(".tar.gz"))]
 
-    def copy_batch(batch_index: int) -> None:
-        if batch := os.fsencode("\0".join(names[batch_index::PARALLEL_WRITERS])):
+    def copy_batch(batch: list[str], *extra_options: str) -> None:
+        if batch:
             options = ("--force", "--inplace", "--whole-file", "--from0", "--files-from=-", *exclude_options)
-            _rsync(*options, f"{source}/", f"{target}/", stdin=batch)
+            _rsync(*options, *extra_options, f"{source}/", f"{target}/", stdin=os.fsencode("\0".join(batch)))
 
     with ThreadPoolExecutor(PARALLEL_WRITERS) as pool:
-        list(pool.map(copy_batch, range(PARALLEL_WRITERS)))
+        list(pool.map(copy_batch, (names[index::PARALLEL_WRITERS] for index in range(PARALLEL_WRITERS))))
+    copy_batch(_select_newest_files(source, names), "--checksum")
     _rsync("-H", "--delete", *exclude_options, f"{source}/", f"{target}/")
+
+
+def _select_newest_files(folder: Path, names: list[str]) -> list[str]:
+    """Return the files whose content is compared, because the site may have rewritten them right after the snapshot.
+
+    rsync skips a file that has the same size and was written in the same second. Fractions of a second are no help,
+    because each brick has its own.
+    """
+    small_files = (name for name in names if (folder / name).stat().st_size <= MAX_COMPARED_FILE_BYTES)
+    return heapq.nlargest(MAX_COMPARED_FILES, small_files, key=lambda name: (folder / name).stat().st_mtime)
 
 
 def restore_uploads(files: Path, root: Path, app: apps.App) -> None:
     """Make the site's shared directory match the one in ``files``, except for its settings files."""
-    settings_patterns = [f"/{pattern}" for pattern in own_settings.list_shared_globs(app)]
+    settings_patterns = [f"/{glob}{below}" for glob in own_settings.list_shared_globs(app) for below in ("", "/**")]
     restore_directory(files / app.shared, root / app.shared, settings_patterns)
 
 

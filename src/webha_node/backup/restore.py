@@ -207,7 +207,8 @@ def _save_if_requested(values: Values, request: Restore) -> str:
             f"nothing was restored, because the current state could not be saved first: {error}. "
             "To go on without saving it, add --data before=False"
         ) from error
-    print(f"{SAVED_PREFIX}{point_id}", flush=True)
+    if point_id:
+        print(f"{SAVED_PREFIX}{point_id}", flush=True)
     return point_id
 
 

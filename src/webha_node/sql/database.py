@@ -170,7 +170,7 @@ def _lock_account(account: str) -> Generator[None]:
 
 
 def unlock_account(account: str) -> None:
-    run_sql(f"ALTER USER IF EXISTS '{account}'@localhost ACCOUNT UNLOCK")
+    run_sql(f"ALTER USER '{account}'@localhost ACCOUNT UNLOCK")
 
 
 def wait_for_open_connections(database: str) -> None:

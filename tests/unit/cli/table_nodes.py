@@ -37,14 +37,21 @@ EVENTS_FILE = "events"  # in the cluster's folder: a line for each command that 
 _PROGRAM_CALL = re.compile(rf"python3 (-Iu )?{NODE_ARCHIVE} (?!departure)|systemctl start --no-block webha-backup")
 _log_in, _run_over_ssh = SSHConnector.connect, SSHConnector.run_shell_command
 _POINT = {"point": "0a1b2c3d", "node": NAMES[0], "when": 2, "seconds": 1, "files": 1, "rows": 1, "size": 1, "added": 1}
+_SNAPSHOT = {"id": _POINT["point"], "time": "2026-01-01T03:00:00Z", "hostname": "hacloud", "tags": ["webha"]}
+_FIXED_ANSWERS = (
+    {"plan": 'done {"packages": ["libssl3"], "units": [], "machine": ""}'},
+    {"state": "inactive", "said": f"refused: {REASON}"},
+    {"program values": ""},
+    {"snapshots": f"/srv/share/points\n{json.dumps([_SNAPSHOT])}", "until": ("", 1)},
+)
 # What a command prints that contains these words.
 _OUTPUTS = {
     "date +%s.%N > ": "1\n{}",
     "systemctl is-active webha-backup": f"inactive\n{json.dumps({'last': _POINT | {'why': ''}})}",
-    '"do": "make"': _POINT["point"],
+    '"do": "save"': _POINT["point"],
     '"do": "drush"': DRUSH_OUTPUT,
     '"do": "look"': "done []",
-    '"do": "restore"': "restored the file",
+    '"do": "restore"': "the previous state is saved as the restore point 4e5f6a7b\nrestored the file",
     '"do": "rollback"': json.dumps({"running": OLD_RELEASE, "before": RELEASE, "why": ""}),
 }
 
@@ -113,10 +120,8 @@ class Nodes(Cluster):
             return super().say(name, command)
         if "| awk -v d=$d" in command:
             return self._answer_parallel_probe(name, questions)
-        if questions == ["plan"]:
-            return frame_answers({"plan": 'done {"packages": ["libssl3"], "units": [], "machine": ""}'})
-        if questions == ["state", "said"]:
-            return frame_answers({"state": "inactive", "said": f"refused: {REASON}"})
+        if fixed := next((answers for answers in _FIXED_ANSWERS if list(answers) == questions), None):
+            return frame_answers(fixed)
         if "placed" in questions:
             return _describe_releases(name)
         output = next((output for words, output in _OUTPUTS.items() if words in command), "")

@@ -23,10 +23,11 @@ from .test_commands import KNOWN_KEYS
 from .test_runs import run_deploy
 
 HINT = re.compile(r"(?<![\w/])(?:tasks/\w+\.py|deploy\.py)(?: --data \w+=[^\s')]*[^\s').,;:])*")
+# Without those that name files, or put hints together.
 SOURCE_FILES = sorted(
     path
     for path in (*ROOT.glob("src/**/*.py"), *ROOT.glob("tasks/*.py"))
-    if path.parent.name != "cli" and path.name not in ("deploys.py", "folder.py", "html_page.py")  # these name files
+    if path.parent.name != "cli" and path.name not in ("deploys.py", "folder.py", "hints.py", "html_page.py")
 )
 
 

@@ -1,6 +1,7 @@
 """No command exits with 0 unless its job was done, and the last line names the cause. ``table.py`` runs the cells."""
 
 import signal
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -42,7 +43,8 @@ def get_refusal_code(program: str) -> int:
 @for_each_cell("no node reachable", "wrong SSH key")
 def test_command_that_cannot_log_in_to_any_node_fails_and_names_the_nodes(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
-    assert_ending(outcome, 1, f"cannot log in to {', '.join(NAMES)}. Check the machines")
+    needed = [name for name in NAMES if (cell.command.name, name) != ("evict", NAMES[1])]
+    assert_ending(outcome, 1, f"cannot log in to {', '.join(needed)}. Check the machines")
     assert ("Authentication error" in outcome.output) == (cell.column == "wrong SSH key")
 
 
@@ -52,7 +54,8 @@ def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_comman
 ) -> None:
     outcome = cell.run(folder)
     if cell.command.name in WORKS_WITHOUT_A_NODE:
-        assert_ending(outcome, 0, "restore point 0a1b2c3d", "restored the file", "the release 2.0.0-aaaaaaaa runs")
+        assert_ending(outcome, 0, "restore point 0a1b2c3d", "To undo the restore:", "the release 2.0.0-aaaaaaaa runs")
+        assert ("restored the file" in outcome.output) == (cell.command.name == "restore")
         assert "This run left out nodoha3." in outcome.output
     elif cell.command.name == "recover":
         assert_ending(outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR)
@@ -212,3 +215,25 @@ def test_deploy_exits_with_an_error_if_pyinfra_skipped_all_of_its_operations(con
     )
     run = ended(Run(control.place, control.nodes, "inventory.py", "deploy.py", "-y"))
     assert (run.code, run.err.endswith("skipped all of them\n")) == (1, True), run.err
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_eviction_needs_no_login_to_the_evicted_node(folder: Path, program: str) -> None:
+    outcome = run_command(folder, Fault(down=NAMES[1:2], refuses=True), program, COMMAND_BY_NAME["evict"], "-y")
+    assert_ending(outcome, get_refusal_code(program), REASON)
+    assert outcome.has_reached_job
+
+
+@pytest.mark.parametrize("name", ["backup", "restore"])
+def test_backup_or_restore_from_a_folder_without_the_target_leaves_the_timers_alone(folder: Path, name: str) -> None:
+    outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME[name], "-y --data backup_target=null")
+    assert_ending(outcome, 3, "backup_target is None")
+    assert not outcome.has_changed
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_unconfirmed_restore_shows_its_point_and_stops_before_it_deploys_anything(folder: Path, program: str) -> None:
+    outcome = run_command(folder, Fault(), program, replace(COMMAND_BY_NAME["restore"], example=""), "-y")
+    assert_ending(outcome, get_refusal_code(program), "To go on, repeat with")
+    assert "This restores the site from the restore point 0a1b2c3d of 2026-01-01 03:00:00 UTC" in outcome.output
+    assert not outcome.has_changed

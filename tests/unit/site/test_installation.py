@@ -24,11 +24,13 @@ from webha_node.system.sql import hash_native_password
 from ..galera.test_galera import BARE, stopped, synced
 from ..stubs import NAMES, execute, execute_operation, fake_program
 from .test_drupal import build_site_state
+from .test_release_decisions import SITE
 
 PASSWORD = "hunter2-very-secret"
 SITE_ARGUMENTS = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
 HASH = hash_native_password(PASSWORD)
 WITH_ACCOUNT = build_site_state(password_hash=HASH)
+MARKER = {"/srv/www/.webha-state/replacing": FileState("644", "root:root", "")}
 
 
 def ensure_database(site_state, **kwargs):
@@ -130,7 +132,10 @@ def install_site(site_state, file=ABSENT, install=True, confirm=None):
         configuration=json.dumps({"password": PASSWORD}),
         install=install,
         confirm=confirm,
-        facts={SiteInstallation: site_state, Files: None if file is None else {SETTINGS.path: file, VALUES.path: file}},
+        facts={
+            SiteInstallation: site_state,
+            Files: None if file is None else {SETTINGS.path: file, VALUES.path: file, **MARKER},
+        },
         **SITE_ARGUMENTS,
     )
 
@@ -158,7 +163,7 @@ def install_site_with_placeholder(site_state, state, file):
     files = {"settings": SETTINGS, "closed_settings": CLOSED, "values": VALUES, "looked_for": (file,)}
     others = {"installer": "/lib/install.php", "configuration": "{}", "install": True}
     return execute_operation(
-        drupal.site, facts={SiteInstallation: site_state, Files: states}, **files, **others, **SITE_ARGUMENTS
+        drupal.site, facts={SiteInstallation: site_state, Files: states | MARKER}, **files, **others, **SITE_ARGUMENTS
     )
 
 
@@ -284,3 +289,18 @@ def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
     )
     for site_state, member in ((None, synced()), (WITH_ACCOUNT, None), (WITH_ACCOUNT, stopped(unit="active"))):
         assert erase_site(site_state, member).refused
+
+
+def test_further_site_gets_the_current_password_although_a_copy_into_it_has_failed():
+    root = "/srv/www/.webha-further/test"
+    marker = f"{root}/.webha-state/replacing"
+    state = replace(SITE, importing=True, replacement="a copy was interrupted")
+    outcome = execute_operation(
+        drupal.site,
+        facts={SiteInstallation: state, Files: dict.fromkeys((SETTINGS.path, marker), ABSENT)},
+        **SITE_ARGUMENTS | {"root": root, "settings": SETTINGS, "closed_settings": SETTINGS, "values": None},
+        installer="",
+        configuration="",
+        install=True,
+    )
+    assert [(marker in text, SETTINGS.path in text) for text in outcome.texts] == [(True, False), (False, True)]

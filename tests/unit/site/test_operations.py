@@ -10,8 +10,9 @@ import pytest
 from tests.unit.site.source.test_archive import write_release
 from webha import compat_operations
 from webha.machine.facts import Files
-from webha.run import remote
+from webha.run import context, remote
 from webha.run.distribution import Distribution
+from webha.settings.schema import Settings
 from webha.site import operations as site
 from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -26,6 +27,11 @@ from .test_release_decisions import ACTIVE, FLAT, NEW, OLD, SITE, build_node_sta
 LOCATION = Site("/srv/www", "10.0.0.250", "drupal", "drupal")
 DEBIAN_12 = {Distribution: SimpleNamespace(name="debian", release=12)}
 REQUESTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
+
+
+@pytest.fixture(autouse=True)
+def _use_default_settings(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(context, "get_settings", lambda: Settings({}))
 
 
 def unpack_release(volume, release: RequestedRelease):

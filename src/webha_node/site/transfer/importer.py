@@ -109,8 +109,8 @@ def import_database(
             f"the database {database_name} is not empty any more, and a dump can only be imported into an empty one"
         )
     begin_import(database_name)
-    database.unlock_account(application.site.user)  # an interrupted restore leaves it locked
     with open_temporary_login(application.site.user, find_account(application.root)) as login:
+        database.unlock_account(application.site.user)  # an interrupted restore leaves it locked
         value_warnings = _load_foreign_dump(database_name, path, login)
         sequences.convert_tables_to_sequences(database_name)
         messages = [

@@ -69,13 +69,23 @@ def send_request(node, capsys, monkeypatch):
 
 
 def test_site_update_activates_the_new_code_and_a_rollback_restores_the_old_code_and_database(node, send_request):
-    assert send_request(do="update", release=NEW, before=OLD) == {"running": NEW, "before": OLD, "why": ""}
+    assert send_request(do="update", release=NEW, before=OLD) == {
+        "running": NEW,
+        "before": OLD,
+        "why": "",
+        "schema": True,
+    }
     assert web_server.SERVED_RELEASE_FILE.read_text() == layout.get_current_release(node) == NEW
     actions = [json.loads(line)["action"] for line in (node.parent / "notes/php").read_text().splitlines()]
     assert actions == ["look", "close", "update", "rebuild", "open"]
     assert json.loads((node.parent / "notes/php").read_text().splitlines()[0])["root"].endswith(NEW)
     assert send_request(do="update", release=NEW, before=OLD) == {}
-    assert send_request(do="rollback", release=OLD, restore=True) == {"running": OLD, "before": NEW, "why": ""}
+    assert send_request(do="rollback", release=OLD, restore=True) == {
+        "running": OLD,
+        "before": NEW,
+        "why": "",
+        "schema": True,
+    }
     sql = (node.parent / "notes/sql").read_text()
     assert "SET FOREIGN_KEY_CHECKS=0; DROP TABLE IF EXISTS `drupal`.`x`;" in sql
     assert "\nCREATE TABLE x;\n" in sql
@@ -91,6 +101,7 @@ def test_failed_database_update_rolls_back_and_reports_the_applications_error(no
         "running": OLD,
         "before": NEW,
         "why": "system 1: no such table",
+        "schema": True,
     }
     assert web_server.SERVED_RELEASE_FILE.read_text() == OLD
 
@@ -148,7 +159,7 @@ def test_failed_database_dump_before_an_update_takes_the_site_out_of_maintenance
 def test_interrupted_site_update_is_reverted_and_a_second_revert_request_does_nothing(node, send_request):
     send_request(do="update", release=NEW, before=OLD)
     journal.write_entry(node, journal.Journal(OLD, NEW, "updating", schema=True, closed=True))
-    assert send_request(do="return") == {"running": OLD, "before": NEW, "why": ""}
+    assert send_request(do="return") == {"running": OLD, "before": NEW, "why": "", "schema": True}
     assert send_request(do="return") == {}
 
 
