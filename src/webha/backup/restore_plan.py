@@ -56,7 +56,14 @@ def announce_restore(site: Site, request: Restore, target: str | None, cluster: 
     if (site.name, request) in chosen:
         return chosen[site.name, request]
     repository = host.get_fact(RepositoryListing, until=request.until)
-    if repository is None or repository.target != target:
+    if repository is None or not repository.target:
+        return ""
+    if repository.target != target:
+        if context.is_command_run():  # a full restore sets up the target first
+            raise BackupRefusedError(
+                f"the nodes back up to {repository.target}, but backup_target is {target}: correct the setting, or run "
+                "tasks/backups.py to change the target"
+            )
         return ""
     if note := listing.describe_unknown_sites(repository.points, context.get_settings().by_site):
         add_final_note(note)

@@ -19,7 +19,8 @@ from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, Backup
 from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.protocol import Restore
 from webha_node.site import apps, layout, own_settings, ownership, replacement, web_server, writable
-from webha_node.site.program import lock_releases
+from webha_node.site.application import Application
+from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
 from webha_node.sql import database
 from webha_node.system.hints import format_task_hint
@@ -259,6 +260,8 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -
             database.restore_database(values.database, extracted.dump, values.user)
         writable.remove_cache_folders(root, app)
         web_server.follow_current_release(root)  # or the former code could migrate the restored database
+        with suppress(layout.LayoutError):  # the run reports this later, and the site must still open
+            create_writable_folders(Application(values.site))
     return _describe_changed_settings(settings, root, app) if had_site else []
 
 

@@ -237,3 +237,9 @@ def test_unconfirmed_restore_shows_its_point_and_stops_before_it_deploys_anythin
     assert_ending(outcome, get_refusal_code(program), "To go on, repeat with")
     assert "This restores the site from the restore point 0a1b2c3d of 2026-01-01 03:00:00 UTC" in outcome.output
     assert not outcome.has_changed
+
+
+def test_partial_restore_is_refused_if_the_nodes_would_read_another_repository_than_the_named_one(folder: Path) -> None:
+    outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME["restore"], "-y --data backup_target=/srv/other")
+    assert_ending(outcome, 3, "the nodes back up to /srv/share/points, but backup_target is /srv/other")
+    assert not outcome.has_changed
