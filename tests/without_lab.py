@@ -22,7 +22,7 @@ SLOW = (
     *("node/site/test_import.py", "node/site/test_dump_loading.py", "node/site/test_program.py"),
     *("run/test_fact_cache.py", "run/test_user_files.py", "run/test_real_command_line.py", "run/test_status_login.py"),
     *("status/test_status_fact.py", "status/test_status_slow.py", "test_setup.py", "test_wheel.py"),
-    "cli/test_outcomes.py",
+    *("cli/test_outcomes.py", "sequence/test_sequences.py"),
 )
 MAX_IMPORT_DISTANCE = 2  # imports between a slow test and an edited file
 

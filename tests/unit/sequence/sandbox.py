@@ -1,0 +1,98 @@
+"""Confine the node programs to a temporary folder, and replace what needs a cluster."""
+
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from functools import partial
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from webha_node import entry, values
+from webha_node.backup import consistency, coordinator, file_restore, healing, scratch_database, staging
+from webha_node.site.transfer import exporter
+from webha_node.site_copy import program as copy_program
+from webha_node.sql import database
+from webha_node.system import sql, vip
+from webha_node.web import apache, fpm, object_cache, proxy
+from webha_node.web.account import Account
+
+from ..node.mariadb import LARGEST, MEMORY
+from . import shortcuts
+
+SYSTEM_FOLDERS = ("/etc/", "/run/", "/var/", "/usr/local/")
+
+
+@contextmanager
+def open_workspace() -> Iterator[Path]:
+    """Yield a temporary folder in memory, in which a MariaDB with binary logs runs in place of the node's own."""
+    os.environ["TZ"] = "UTC"  # as on the lab's nodes
+    time.tzset()
+    with (
+        tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as directory,
+        pytest.MonkeyPatch.context() as monkeypatch,
+    ):
+        workspace = Path(directory)
+        for module in (sql, database):
+            monkeypatch.setattr(module, "SOCKET_PATH", f"{workspace}/mysql.sock")
+        shortcuts.reuse_empty_data_directory(monkeypatch, workspace / "empty-database")
+        shortcuts.skip_restic_locks(monkeypatch)
+        shortcuts.reuse_snapshot_listings(monkeypatch)
+        shortcuts.reuse_database_client(monkeypatch)
+        run_server = scratch_database.run_scratch_server
+        scratch = workspace / "scratch"  # a socket's path may have only 107 characters
+        scratch.mkdir()
+        monkeypatch.setattr(scratch_database, "run_scratch_server", lambda _, *options: run_server(scratch, *options))
+        with run_server(workspace, "unused", "utf8mb4", "utf8mb4_general_ci", LARGEST) as server:
+            server.run_query("SET GLOBAL binlog_expire_logs_seconds=0")
+            yield workspace
+
+
+def redirect_paths(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+    """Move all system paths of the imported node modules below ``folder``."""
+    modules = [module for name, module in sys.modules.items() if name.startswith("webha_node.")]
+    for module in modules:
+        for name, value in list(vars(module).items()):
+            is_system_path = isinstance(value, str | Path) and str(value).startswith(SYSTEM_FOLDERS)
+            if name.isupper() and is_system_path:
+                monkeypatch.setattr(module, name, type(value)(f"{folder}{value}"))
+    for name in ("etc/webha", "run/webha", "var/lib/webha", "var/tmp"):
+        (folder / name).mkdir(parents=True)
+
+    def make_export_folder(prefix: str, **_options: str) -> str:
+        return tempfile.mkdtemp(prefix=prefix, dir=folder / "var/tmp")
+
+    # These paths are a literal and a default argument.
+    monkeypatch.setattr(exporter, "tempfile", SimpleNamespace(mkdtemp=make_export_folder))
+    for module in (entry, copy_program):
+        monkeypatch.setattr(module, "load_values", partial(values.load_values, path=values.NODE_CONFIG_PATH))
+
+
+def stub_cluster(monkeypatch: pytest.MonkeyPatch, volume: Path) -> None:
+    """Replace Gluster, the virtual IP, the web server and the sites' Unix accounts."""
+    monkeypatch.setattr(Path, "is_mount", lambda path: path == volume)
+    monkeypatch.setattr(vip, "is_vip_local", lambda _address: True)
+    monkeypatch.setattr(coordinator, "MOUNT_CACHE_SECONDS", 0)
+    monkeypatch.setattr(coordinator, "ACTIVE_NODE_DELAY_SECONDS", 0)
+    monkeypatch.setattr(coordinator, "desync_galera_node", nullcontext)
+    monkeypatch.setattr(consistency, "_snapshot_with_local_pause", lambda take_snapshot, _label: take_snapshot())
+    monkeypatch.setattr(file_restore, "PARALLEL_WRITERS", 2)
+    monkeypatch.setattr(staging, "_MACHINE_INFO_COMMANDS", {})
+    monkeypatch.setattr(staging, "_MACHINE_CONFIG_FILES", ())
+    monkeypatch.setattr(Account, "user", "root")
+    monkeypatch.setattr(Account, "run_as", ())
+    for module, name in (
+        (healing, "wait_until_healed"),
+        (apache, "reload_apache"),
+        (apache, "empty_page_cache"),
+        (fpm, "clear_code_caches"),
+        (object_cache, "empty_cache"),
+        (proxy, "drain_pages"),
+        (proxy, "hold_pages"),
+        (os, "sync"),
+    ):
+        monkeypatch.setattr(module, name, lambda *_arguments: None)
