@@ -88,6 +88,7 @@ def print_omitted_tests(passed_earlier: frozenset[str], postponed: list[str]) ->
             print(f"not run, {reason}: {len(tests)} tests, in {rotation.summarize_tests(sorted(tests))}")
     if is_cpu_starved():
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
+    print("not run: the rest of the sequence test's pairs (WEBHA_SEQUENCE_SEED=1), and script/bench sequence")
     print(f"not run: the tests marked {get_slow_marker()} (script/test --all)")
 
 
