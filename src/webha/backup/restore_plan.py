@@ -83,7 +83,7 @@ def describe_plan(
     subject = restore.describe_selection(request)
     lines = [f"This restores {subject} from the {listing.describe_restore_point(point, cluster, now)}."]
     if request.until:
-        lines.append(f"The database is then rolled forward to {request.until}.")
+        lines.append(f"The restored rows are then rolled forward to {request.until}.")
     if request.part != "settings":
         lines.append(f"Later changes to {subject} are discarded.")
     if len(newer) > _MAX_NEWER_POINTS:

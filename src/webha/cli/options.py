@@ -59,7 +59,8 @@ def build_task_option(option: TaskOption) -> click.Option:
         type=click.Choice(option.placeholder.split("|")) if is_choice else text_type,
         metavar=None if is_choice else option.placeholder,
         required=option.is_required,
-        callback=_validate_option,
+        multiple=True,  # or click would silently drop all but the last value
+        callback=_validate_single_value,
         help=description,
     )
 
@@ -110,6 +111,12 @@ def validate_value(key: str, value: Any) -> Any:
 
 def _validate_option(_context: click.Context, parameter: click.Parameter, value: str | None) -> Any:
     return None if value is None else validate_value(str(parameter.name), value)
+
+
+def _validate_single_value(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> Any:
+    if len(set(values)) > 1:
+        raise click.BadParameter("it takes only one value: run the command once for each")
+    return _validate_option(context, parameter, values[0] if values else None)
 
 
 def _validate_assignments(

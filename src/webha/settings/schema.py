@@ -135,7 +135,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         if isinstance(requested, str) and requested in self.by_site:
             return [self.by_site[requested]]
         choices = ", ".join((*self.by_site, *[further_sites.ALL_SITES] * allow_all))
-        problem = "this cluster has several sites" if requested is None else f"there is no site {requested!r}"
+        problem = (
+            "this cluster has several sites" if requested is None else f"there is no site {requested!r} in the settings"
+        )
+        if requested == further_sites.ALL_SITES:
+            problem = "this command, with these options, works on one site at a time"
         raise ValueError(f"{problem}: name one with --data site=NAME ({choices})")
 
     def locate_further_site(self, name: str) -> Site:

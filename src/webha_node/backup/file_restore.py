@@ -98,7 +98,10 @@ def locate_on_volume(path: str, root: Path, app: apps.App) -> str:
 
 def require_restorable_path(source: Path, target: Path) -> None:
     if not os.path.lexists(source):
-        raise BackupRefusedError(f"{target} is not in that restore point")
+        raise BackupRefusedError(
+            f"{target} is not in that restore point. Check the path, or choose another point. Single files of the code "
+            "cannot be restored: use tasks/site.py or tasks/rollback.py"
+        )
     if os.path.realpath(target.parent) != str(target.parent) or target.is_symlink():
         raise BackupRefusedError(
             f"{target}: its path has a symbolic link, which a restore does not follow: remove the link first"

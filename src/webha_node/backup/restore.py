@@ -27,7 +27,12 @@ from webha_node.system.hints import format_task_hint
 from webha_node.web import object_cache
 
 RESTORE_DIR = BACKUP_WORK_DIR / "back"
-_PART_DESCRIPTIONS = {"all": "the site", "database": "the database", "files": "the uploads", "settings": "the settings"}
+_PART_DESCRIPTIONS = {
+    "all": "the site",
+    "database": "the database",
+    "files": "the uploads",
+    "settings": "a copy of a node's configuration",
+}
 # Machine configuration from a restore point; for reference only, never applied
 RESTORED_SETTINGS_DIR = BACKUP_WORK_DIR / "settings"
 SAVED_PREFIX = "the previous state is saved as the restore point "  # the run reads the ID from this line
@@ -69,6 +74,7 @@ def validate_request(request: Restore) -> None:
         raise BackupRefusedError(
             f"the option part is {request.part!r}, but must be one of {', '.join(_PART_DESCRIPTIONS)}"
         )
+    _parse_until(request.until)
     if request.until and (request.path or request.part in ("files", "settings")):
         raise BackupRefusedError(
             "the option until works for the database only: files can only be restored as they are in a restore point"

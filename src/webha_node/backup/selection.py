@@ -42,16 +42,21 @@ def select_restore_point(points: Sequence[RestorePoint], point_id: str, before: 
     """
     if not points:
         raise BackupRefusedError("the backup repository has no restore point of this cluster")
-    points = [point for point in points if point.timestamp <= before]
-    if not points:
+    earlier_points = [point for point in points if point.timestamp <= before]
+    if not earlier_points:
         raise BackupRefusedError(f"the backup repository has no restore point from before {format_local_time(before)}")
     if point_id == LATEST:
-        return _select_latest(points)
+        return _select_latest(earlier_points)
     matches = [point for point in points if _has_id(point, point_id)]
     if len(matches) != 1:
         raise BackupRefusedError(
             f"{point_id}: {'more than one' if matches else 'no'} restore point has that id; there are "
             f"{_format_points(points)}"
+        )
+    if matches[0] not in earlier_points:
+        raise BackupRefusedError(
+            f"the restore point {point_id} of {matches[0].utc_time} is later than the time in the option until: "
+            "name an earlier point, or none"
         )
     return matches[0]
 
@@ -74,7 +79,8 @@ def _has_id(point: RestorePoint, point_id: str) -> bool:
 
 
 def _format_points(points: Sequence[RestorePoint]) -> str:
-    return ", ".join(f"{point.id} ({point.time[:16]})" for point in points[-_MAX_POINTS_SHOWN:])
+    text = ", ".join(f"{point.id} ({point.utc_time})" for point in points[-_MAX_POINTS_SHOWN:])
+    return f"{text}, and older ones that webha points lists" if len(points) > _MAX_POINTS_SHOWN else text
 
 
 def _describe_missing_site(points: Sequence[RestorePoint], site: str) -> str:

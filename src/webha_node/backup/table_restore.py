@@ -2,12 +2,14 @@
 
 import mmap
 import re
+from difflib import get_close_matches
 from pathlib import Path
 
 from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.sql import database
 from webha_node.system.sql import build_client_command
 
+_MAX_TABLES_SHOWN = 40
 # The section headings of mariadb-dump. Sequences come before all tables and the final definitions of views after them.
 # Events and routines belong to no table.
 _SECTION_HEADING_PATTERN = re.compile(
@@ -49,7 +51,10 @@ def find_table_sections(dump: bytes | mmap.mmap, table: str) -> tuple[slice, ...
     names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in headings]
     if table not in names:
         available = list(dict.fromkeys(filter(None, names)))
-        raise BackupRefusedError(f"the restore point has no table {table}; it has {', '.join(available[:40])}")
+        shown = ", ".join(available)
+        if len(available) > _MAX_TABLES_SHOWN:
+            shown = f"{len(available)} tables, such as {', '.join(get_close_matches(table, available, n=5, cutoff=0))}"
+        raise BackupRefusedError(f"the restore point has no table {table}; it has {shown}")
     tail = dump.rfind(b"\n/*!40103 SET TIME_ZONE=")
     end = tail if tail > headings[-1][0] else len(dump)
     ends = [*(start for start, _ in headings[1:]), end]

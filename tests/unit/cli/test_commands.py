@@ -149,3 +149,12 @@ def test_bash_completion_completes_webha_commands_steps_and_setting_names(typed:
     words = {"COMP_WORDS": f"webha {typed}", "COMP_CWORD": str(len(typed.split()))}
     result = CliRunner().invoke(cli, prog_name="webha", env={"_WEBHA_COMPLETE": "bash_complete", **words})
     assert f"plain,{expected}" in result.output.splitlines()
+
+
+@pytest.mark.parametrize(
+    "line", ["restore --table a --table b", "restore --path a --path b", "backup --site a --site b"]
+)
+@pytest.mark.usefixtures("translate")
+def test_option_with_two_values_is_a_usage_error_instead_of_ignoring_one(line: str) -> None:
+    result = CliRunner().invoke(cli, line.split())
+    assert (result.exit_code, "only one value" in result.output) == (2, True)

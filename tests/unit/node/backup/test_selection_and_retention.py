@@ -74,3 +74,8 @@ def test_points_saved_before_restores_never_change_which_regular_points_expire(i
     regular = [make_point(hour) for hour, is_regular in is_regular_by_hour.items() if is_regular]
     others = [make_point(hour, BEFORE_RESTORE_TAG) for hour, is_regular in is_regular_by_hour.items() if not is_regular]
     assert list_expired([*regular, *others]) == list_expired(regular)
+
+
+def test_named_point_that_is_later_than_the_requested_time_is_refused_as_such():
+    with pytest.raises(BackupRefusedError, match="is later than the time"):
+        selection.select_restore_point([make_point(1), make_point(3)], "a0000003", START + 2 * HOUR)
