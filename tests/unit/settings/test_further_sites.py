@@ -114,7 +114,7 @@ def test_command_line_settings_apply_to_the_named_site_only():
     ("task", "options", "expected"),
     [
         ("tasks/rollback.py", {}, "has several sites"),
-        ("tasks/rollback.py", {"site": "all"}, "there is no site 'all'"),
+        ("tasks/rollback.py", {"site": "all"}, "works on one site at a time"),
         ("deploy.py", {"site": "blgo", "server_name": "x.example.org"}, "there is no site 'blgo'"),
         ("deploy.py", {"further_sites": {"a": {"server_name": "nodoha2"}}}, "leads to a node"),
         ("tasks/copy_site.py", {"origin": "main", "to": "blog"}, "same application"),
