@@ -252,6 +252,12 @@ class ListRestorePoints(BackupRequest, verb="points"):
     """Print the restore points as JSON."""
 
 
+class CreateRestorePoint(BackupRequest, verb="make"):
+    """Create a restore point on this node now."""
+
+    tags: Sequence[str]
+
+
 class SaveBeforeCopy(BackupRequest, verb="save"):
     """Save a site that is about to be overwritten, and print the restore point with its last complete state."""
 

@@ -41,6 +41,12 @@ def run_scheduled_backup(values: Values) -> None:
     )
 
 
+def run_immediate_backup(values: Values, tags: list[str]) -> None:
+    """Create a restore point on this node now and print its ID."""
+    with coordinator.hold_backup_lock(values):
+        print(coordinator.create_restore_point(values, tuple(tags)))
+
+
 def save_before_copy(values: Values) -> None:
     """Save a site that a copy is about to overwrite, and print the ID of the restore point that undoes the copy."""
     with coordinator.hold_backup_lock(values), lock_releases(values.staging_area.root):
@@ -97,6 +103,7 @@ def run_immediate_drill(values: Values) -> None:
 # The actions that timers and pyinfra runs can request. A request's fields are its handler's arguments.
 ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.RunScheduledBackup: run_scheduled_backup,
+    protocol.CreateRestorePoint: run_immediate_backup,
     protocol.SaveBeforeCopy: save_before_copy,
     protocol.InitializeRepository: initialize_repository,
     protocol.CheckRepository: print_repository_exists,

@@ -188,7 +188,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "acme",
         "acme-renewal",
         "backup",
-        "copy",
+        "console",
         "departure",
         "docroot-keeper",
         "guard",

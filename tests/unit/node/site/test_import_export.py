@@ -93,9 +93,9 @@ def test_database_import_runs_its_steps_in_order_and_records_the_dumps_checksum(
     text = " ".join(fake_database["statements"])
     order = (
         "EMPTY",
-        "CREATE TABLE `drupal`.`webha_importing`",
+        "USE `drupal`; CREATE TABLE `webha_importing`",
         f"IDENTIFIED VIA mysql_native_password USING '{HASH}' OR ",
-        "DROP TABLE `drupal`.`webha_importing`",
+        "USE `drupal`; DROP TABLE `webha_importing`",
     )
     positions = [text.index(statement) for statement in order]
     assert positions == sorted(positions)
