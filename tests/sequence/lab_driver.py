@@ -21,6 +21,7 @@ from tests.sequence.model import LIVE, STAGING, Content, Release, Tables
 from tests.sequence.repository import Repository
 from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.system.sites import get_site_root
+from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 REPOSITORY_DIR = SHARE_DIR / Path(TARGET).name
 LOG = FOLDER / "commands.log"
@@ -57,12 +58,14 @@ class LabDriver:
 
     def __init__(self) -> None:
         self._may_be_locked = True
+        self._cookie: tuple[str, ...] = ()  # a visitor who has just written gets past the page cache
 
     @property
     def repository(self) -> Repository:
         return Repository(REPOSITORY_DIR, read_secret("backup_password"))
 
     def run(self, *arguments: str) -> Result:
+        self._cookie = ()
         if arguments[0] == "export":
             shutil.rmtree(FOLDER / arguments[-1], ignore_errors=True)
         result = finish_command(start_command(*arguments, "-y"))
@@ -107,11 +110,21 @@ class LabDriver:
     def _request(self, site: str, action: str, *arguments: str) -> tuple[str, str]:
         login = ("-u", f"staging:{read_secret(f'staging_password_{site}')}") if site == STAGING else ()
         form = [word for argument in arguments for word in ("--data-urlencode", f"arguments[]={argument}")]
-        options = ("-sk", "-m", "30", "--connect-timeout", "2", "--connect-to", f"::{VIP}", "-w", "%{http_code}")
-        output = lab("run", "curl", *options, *login, *form, f"https://{HOSTS[site]}/?sequence={action}", check=False)
+        options = ("-skL", "-m", "30", "--connect-timeout", "2", "--connect-to", f"::{VIP}", "-w", "%{http_code}")
+        output = lab(
+            "run",
+            "curl",
+            *options,
+            *self._cookie,
+            *login,
+            *form,
+            f"https://{HOSTS[site]}/?sequence={action}",
+            check=False,
+        )
         return output[-3:], output[:-3]
 
     def _post(self, site: str, action: str, *arguments: str) -> None:
+        self._cookie = ("-b", CACHE_BYPASS_COOKIE)
         answer = self._request(site, action, *arguments)
         assert answer == ("200", "null"), f"{site} cannot {action} {arguments}: {answer}"
 
@@ -169,4 +182,4 @@ class LabDriver:
                 self.drop_table(site, table)
             paths = ".webha-site/uploads/sequence .webha-releases/{journal.json,imported.json,*.sql.gz}"
             on(find_active_node(), f"cd {get_site_root(DOCROOT, site)} && rm -rf {paths}")
-        time.sleep(_PAGE_CACHE_SECONDS)
+        self._cookie = ("-b", CACHE_BYPASS_COOKIE)
