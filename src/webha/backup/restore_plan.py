@@ -14,6 +14,7 @@ from webha.backup.facts import RepositoryListing
 from webha.run import context
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.summary import add_final_note
+from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.facts import SiteInstallation
 from webha_node.backup import restore, selection
@@ -65,7 +66,8 @@ def announce_restore(site: Site, request: Restore, target: str | None, cluster: 
                 "tasks/backups.py to change the target"
             )
         return ""
-    if note := listing.describe_unknown_sites(repository.points, context.get_settings().by_site):
+    restores_all = not any(request.selection.values()) and context.get_site_option() in (None, ALL_SITES)
+    if restores_all and (note := listing.describe_unknown_sites(repository.points, context.get_settings().by_site)):
         add_final_note(note)
     candidates = selection.list_candidates(repository.points, site.name, cluster, request.point)
     point = selection.select_restore_point(candidates, request.point, repository.until or math.inf)
@@ -84,6 +86,8 @@ def describe_plan(
     lines = [f"This restores {subject} from the {listing.describe_restore_point(point, cluster, now)}."]
     if request.until:
         lines.append(f"The restored rows are then rolled forward to {request.until}.")
+    if request.until and request.point == selection.LATEST:
+        lines.append("If that point's binary logs have a gap, an older point is used.")
     if request.part != "settings":
         lines.append(f"Later changes to {subject} are discarded.")
     if len(newer) > _MAX_NEWER_POINTS:

@@ -33,7 +33,7 @@ def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | No
         )
     if site.interruption:
         return site.interruption
-    if not site.is_installed:
+    if not site.is_installed and not volume.unfinished:  # an interrupted rollback may have dropped all tables
         return "the site is not installed: run tasks/drupal.py first"
     if site.settings == "foreign" and not site.included:
         return (

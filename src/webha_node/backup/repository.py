@@ -79,7 +79,7 @@ class RestorePoint:
 
     @property
     def utc_time(self) -> str:
-        return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(self.timestamp))
+        return format_utc_time(self.timestamp)
 
     @property
     def site(self) -> str:
@@ -216,6 +216,10 @@ def shorten_snapshot_id(full_id: str) -> str:
 def format_local_time(timestamp: float) -> str:
     """Format seconds since the epoch as a date and time in this machine's time zone."""
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(timestamp))
+
+
+def format_utc_time(timestamp: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(timestamp))
 
 
 def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = RESTORE_POINT_TAG) -> str:

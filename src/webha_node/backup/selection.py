@@ -9,7 +9,7 @@ from webha_node.backup.repository import (
     UNVERIFIED_TAG,
     BackupRefusedError,
     RestorePoint,
-    format_local_time,
+    format_utc_time,
 )
 from webha_node.system.sites import FIRST_SITE
 
@@ -44,7 +44,7 @@ def select_restore_point(points: Sequence[RestorePoint], point_id: str, before: 
         raise BackupRefusedError("the backup repository has no restore point of this cluster")
     earlier_points = [point for point in points if point.timestamp <= before]
     if not earlier_points:
-        raise BackupRefusedError(f"the backup repository has no restore point from before {format_local_time(before)}")
+        raise BackupRefusedError(f"the backup repository has no restore point from before {format_utc_time(before)}")
     if point_id == LATEST:
         return _select_latest(earlier_points)
     matches = [point for point in points if _has_id(point, point_id)]

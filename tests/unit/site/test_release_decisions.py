@@ -175,3 +175,8 @@ def test_status_reports_missing_or_outdated_site_code_on_a_node_and_an_interrupt
 def test_status_shows_the_name_of_the_active_site_release():
     assert format_active_releases(build_node_states(ACTIVE).values()) == NEW
     assert format_active_releases([FLAT, None]) == ""
+
+
+def test_rollback_that_was_interrupted_while_the_database_was_empty_can_be_repeated():
+    volumes = build_node_states(replace(ACTIVE, unfinished=True))
+    assert decide_rollback(volumes, replace(SITE, tables=0), None, confirmed=False).action == "change"
