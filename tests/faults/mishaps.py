@@ -24,21 +24,24 @@ from tests.lab.nodes import (
     Run,
     everywhere,
     find_active_node,
+    find_gluster_problem,
+    find_health_problem,
     lab,
     on,
     pyinfra,
     wait_for_healthy_cluster,
+    wait_until,
 )
 from tests.lab.restorepoints import status
 
 BALLAST = f"{DOCROOT}/sites/default/files/ballast"
-SLOW = ("--data", "backup_limit=200")  # KiB a second: a point of the ballast takes a minute
+SLOW_LIMIT = 200  # KiB a second: a point of the ballast takes a minute
 CONFIRM = ("--data", "confirm=hacloud")
 
 
-def run_backup(*options: str) -> Run:
-    """Run a backup, which may fail."""
-    return pyinfra("tasks/backup.py", *TARGET_OPTIONS, *options, "-y")
+def run_backup(limit: int = 0) -> Run:
+    """Run a backup, which may fail. The limit is always given, because the nodes would keep the previous one."""
+    return pyinfra("tasks/backup.py", *TARGET_OPTIONS, "--data", f"backup_limit={limit}", "-y")
 
 
 def extract_message(run: Run) -> str:
@@ -148,7 +151,7 @@ def back_up_to_slow_target() -> dict[str, Any]:
     """Back up to a target that accepts 200 KiB a second."""
     add_ballast(4)
     begin = time.monotonic()
-    message = extract_message(run_backup(*SLOW))
+    message = extract_message(run_backup(SLOW_LIMIT))
     return {"said": message, "seconds": round(time.monotonic() - begin), "again": extract_message(run_backup())}
 
 
@@ -156,7 +159,7 @@ def cut_power_during_backup() -> dict[str, Any]:
     """Cut the power of the node that is saving a backup. The next backup must succeed."""
     add_ballast(8)
     with ThreadPoolExecutor(1) as pool:
-        run = pool.submit(run_backup, *SLOW)
+        run = pool.submit(run_backup, SLOW_LIMIT)
         node = find_saving_node()
         time.sleep(3)
         lab("cut", node)
@@ -166,6 +169,11 @@ def cut_power_during_backup() -> dict[str, Any]:
     lab("boot", node)
     wait_for_healthy_cluster(400)
     return {**result, "status": problems, "again": extract_message(run_backup())}
+
+
+def are_nodes_healthy() -> bool:
+    """Return True if everything works, apart from the site, which an interrupted restore keeps closed."""
+    return find_health_problem() in ("", "no page at the VIP") and not find_gluster_problem()
 
 
 def cut_power_during_restore() -> dict[str, Any]:
@@ -200,7 +208,7 @@ def cut_power_during_restore() -> dict[str, Any]:
         lab("cut", node)
         ended = run.result()
     lab("boot", node)
-    wait_for_healthy_cluster(400)
+    wait_until(are_nodes_healthy, 400, "the nodes are healthy")
     again = pyinfra(*arguments, "--data", "takeover=True")
     wait_for_healthy_cluster(400)
     return {

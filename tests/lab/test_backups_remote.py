@@ -91,7 +91,8 @@ def test_backup_trial_restore_and_table_restore_work_with_an_s3_bucket(s3_option
     converge("tasks/drill.py", *s3_options)
     assert status(s3_options)["healthy"]
     table = ("--data", "table=users")
-    assert "table users of the point" in converge("tasks/restore.py", *s3_options, *CONFIRM, *table).text
+    restore = converge("tasks/restore.py", *s3_options, *CONFIRM, *table)
+    assert "restored the table users from the point" in restore.text
     unreachable_target = ("--data", f"backup_target=s3:http://{GATEWAY}:9001/points")
     output = expect_refusal("tasks/backup.py", *unreachable_target)
     # Debian 12's restic gives up immediately. Newer versions retry until they are stopped.

@@ -134,6 +134,6 @@ def test_galera_and_gluster_tls_can_be_turned_off_and_on_while_the_site_is_serve
     assert set(everywhere(READ_GALERA_TLS).values()) == {"1"}
     assert set(everywhere(READ_GLUSTER_TLS).values()) == {"option transport.socket.ssl-enabled on\non"}
     assert client.failed + second_client.failed <= (client.sent + second_client.sent) / 100
-    converge("tasks/apache.py")  # reloads the PHP proxy after the new keys, or a later test's deploy would
+    assert converge("tasks/apache.py").converged  # the PHP proxy uses the keys only with render_on_all_nodes
     wait_for_healthy_cluster()
     assert pyinfra("tasks/status.py").code == 0

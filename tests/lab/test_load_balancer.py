@@ -48,7 +48,7 @@ def test_health_url_returns_200_only_on_the_active_node_and_only_to_the_load_bal
 
 
 def test_cron_runs_only_on_the_active_node_behind_a_load_balancer() -> None:
-    condition = "systemctl cat webha-cron.service | sed -n 's/^ExecCondition=//p' | sh && echo runs || :"
+    condition = "systemctl cat webha-cron.service | sed -n 's/^ExecCondition=//p' | sh -e && echo runs || :"
     assert [name for name, answer in nodes.everywhere(condition).items() if answer] == [nodes.find_active_node()]
 
 

@@ -233,13 +233,14 @@ def test_a_backup_waits_for_the_pages_on_other_nodes() -> None:
     assert closed_at > max(float(answer.ended) for answer in pages.result())
 
 
-def test_only_a_confirmed_restore_of_the_settings_keeps_pages_on_the_active_node() -> None:
+def test_all_nodes_still_render_after_a_refused_restore_and_after_a_restore_of_the_uploads() -> None:
     nodes.converge("tasks/backup.py", *LIMITED)
-    nodes.expect_refusal("tasks/restore.py", *LIMITED, "--data", "part=files")
+    assert "confirm=hacloud" in nodes.expect_refusal("tasks/restore.py", *LIMITED)
     add_page()
     wait_for_renderers(set(ADDRESSES))
-    assert "until you run" in nodes.converge("tasks/restore.py", *LIMITED, *CONFIRM, "--data", "part=files").text
-    wait_for_renderers({find_active_node()})
+    restore = nodes.converge("tasks/restore.py", *LIMITED, *CONFIRM, "--data", "part=files")
+    assert "restored the uploads from the point" in restore.text
+    wait_for_renderers(set(ADDRESSES))
 
 
 def test_a_site_with_its_own_database_settings_is_rendered_only_by_the_active_node() -> None:

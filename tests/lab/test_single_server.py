@@ -188,10 +188,8 @@ class TestWordPress:
         assert "not civicrm" in read_layer(tmp_path, "backup", *target)["notes"][0]
         on("nodoha", f"cd {WEBROOT}/wp-content; echo new > wflogs/kept; echo new > cache/unkept")
         converge("tasks/restore.py", *WORDPRESS, *target, "--data", "part=files", "--data", "confirm=hacloud")
-        assert on(find_active_node(), f"cd {WEBROOT}/wp-content; cat wflogs/kept cache/unkept").split() == [
-            "old",
-            "new",
-        ]
+        assert on(find_active_node(), f"cat {WEBROOT}/wp-content/wflogs/kept") == "old"
+        assert "unkept" not in on(find_active_node(), f"ls {WEBROOT}/wp-content/cache/")  # emptied, and not restored
         converge("tasks/backups.py", *WORDPRESS)
 
 
