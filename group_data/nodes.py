@@ -17,4 +17,4 @@ if os.environ.get("WEBHA_LAB") and os.environ.get("WEBHA_LAB_SETTINGS") != "defa
     for key, value in NEW_CLUSTER_SETTINGS.items():
         if key not in configured or configured[key] == getattr(Settings, key):
             globals()[key] = value
-            __all__ += [key]  # noqa: PLE0604
+            __all__ += [key]  # noqa: PLE0604 (the keys are strings)

@@ -3,14 +3,14 @@
 It first shows which point it takes. If a site exists and the confirmation is missing, it stops there.
 
 Options:
-    --data site=NAME                       the site, if there are several; or all, for a full restore
-    --data confirm=CLUSTER                 the cluster's name, to confirm that the current data is replaced
-    --data point=ID                        the restore point; by default the newest regular one (see webha points)
-    --data part=database|files|settings    restore only this part
-    --data table=NAME                      restore only this table
-    --data path=PATH                       restore only this uploaded file or folder, relative to the docroot
-    --data until=TIME                      restore to a second, such as "2026-11-25 12:00:00"; needs galera_binlog
-    --data before=False                    do not back up the current site first
+    --data site=NAME                         the site, if there are several; or all, for a full restore
+    --data confirm=CLUSTER                   the cluster's name, to confirm that the current data is replaced
+    --data point=ID                          the restore point; by default the newest regular one (see webha points)
+    --data part=database|files|settings|all  restore only this part; all is the whole site, but without a deploy
+    --data table=NAME                        restore only this table
+    --data path=PATH                         restore only this uploaded file or folder, relative to the docroot
+    --data until=TIME                        restore to a second, such as "2026-11-25 12:00:00"; needs galera_binlog
+    --data before=False                      do not back up the current site first
 
 A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """

@@ -235,11 +235,13 @@ def save_current_state(values: Values, tag: str) -> str:
     After an interrupted replacement, that is the point which the first attempt saved, or an empty string if it saved
     none. The caller must hold the backup lock and the site's release lock.
     """
-    unfinished = replacement.read_marker(values.staging_area.root)
+    if unfinished := replacement.read_marker(values.staging_area.root):
+        with suppress(BackupError):  # the site has been closed since, and its repair must not depend on this
+            create_restore_point(values, (repository.BEFORE_RESTORE_TAG,))
+        return unfinished.saved_point
     _, unfinished_update = values.staging_area.read_release_state()
-    is_incomplete = unfinished or unfinished_update or is_importing(values.database)
-    point_id = create_restore_point(values, (repository.BEFORE_RESTORE_TAG if is_incomplete else tag,))
-    return unfinished.saved_point if unfinished else point_id
+    is_incomplete = unfinished_update or is_importing(values.database)
+    return create_restore_point(values, (repository.BEFORE_RESTORE_TAG if is_incomplete else tag,))
 
 
 def _prepare_repository(control_dir: Path) -> None:

@@ -59,6 +59,17 @@ def restore_uploads(files: Path, root: Path, app: apps.App) -> None:
     restore_directory(files / app.shared, root / app.shared, settings_patterns)
 
 
+def restore_lost_settings(files: Path, root: Path, app: apps.App) -> list[str]:
+    """Bring back the missing settings files of a site that has lost its main one, and return their names."""
+    if os.path.lexists(root / app.settings):
+        return []
+    names = [str(path.relative_to(files)) for path in own_settings.list_shared_files(files / app.shared, app)]
+    missing = [name for name in names if not os.path.lexists(root / name)]
+    for name in missing:
+        restore_path(files / name, root / name)
+    return missing
+
+
 def keep_managed_settings(files: Path, root: Path, app: apps.App) -> list[str]:
     """Replace the managed settings files in ``files`` by the site's, which have the current database password.
 

@@ -128,7 +128,7 @@ def _require_complete_result(values: Values, request: Restore) -> None:
         return
     unfinished = replacement.read_marker(values.staging_area.root)
     if unfinished and (request.table or request.path or request.part != unfinished.part):
-        raise BackupRefusedError(unfinished.describe())
+        raise BackupRefusedError(f"{unfinished.describe()}. While a node is down, restore with --data part=all")
     _, update_phase = values.staging_area.read_release_state()
     if update_phase == "updating" and (request.table or request.part == "database"):
         raise BackupRefusedError(
@@ -261,6 +261,8 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -
             file_restore.restore_directory(extracted.files, root)
         elif request.part == "files":
             file_restore.restore_uploads(extracted.files, root, app)
+            if lost := ", ".join(file_restore.restore_lost_settings(extracted.files, root, app)):
+                print(f"{lost} had been deleted, and came back too: run deploy.py if the password has changed since")
             importer.forget_imports(root, "files", "private")
         if request.part != "files":
             database.restore_database(values.database, extracted.dump, values.user)

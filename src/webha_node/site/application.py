@@ -31,21 +31,27 @@ PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
 
 
 @contextmanager
-def block_pages_during_restore(root: Path) -> Generator[None]:
+def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Generator[None]:
     """Make the site's pages on this node answer 503 until the context exits or this process dies.
 
     The object cache is emptied before pages are served again.
+    With ``until_success``, a failure leaves them blocked, until a later attempt succeeds or the node reboots.
     """
     pid_file = get_site_path(RESTORE_PID_FILE, root)
     files.ensure_readable_directory(pid_file.parent)
-    pid_file.write_text(str(os.getpid()))
+    pid_file.write_text("1" if until_success else str(os.getpid()))
     pid_file.chmod(0o644)
     proxy.drain_pages(get_site_name(root))
     try:
-        yield
-    finally:
-        object_cache.empty_cache(root)
-        pid_file.unlink()
+        try:
+            yield
+        finally:
+            object_cache.empty_cache(root)
+    except BaseException:
+        if not until_success:
+            pid_file.unlink()
+        raise
+    pid_file.unlink()
 
 
 @dataclass(frozen=True)

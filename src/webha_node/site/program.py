@@ -185,9 +185,11 @@ def serve_current_release(application: Application) -> None:
 
 
 def unblock_pages_after_failed_copy(application: Application) -> None:
-    """Open the site on a node where a copy of version 0.5.0 failed, once another node has replaced the data."""
+    """Open the site on a node where a copy or a restore failed, once another node has replaced the data."""
     pid_file = get_site_path(RESTORE_PID_FILE, application.root)
-    if pid_file.exists() and pid_file.read_text() == "1" and not importer.is_importing(application.site.database):
+    if not pid_file.exists() or pid_file.read_text() != "1":
+        return
+    if not replacement.read_marker(application.root) and not importer.is_importing(application.site.database):
         pid_file.unlink()
 
 
@@ -215,12 +217,22 @@ def import_database_or_uploads(
     try:
         if what == "database":
             importer.import_database(application, application.site.database, Path(path), checksum)
-            replacement.clear_marker(application.root)
+            reopen_imported_site(application)
             verify_imported_front_page(application)
         else:
             importer.import_uploads(application.root, Path(path), checksum, files, private=what == "private")
     finally:
         Path(path).unlink(missing_ok=True)
+
+
+def reopen_imported_site(application: Application) -> None:
+    """Open a site that a failed copy or restore has left closed, because the owner has imported a database instead."""
+    if unfinished := replacement.read_marker(application.root):
+        print(
+            f"The site is open again, but the interrupted {unfinished.kind} may have changed its uploads and its code."
+        )
+        replacement.clear_marker(application.root)
+        unblock_pages_after_failed_copy(application)
 
 
 def verify_imported_front_page(application: Application) -> None:

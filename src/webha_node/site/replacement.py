@@ -56,6 +56,7 @@ def close_site(root: Path, replacement: Replacement) -> Generator[None]:
     if not marker.parent.is_dir():
         files.ensure_readable_directory(marker.parent)
     files.write_atomically(marker, json.dumps(asdict(replacement)))
-    with block_pages_during_restore(root):
+    # Settings files from before the marker existed know only this node's flag.
+    with block_pages_during_restore(root, until_success=True):
         yield
     clear_marker(root)

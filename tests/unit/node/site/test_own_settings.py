@@ -88,3 +88,13 @@ def test_upload_is_restored_by_its_url_path_and_its_deleted_folder_gets_its_form
     file_restore.restore_path(point / path, root / path)
     assert (root / path).read_text() == "image"
     assert (root / path).parent.stat().st_mode & 0o777 == 0o770
+
+
+@needs_rsync
+def test_missing_settings_return_with_the_uploads_only_if_the_site_has_lost_its_main_settings_file(tmp_path):
+    files = {".webha-site/wp-config.local.php": "own", ".webha-site/wp-config.php": MANAGED}
+    point, root = write_files(tmp_path / "point", files), write_files(tmp_path / "root", {WORDPRESS.settings: "new"})
+    assert file_restore.restore_lost_settings(point, root, WORDPRESS) == []
+    (root / WORDPRESS.settings).unlink()
+    assert file_restore.restore_lost_settings(point, root, WORDPRESS) == list(files)
+    assert read_files(root) == files

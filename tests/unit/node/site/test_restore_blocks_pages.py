@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import application
+from webha_node.site import application, replacement
 
 
 @pytest.mark.parametrize("mode", [0o700, 0o770])
@@ -21,3 +21,14 @@ def test_pid_file_that_blocks_pages_during_a_database_restore_is_world_readable_
         assert tmp_path.stat().st_mode & stat.S_IXOTH
         assert marker.stat().st_mode & stat.S_IROTH
     assert not marker.exists()
+
+
+def test_failed_copy_keeps_the_site_closed_on_the_volume_and_on_this_node_until_one_succeeds(tmp_path, monkeypatch):
+    monkeypatch.setattr(application, "RESTORE_PID_FILE", tmp_path / "site.restoring")
+    copy = replacement.Replacement("copy", saved_point="0a1b2c3d")
+    with pytest.raises(OSError, match="full"), replacement.close_site(tmp_path, copy):
+        raise OSError("full")
+    assert (replacement.read_marker(tmp_path), application.RESTORE_PID_FILE.read_text()) == (copy, "1")
+    with replacement.close_site(tmp_path, copy):
+        pass
+    assert (replacement.read_marker(tmp_path), application.RESTORE_PID_FILE.exists()) == (None, False)
