@@ -148,6 +148,7 @@ class Command:
         listing = SimpleNamespace(target="target", points=repository.list_all_restore_points(), until=until)
         host = SimpleNamespace(get_fact=lambda _fact, **_arguments: listing)
         context = SimpleNamespace(
+            get_site_option=lambda: self._site.name,
             get_run_plan=lambda: SimpleNamespace(restore_points={}),
             get_settings=lambda: SimpleNamespace(by_site=self._sites),
         )
