@@ -25,6 +25,7 @@ from tests.lab.restorepoints import (
     provide_backup_target,
     status,
 )
+from webha.ground.manifest import NODE_ARCHIVE
 from webha_node.backup import gate
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
@@ -153,3 +154,18 @@ def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -
     assert "correct secrets/backup_password" in output
     assert "another" not in on("nodoha", "cat /etc/webha/backup.env")
     converge("tasks/backup.py", *TARGET_OPTIONS)
+
+
+def test_restore_brings_back_a_hard_linked_archive_that_another_node_has_deleted() -> None:
+    """The restoring node's Gluster client still knows the deleted name."""
+    source, target = "/root/linked", f"{DOCROOT}/.webha-faults/linked"
+    restore = (
+        f"PYTHONPATH={NODE_ARCHIVE} python3 -c 'from pathlib import Path; from webha_node.backup import file_restore; "
+        f'file_restore.restore_directory(Path("{source}"), Path("{target}"))\''
+    )
+    links = "echo code > a.tar.gz; ln -f a.tar.gz b.tar.gz; ln -f a.tar.gz d.tar.gz"
+    on("nodoha", f"mkdir -p {target} {source}/.webha-releases; cd $_; {links}; {restore}; ls -l {target}/.webha-*")
+    on("nodoha2", f"cd {target}/.webha-releases; rm d.tar.gz; ln a.tar.gz c.tar.gz; sleep 2.2")
+    on("nodoha", f"{restore} && rm -r {source}")
+    names = on("nodoha3", f"ls {target}/.webha-releases; rm -r {target}").split()
+    assert names == ["a.tar.gz", "b.tar.gz", "d.tar.gz"]

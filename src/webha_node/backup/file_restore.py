@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from webha_node.backup.repository import BackupRefusedError
+from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.backup.staging import CLUSTER_LOCAL_PATHS, run_rsync
 from webha_node.site import apps, own_settings, writable
 from webha_node.site.layout import RELEASES_DIR
@@ -41,6 +41,22 @@ def restore_directory(source: Path, target: Path, kept: Collection[str] = ()) ->
         list(pool.map(copy_batch, (names[index::PARALLEL_WRITERS] for index in range(PARALLEL_WRITERS))))
     copy_batch(_select_newest_files(source, names), "--checksum")
     _rsync("-H", "--delete", *exclude_options, f"{source}/", f"{target}/")
+    _add_skipped_archives(source / RELEASES_DIR, target / RELEASES_DIR)
+
+
+def _add_skipped_archives(source: Path, target: Path) -> None:
+    """Copy the releases' archives that rsync took for present. Raises BackupError if one is still missing.
+
+    After another node has deleted a hard link, Gluster's client still finds that name while it caches the file under
+    another name. Only a listing of the folder shows the truth.
+    """
+    for archive in source.glob("*.tar.gz"):
+        path = target / archive.name
+        if path not in target.iterdir():
+            shutil.copy2(archive, partial_path := target / f".{archive.name}.part")
+            partial_path.replace(path)
+            if path not in target.iterdir():
+                raise BackupError(f"{path} did not arrive on the volume: run the restore again")
 
 
 def _select_newest_files(folder: Path, names: list[str]) -> list[str]:
