@@ -22,6 +22,7 @@ from webha.ground.manifest import UNIT_DIR, Component
 from webha.ground.verdict import Action
 from webha.machine.facts import Files
 from webha.machine.operations import Commands
+from webha.run import context
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import (
     CommandError,
@@ -341,6 +342,8 @@ def _report_restore(output: str, where: Site, request: protocol.Restore) -> None
         add_final_note(where.message_prefix + line)
         if line.startswith(restore.SAVED_PREFIX) and restore.NOTHING_REPLACED not in lines:
             options = {"point": line.removeprefix(restore.SAVED_PREFIX), **request.selection}
+            if not context.is_restore_run() and not any(request.selection.values()):
+                options["part"] = "all"  # as in this run, which does not deploy
             add_undo_note("the restore", "restore", where.name, options)
 
 

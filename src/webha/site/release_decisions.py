@@ -214,7 +214,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     if kind == "database" and site.tables and not site.importing:
         return refuse(
             f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty "
-            "one. Nothing was changed; set drupal_db to another name, or drop the tables yourself"
+            "one. Nothing was changed; drop the tables yourself or, for the first site, set drupal_db to another name"
         )
     if kind == "database" and not site.privileges:
         return refuse(

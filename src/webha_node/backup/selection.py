@@ -91,6 +91,6 @@ def _describe_missing_site(points: Sequence[RestorePoint], site: str) -> str:
     if site == FIRST_SITE:
         return message
     return (
-        f"{message}. If the site had another name, use that name in further_sites. To restore only the other sites, "
-        "take it out of further_sites for now"
+        f"{message}. If the site had another name, use that name in further_sites. Restore the other sites one at a "
+        "time, with --data site=NAME"
     )

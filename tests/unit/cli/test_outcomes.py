@@ -243,3 +243,9 @@ def test_partial_restore_is_refused_if_the_nodes_would_read_another_repository_t
     outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME["restore"], "-y --data backup_target=/srv/other")
     assert_ending(outcome, 3, "the nodes back up to /srv/share/points, but backup_target is /srv/other")
     assert not outcome.has_changed
+
+
+def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_without_it_too(folder: Path) -> None:
+    command = replace(COMMAND_BY_NAME["restore"], example="--part all --confirm hacloud")
+    outcome = run_command(folder, Fault(down=NAMES[2:]), "webha", command, "-y")
+    assert_ending(outcome, 0, "To undo the restore: webha restore --point 4e5f6a7b --part all --confirm hacloud")
