@@ -21,18 +21,19 @@ def follow_current_release(root: Path) -> None:
     if local_releases.needs_local_copy(root, release):
         local_releases.ensure_local_copy(root, release or "")
     served_file = get_site_path(SERVED_RELEASE_FILE, root)
-    if release is None or _is_recorded(served_file, release):
+    if _is_recorded(served_file, release or ""):
         webroot.update_document_root(root)
     else:
         reload_with_current_release(root)
 
 
 def _is_recorded(served_file: Path, release: str) -> bool:
+    """Return True if PHP has no other release in its caches. An empty name means code at the top of the volume."""
     try:
         served_file.chmod(0o644)  # 0.4.0 left it unreadable for PHP
         return served_file.read_text() == release
     except FileNotFoundError:
-        return False
+        return not release
 
 
 def reload_with_current_release(root: Path) -> None:
