@@ -41,7 +41,7 @@ class OpenStackProject(Probe[state.Cloud]):
         argv += ["--addresses", addresses if isinstance(addresses, str) else ",".join(addresses), "--tag", tag]
         argv += ["--floating-ip", floating_ip] if floating_ip else []
         argv += ["--groups"] if groups else []
-        return probe.build_script({"project": "timeout 120 " + " ".join(map(quote, argv))})
+        return probe.build_script({"project": " ".join(map(quote, argv))})
 
     def answer(self, answers: probe.Answers) -> state.Cloud:
         return state.parse_project(answers["project"].lines[-1])

@@ -14,6 +14,7 @@ import argparse
 import json
 import logging
 import os
+import signal
 import sys
 import warnings
 from collections.abc import Iterable
@@ -46,6 +47,7 @@ PASSWORD_MISSING_MESSAGE = (
 OPENRC_MISSING_MESSAGE = (
     'openstack_cloud is "envvars", but OS_AUTH_URL is not set: first run, in this shell, source ./openrc.sh'
 )
+QUERY_TIMEOUT_SECONDS = 120  # for all requests of one query
 API_TIMEOUT_SECONDS = 20  # for each API request
 
 _REMEDIES = {  # keyed by Neutron's error type
@@ -242,5 +244,14 @@ def _report_failure(verb: str, message: str) -> int:
     return 0
 
 
+def _abort_query(_signal_number: int, _frame: object) -> None:
+    _report_failure("observe", f"OpenStack did not answer within {QUERY_TIMEOUT_SECONDS} s: run this again")
+    sys.stdout.flush()
+    os._exit(0)  # sys.exit would wait for the threads that hang
+
+
 if __name__ == "__main__":
+    if sys.argv[1:2] == ["observe"]:
+        signal.signal(signal.SIGALRM, _abort_query)
+        signal.alarm(QUERY_TIMEOUT_SECONDS)
     sys.exit(main())

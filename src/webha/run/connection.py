@@ -17,6 +17,8 @@ T = TypeVar("T")
 CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
 PING_INTERVAL_SECONDS = 10.0
 PING_TIMEOUT_SECONDS = 60.0  # a ping queues behind up to 2 MB of an upload
+# macOS has neither the first nor the last of these.
+_TCP_TIMERS = {"TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 4, "TCP_USER_TIMEOUT": 30_000}
 _watched: WeakSet[Transport] = WeakSet()
 
 
@@ -44,24 +46,24 @@ def detect_dead_node(transport: Transport | None) -> None:
     if transport is None or transport in _watched:
         return
     _watched.add(transport)
-    if isinstance(transport.sock, socket.socket):
-        _tune_socket(transport.sock)
-    else:  # through a jump host or a ProxyCommand, TCP's timers do not reach the node
+    # Through a jump host or a ProxyCommand, TCP's timers do not reach the node.
+    has_timers = isinstance(transport.sock, socket.socket) and _tune_socket(transport.sock)
+    if not has_timers:
         gevent.spawn(_ping_until_silent, transport)
 
 
-def _tune_socket(connection: socket.socket) -> None:
-    """Time out 30 s after the node dies, and send small packets immediately.
+def _tune_socket(connection: socket.socket) -> bool:
+    """Time out 30 s after the node dies, and send small packets immediately. Return False if a timer is missing.
 
     paramiko leaves Nagle's algorithm on, which makes each command wait for the node's delayed acknowledgement (tcp(7),
     TCP_NODELAY).
     """
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 10)
-    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5)
-    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 4)
-    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 30_000)
+    supported = [name for name in _TCP_TIMERS if hasattr(socket, name)]
+    for name in supported:
+        connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), _TCP_TIMERS[name])
+    return len(supported) == len(_TCP_TIMERS)
 
 
 def _ping_until_silent(transport: Transport) -> None:

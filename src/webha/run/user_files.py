@@ -45,7 +45,7 @@ def describe_file_problem(path: Path) -> str:
     if raw.startswith(_UTF8_BOM):
         return (
             f"{path}, line 1: it begins with a byte-order mark: save it as UTF-8 without one, "
-            f"or run sed -i '1s/^\\xef\\xbb\\xbf//' {path}"
+            f"or run tail -c +4 {path} > new.py && mv new.py {path}"
         )
     try:
         text = raw.decode()
