@@ -27,12 +27,11 @@ if context.is_cluster_node():
             private_sources=[node.address for node in nodes] if data.vip_interface else (),
         )
 
+        machine.managed_files(name="Nodes: programs and their settings", files=build_program_files(nodes))
+
         machine.managed_files(
             name="Firewall: systemd unit and drop-in",
-            files=[
-                *build_program_files(nodes),
-                *setup.build_unit_files(rights.get_program_rights("ssh-ports"), rights.FIREWALL_RIGHTS),
-            ],
+            files=setup.build_unit_files(rights.get_program_rights("ssh-ports"), rights.FIREWALL_RIGHTS),
         )
 
         machine.unit(name="Firewall: enabled at boot", unit=UNIT)
