@@ -1,11 +1,13 @@
 """The plan of a site deploy: the release and the installer's input, chosen before the first operation."""
 
 import json
-from collections.abc import Collection, Iterable
+import re
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from pyinfra import logger
 from pyinfra.context import host
 
 from webha.firewall.state import parse_networks
@@ -26,6 +28,7 @@ from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
+from webha.site.state import ReleaseState
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
@@ -50,7 +53,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
     if not data.site.is_from_git:
         named = _choose_release(data, has_code)
     elif not has_code:  # only an update follows a branch
-        named = context.call_or_abort(_build_git_release, data.site, is_local, ())
+        named = context.call_or_abort(_build_git_release, data.site, is_local, None)
     if named is not None and state is not None and not has_code:
         to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local)
     if data.site.staging_of and state is not None and not has_code:
@@ -68,7 +71,7 @@ def plan_update(data: Settings) -> RequestedRelease:
     volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
     is_local = is_stored_locally(site.code_location, volume)
     if site.is_from_git:
-        release = context.call_or_abort(_build_git_release, site, is_local, volume.placed if volume else ())
+        release = context.call_or_abort(_build_git_release, site, is_local, volume)
     else:
         release = _choose_release(data, None)
     return context.call_or_abort(_resolve_compatible_release, release, is_local)
@@ -82,12 +85,21 @@ def _resolve_compatible_release(release: Release, is_local: bool) -> RequestedRe
     return requested
 
 
-def _build_git_release(site: ConfiguredSite, is_local: bool, stored: Collection[str]) -> Release | None:
-    """Fetch the configured commit, and build it unless its release is among the ``stored`` ones."""
+def _build_git_release(site: ConfiguredSite, is_local: bool, volume: ReleaseState | None) -> Release | None:
+    """Fetch the configured commit, and build it unless its release is on the volume."""
     checkout = Checkout(site.source or "", CACHE_DIR)
     origin = checkout.fetch(site.reference, site.build_command)
     release = Release(origin.repository, None, site.app, origin)
-    if resolve_release(release, is_local).name in stored:
+    running = re.match(r"git-([0-9a-f]+)-", volume.running or "") if volume else None
+    if running and checkout.is_ancestor(origin.commit, running[1]):
+        logger.warning(
+            "Warning: %sthe commit %s is older than the running commit %s, so this update takes the code back. "
+            "The database is not taken back; tasks/rollback.py does both.",
+            site.message_prefix,
+            origin.commit[:10],
+            running[1],
+        )
+    if volume and resolve_release(release, is_local).name in volume.placed:
         return release
     release = replace(release, archive=str(pack_project(checkout.build(origin), CACHE_DIR, site.app)))
     find_application_root(Path(release.archive), site.app)  # reject an incomplete site before anything is changed

@@ -53,6 +53,13 @@ class Checkout:
         self._run_git(*_FETCH, "--prune", "origin", *refspecs, advice=_ACCESS_ADVICE)
         return GitOrigin(self.shown_url, self._resolve(reference), build_command or "")
 
+    def is_ancestor(self, commit: str, other: str) -> bool:
+        """Return True if ``other`` comes after ``commit`` in the history. It may be abbreviated, or unknown here."""
+        descendant = self._find_commit(other)
+        if descendant in ("", commit):
+            return False
+        return not self._run_git("rev-list", "--max-count=1", f"{descendant}..{commit}", "--")
+
     def build(self, origin: GitOrigin) -> Path:
         """Check out the commit without any other file, run the build command, and return the directory."""
         # With its index, git would keep files that it wrote under other attributes or without git-lfs.
