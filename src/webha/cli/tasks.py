@@ -46,6 +46,9 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
         parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
     if task.asks and not any(option.key == "dry" for option in task_options):
         parameters.append(click.Option(["--dry", "is_preview"], is_flag=True, help="Only show what would change."))
+    if task.name != "status":
+        wait_help = "If another run holds the cluster's lock, wait this long for it."
+        parameters.append(click.Option(["--wait"], type=click.IntRange(0), metavar="SECONDS", help=wait_help))
     parameters += [
         click.Option(["-y", "--yes"], is_flag=True, hidden=not task.asks, help="Do not ask before changing anything."),
         click.Option(["-v", "--verbose"], count=True, help="Show pyinfra's full output; repeat for more detail."),

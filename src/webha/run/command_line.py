@@ -10,7 +10,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.ssh_util import raise_connect_error
-from pyinfra.context import config
+from pyinfra.context import config, ctx_host
 
 from webha.ground.package_data import TASKS_DIR
 from webha.run import failure, outcome, pyinfra_patches, user_files
@@ -73,12 +73,33 @@ def configure() -> None:
     if _needs_nodes():
         pyinfra_patches.CONNECT.wrap(connect_without_asking)
         outcome.require_nodes(reports_failed_logins=is_status_run)
+        pyinfra_patches.CONNECT.wrap(_validate_and_connect)
     if is_status_run:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
     if get_deploy_files() == [EVICT_TASK_FILE]:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_unless_evicted)
     outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)
+
+
+def _validate_and_connect(connect: Callable[[State], None], state: State) -> None:
+    """Check the settings and the inventory before any node is contacted."""
+    from webha.run import context  # noqa: PLC0415 (it imports this module)
+
+    nodes = outcome.list_nodes(state)
+    if not nodes:
+        raise PyinfraError(
+            "nothing was changed, because the inventory has no nodes: list the machines in its group nodes "
+            "(docs/install.md)"
+        )
+    for node in nodes:
+        with ctx_host.use(node):
+            if get_deploy_files() == [STATUS_TASK_FILE]:  # it has always accepted misspelt keys and --serial
+                context.validate_values()
+            else:
+                context.validate_settings()
+            context.load_inventory_nodes()
+    connect(state)
 
 
 def _needs_nodes() -> bool:

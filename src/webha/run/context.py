@@ -50,9 +50,14 @@ def _read_inventory_data() -> dict[str, Any]:
     }
 
 
+def get_command_line_data() -> dict[str, Any]:
+    """Return the values of ``--data``."""
+    return dict(inventory.get_override_data())  # type: ignore[no-untyped-call]
+
+
 def get_site_option() -> object:
     """Return the value of ``--data site=``, or None."""
-    return inventory.get_override_data().get("site")  # type: ignore[no-untyped-call]
+    return get_command_line_data().get("site")
 
 
 def get_site_settings() -> schema.Settings:
@@ -257,6 +262,13 @@ _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is 
     ),
     "--serial": "since a step may wait for nodes that --serial would reach only later",
 }
+
+
+def validate_values() -> None:
+    """Raise PyinfraError for a setting that has the wrong type or is out of range."""
+    host_data = _route_overrides(host.data.dict())  # type: ignore[no-untyped-call]
+    if errors := schema.find_invalid_value_problems(host_data, command_line.get_raw_cli_data()):
+        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
 
 
 def validate_settings() -> None:

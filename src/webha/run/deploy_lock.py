@@ -2,19 +2,24 @@
 
 The lock is checked while the run is prepared, acquired before the first operation, and released at the end. It is not
 an operation, so it is not acquired with ``--dry``, when the user answers "no", or when there is nothing to do. The
-round trip that releases the lock also writes the run's changes to the journal on every node.
+round trip that releases the lock also writes the run's changes to the journal on every node. With ``--data wait=``,
+the lock is acquired before the run is prepared, so that its plan is based on what the previous holder has left.
 
 The end of a run can only be detected under the pyinfra CLI. A program that uses pyinfra's API therefore checks the lock
 but does not acquire it.
 """
 
+import random
 import signal
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
+from itertools import count
 from typing import Any, NoReturn, cast
 
 import gevent
+from gevent.event import AsyncResult
+from pyinfra import logger
 from pyinfra.api.arguments import auth_argument_meta
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -25,7 +30,7 @@ from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock, decode_lock
 from webha.run import changes, fact_cache, outcome, pyinfra_patches, summary
-from webha.run.remote import query_fact, run_or_none, run_or_raise
+from webha.run.remote import get_operation_privileges, query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
 
 LOCK_TIMEOUT_SECONDS = 60  # for an answer that the run depends on
@@ -33,12 +38,21 @@ RELEASE_TIMEOUT_SECONDS = 10  # short, so that a dead node does not delay the en
 # After a check of the lock, operations start without another check for one second, or for this factor times the
 # duration of the check if that is longer.
 MIN_RECHECK_SECONDS, RECHECK_FACTOR = 1.0, 10
+WAIT_POLL_SECONDS = 3.0
+
+
+class LockHeldError(PyinfraError):
+    """The refusal of a run because another one holds the lock."""
+
+    def __init__(self, refusals: list[str], lock: decisions.LockCopies) -> None:
+        super().__init__("\n    ".join(["nothing was changed on any node:", *refusals]))
+        self.holder = lock.describe_holder(time.time())
 
 
 def require_cluster_lock(hosts: list[Host]) -> None:
     """Arrange for this run to hold the cluster lock; raise PyinfraError if another run holds it.
 
-    Only the first call in a run checks the lock. Later calls just record the task's name.
+    Only the first call in a run checks the lock. Later calls record the task's name, and share that result.
     """
     task = str(state.current_deploy_filename)
     if (deploy_lock := _get_deploy_lock()) is None:
@@ -48,9 +62,16 @@ def require_cluster_lock(hosts: list[Host]) -> None:
         state.callback_handlers.append(deploy_lock)
         deploy_lock.should_acquire = _release_lock_before_disconnect()
         deploy_lock.tasks.append(task)
-        deploy_lock.require_lock_available()
+        deploy_lock.check_or_wait(override_data.get("wait", 0))
     elif task not in deploy_lock.tasks:
         deploy_lock.tasks.append(task)
+    deploy_lock.availability.get()
+
+
+def add_lock_hooks(after_acquire: Callable[[], None], before_release: Callable[[JournalEntry], None]) -> None:
+    """Have two functions called while this run holds the lock: before its first operation, and at its end."""
+    if (deploy_lock := _get_deploy_lock()) is not None:
+        deploy_lock.after_acquire, deploy_lock.before_release = after_acquire, before_release
 
 
 def remove_journal_on_success() -> None:
@@ -82,6 +103,42 @@ class DeployLock(BaseStateCallback):
         self.last_check_time, self.recheck_seconds = 0.0, MIN_RECHECK_SECONDS
         self.privileges: dict[str, dict[str, Any]] = {}
         self.started_operations: list[tuple[Host, str]] = []
+        self.availability = AsyncResult()  # of the first check
+        self.after_acquire: Callable[[], None] = lambda: None
+        self.before_release: Callable[[JournalEntry], None] = lambda _: None
+
+    def check_or_wait(self, seconds: object) -> None:
+        """Check that the lock is free, or wait up to ``seconds`` for it, and put the result into ``availability``."""
+        try:
+            if isinstance(seconds, bool) or not isinstance(seconds, int) or seconds < 0:
+                _raise_refusals([f"wait is {seconds!r}: allowed is a number of seconds, such as 600"])
+            if seconds:
+                self._wait_and_acquire(seconds)
+            else:
+                self.require_lock_available()
+        except PyinfraError as error:
+            self.availability.set_exception(error)
+        else:
+            self.availability.set()
+
+    def _wait_and_acquire(self, seconds: int) -> None:
+        deadline = time.monotonic() + seconds
+        privileges = dict.fromkeys((node.name for node in self.hosts), get_operation_privileges())
+        for attempt in count():
+            try:
+                self.require_lock_available()
+                if self.should_acquire and not pyinfra_patches.get_cli_parameter("dry"):
+                    self._acquire(privileges)
+            except LockHeldError as error:
+                self.release(state)  # another run was quicker on some nodes
+                if time.monotonic() >= deadline:
+                    raise PyinfraError(f"{error}. This run has waited for {seconds} s") from None
+                if attempt == 0:
+                    logger.info("Waiting up to %s s, because %s.", seconds, error.holder)
+                # A random pause keeps two waiting runs from blocking each other again and again.
+                gevent.sleep(WAIT_POLL_SECONDS * random.uniform(0.5, 1.5))  # noqa: S311
+            else:
+                return
 
     def require_lock_available(self) -> None:
         """Raise PyinfraError if another run holds the lock or a node does not answer."""
@@ -91,6 +148,9 @@ class DeployLock(BaseStateCallback):
         gevent.joinall(list(jobs.values()))
         lock_states = {name: job.value for name, job in jobs.items()}
         refusals = decisions.find_lock_conflicts(lock_states, self.takeover, time.time())
+        status = decisions.summarize_lock_status(lock_states)
+        if refusals and not status.unknown:
+            raise LockHeldError(refusals, status.held[0])
         if refusals:
             _raise_refusals(refusals)
         self.existing_locks = {
@@ -102,7 +162,7 @@ class DeployLock(BaseStateCallback):
     def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
         """Acquire the lock before the first operation; before later ones, verify that it is still held."""
         if self.run is None and self.should_acquire:
-            self._acquire(state, op_hash)
+            self._acquire({node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts})
         elif self.run is not None and time.monotonic() - self.last_check_time >= self.recheck_seconds:
             self._verify_still_held(self.run)
 
@@ -111,7 +171,7 @@ class DeployLock(BaseStateCallback):
         if op_hash in state.ops[host]:
             self.started_operations.append((host, op_hash))
 
-    def _acquire(self, state: State, op_hash: str) -> None:
+    def _acquire(self, privileges: dict[str, dict[str, Any]]) -> None:
         """Acquire the lock on all nodes or on none, using the privileges of the upcoming operation.
 
         Nodes are locked one at a time, starting with those that have no lock. If the operation does not run as root on
@@ -121,7 +181,7 @@ class DeployLock(BaseStateCallback):
         names = tuple(node.name for node in self.hosts)
         # From here on, the lock is released however the run ends
         self.run = changes.create_run_record(self.tasks, names)
-        self.privileges = {node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts}
+        self.privileges = privileges
         self.result = "refused"
         for index, node in enumerate(sorted(self.hosts, key=lambda node: node.name in self.existing_locks)):
             command = commands.build_acquire_command(self.run, self.existing_locks.get(node.name))
@@ -138,9 +198,9 @@ class DeployLock(BaseStateCallback):
                     return
                 _raise_refusals([f"cannot create the cluster's lock on {node.name}: commands do not run as root there"])
             if answer != commands.REPLY_ACQUIRED:
-                _raise_refusals(
-                    [decisions.LockCopies(decode_lock(answer), (node.name,)).describe_conflict(time.time())]
-                )
+                other = decisions.LockCopies(decode_lock(answer), (node.name,))
+                raise LockHeldError([other.describe_conflict(time.time())], other)
+        self.after_acquire()
         self.result, self.last_check_time = "", time.monotonic()
         self.replaced_locks = decisions.group_lock_copies(self.existing_locks)
         for copies in self.replaced_locks:
@@ -174,6 +234,8 @@ class DeployLock(BaseStateCallback):
             )
             replaced = tuple(copies.lock for copies in self.replaced_locks)
             entry = JournalEntry(self.run, int(time.time()), result, changed, unfinished, replaced)
+            if not self.result:
+                self.before_release(entry)
             command = commands.build_release_command(
                 self.run,
                 entry if changed or unfinished or replaced else None,

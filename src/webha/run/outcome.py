@@ -27,7 +27,7 @@ def require_nodes(reports_failed_logins: bool = False) -> None:
     """
 
     def connect_or_stop(connect: Callable[[State], None], state: State) -> None:
-        if state.limit_hosts is not None and not any(map(state.is_host_in_limit, _list_nodes(state))):
+        if state.limit_hosts is not None and not any(map(state.is_host_in_limit, list_nodes(state))):
             raise PyinfraError("nothing was changed, because --limit leaves out every node: run without it")
         try:
             connect(state)
@@ -61,7 +61,7 @@ def is_refusal(state: State, error: str) -> bool:
 
 
 def has_reached_a_node(state: State) -> bool:
-    return not state.active_hosts.isdisjoint(_list_nodes(state))
+    return not state.active_hosts.isdisjoint(list_nodes(state))
 
 
 def describe_failed_logins(state: State) -> str:
@@ -69,7 +69,7 @@ def describe_failed_logins(state: State) -> str:
     return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
 
 
-def _list_nodes(state: State) -> list[Host]:
+def list_nodes(state: State) -> list[Host]:
     """Return the cluster's nodes. Without their group, which the tasks report, return all remote hosts."""
     hosts = [host for host in state.inventory if host.name != "@local"]
     return [host for host in hosts if host.data.get("nodes_group", Settings.nodes_group) in host.groups] or hosts

@@ -296,8 +296,8 @@ SECRET_SETTINGS = (
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
 _STAGING_VALIDATORS = collect_field_validators(further_sites.StagingSettings)
-# The option "site" counts only on the command line, because an inventory may use that word for something else.
-TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site")
+# The last options count only on the command line, because an inventory may use those words for something else.
+TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site", "wait", "revert")
 _ALL_VALIDATORS = {**VALIDATORS, **_TASK_OPTION_VALIDATORS}
 
 
