@@ -1,6 +1,9 @@
 """Turn three bare Debian machines into a highly available web server, or apply changed settings.
 
 The steps follow the how-to. A second run changes nothing. See docs/install.md.
+
+Options:
+    --data revert=NAME,NAME    confirm going back to settings or secrets that another folder has replaced
 """
 
 from pyinfra import local

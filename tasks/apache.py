@@ -12,6 +12,7 @@ from webha.apache.mail import render_mail_files
 from webha.apache.tier import announce_upgrade, read_web_tier
 from webha.apache.validation import TLS_VALIDATOR, build_php_validator
 from webha.cluster.facts import Cluster
+from webha.deployment import run as deployment
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
@@ -36,7 +37,7 @@ from webha.web_tier import proxy_steps
 from webha.web_tier import steps as php_steps
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("apache")
     names = [member.name for member in nodes]
     data = context.get_settings()
     debian = context.get_debian_release()

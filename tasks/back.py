@@ -4,13 +4,14 @@ Options:
     --data node=NAME    the node to bring back (required)
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, eviction, operations
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
 

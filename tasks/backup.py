@@ -9,18 +9,19 @@ Options:
 from pyinfra import local
 
 from webha.backup import decisions, operations
+from webha.deployment import run as deployment
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 
-context.validate_settings()
-context.call_or_abort(decisions.require_backup_target, context.get_settings().backup_target)
-
 tolerate_absent_nodes()
 
-local.include("tasks/backups.py")
-
 if context.is_cluster_node():
+    deployment.start_command()
     data = context.get_settings()
+    context.call_or_abort(decisions.require_backup_target, data.backup_target)
+
+    if not context.get_run_plan().keeps_programs:
+        local.include("tasks/backups.py")
 
     for settings in context.iterate_sites(context.get_site_option()):
         operations.create_backup(

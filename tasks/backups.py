@@ -5,6 +5,7 @@ This task does not create a restore point itself.
 
 from webha.backup import files, manifest, operations
 from webha.backup.validation import RESTIC
+from webha.deployment import run as deployment
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
 from webha.machine import validation
@@ -14,7 +15,7 @@ from webha.run import context
 from webha.secrets.credentials import describe_password_location, get_or_create_secret
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("backups")
     data = context.get_settings()
 
     if data.backup_target is None:

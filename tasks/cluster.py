@@ -9,6 +9,7 @@ from webha.cluster.cib import DesiredCib
 from webha.cluster.facts import COROSYNC_CONF_PATH, RECOVERY_MARKER_PATH, Cluster
 from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH, LOG_DIRECTORIES, SELF_ISOLATION_UNIT, TMPFILES_PATH
 from webha.cluster.validation import COROSYNC
+from webha.deployment import run as deployment
 from webha.galera.manifest import KEEPER_UNIT
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
@@ -21,7 +22,7 @@ from webha.run import context, summary, survey
 from webha.run.folder import task
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("cluster")
     data = context.get_settings()
     names = [member.name for member in nodes]
     require_same_release()

@@ -7,12 +7,13 @@ Options:
 """
 
 from webha.backup import operations
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_settings()
 
     machine.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))

@@ -8,6 +8,7 @@ from webha.apache.fpm import create_state_folders
 from webha.apache.site_files import render_site_description
 from webha.apache.site_services import local_release
 from webha.apache.tier import list_deployed_caches
+from webha.deployment import run as deployment
 from webha.galera import operations as galera
 from webha.machine import operations as machine
 from webha.object_cache.manifest import build_cache_part
@@ -27,7 +28,7 @@ from webha.site.writable_folders import writable_folders
 from webha_node.site.apps import DRUPAL
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("drupal")
     names = [node.name for node in nodes]
     deployed_caches = list_deployed_caches()
 

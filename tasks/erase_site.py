@@ -9,11 +9,12 @@ See docs/several-sites.md.
 
 from webha.apache.site_services import remove_site_accounts
 from webha.apache.tier import read_web_tier
+from webha.deployment import run as deployment
 from webha.run import context
 from webha.site import copies, copy_decisions
 
 if context.is_cluster_node():
-    context.start_run()
+    deployment.start_command()
     data = context.get_settings()
     site = context.call_or_abort(
         copy_decisions.select_site_to_erase, data, context.get_site_option(), read_web_tier(data).removed_sites

@@ -9,6 +9,7 @@ Options:
 
 from pyinfra.context import host
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context, summary
@@ -20,7 +21,7 @@ if context.is_cluster_node():
     context.exclude_nodes(node)
 
     if host.name != node:
-        nodes = context.start_run()
+        nodes = deployment.start_command()
 
         machine.packages(name="Evict: packet filter", names=("nftables",))
 

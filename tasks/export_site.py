@@ -7,13 +7,14 @@ Options:
 See docs/sites.md.
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site.transfer import operations
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_site_settings()
 
     machine.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from webha.cluster import operations as cluster
 from webha.cluster.facts import Cluster
+from webha.deployment import run as deployment
 from webha.fencing import operations as fencing
 from webha.fencing.devices import (
     build_fencing_cib,
@@ -26,7 +27,7 @@ from webha.run import context, survey
 from webha_node.failover.join_check import EXIT_TRY_AGAIN
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("fencing")
     names = [node.name for node in nodes]
     data = context.get_settings()
     existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))

@@ -4,6 +4,7 @@ By default it allows only web traffic to the virtual IP, SSH, and traffic betwee
 open.
 """
 
+from webha.deployment import run as deployment
 from webha.firewall import operations, setup
 from webha.firewall.state import SSH_UNIT, UNIT
 from webha.layers.lists import get_packages_by_layer, list_ports
@@ -13,7 +14,7 @@ from webha.programs.values import build_program_files
 from webha.run import context, summary
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("firewall")
     data = context.get_settings()
 
     if data.firewall:

@@ -5,6 +5,7 @@ The cluster is bootstrapped once, and the other nodes join one at a time.
 
 from webha.cluster.decisions import find_inventory_mismatches
 from webha.cluster.facts import Cluster
+from webha.deployment import run as deployment
 from webha.galera import decisions, encryption
 from webha.galera import operations as galera
 from webha.galera.configuration import build_galera_file, build_service_files
@@ -23,7 +24,7 @@ from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("galera")
     data = context.get_settings()
     names = [member.name for member in nodes]
     addresses = {member.name: member.address for member in nodes}

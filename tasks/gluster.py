@@ -7,6 +7,7 @@ from typing import Any
 
 from pyinfra.context import host
 
+from webha.deployment import run as deployment
 from webha.gluster import identity, preflight, replacement, units
 from webha.gluster import operations as gluster
 from webha.gluster.facts import UNFILLED_MARKER_PATH, Gluster
@@ -26,7 +27,7 @@ from webha.secrets import keys
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("gluster")
     data = context.get_settings()
     names = [member.name for member in nodes]
     require_same_release()

@@ -5,6 +5,7 @@ This includes the memory shortage that §3 of the how-to describes.
 
 from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
+from webha.deployment import run as deployment
 from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
@@ -20,8 +21,8 @@ from webha.run.distribution import Distribution
 from webha.site.facts import SiteInstallation
 
 if context.is_cluster_node():
+    addresses = {node.name: node.address for node in deployment.start_step("guards")}
     data = context.get_settings()
-    addresses = {node.name: node.address for node in context.start_run()}
     # Prefetch the facts that the later steps would otherwise query one by one before the first change.
     prefetch.prefetch_facts(
         {

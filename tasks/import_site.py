@@ -16,6 +16,7 @@ from functools import partial
 
 from pyinfra.api.exceptions import PyinfraError
 
+from webha.deployment import run as deployment
 from webha.ground.cache_dir import CACHE_DIR
 from webha.machine import operations as machine
 from webha.programs import values as programs
@@ -27,7 +28,7 @@ from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_archive
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_site_settings()
     step = data.site.name_step("Site")
     location = data.site

@@ -7,13 +7,14 @@ Options:
 See docs/operations.md.
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, operations
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_settings()
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, data.node, names)

@@ -3,6 +3,7 @@
 You provide the Prometheus server.
 """
 
+from webha.deployment import run as deployment
 from webha.galera import operations as galera
 from webha.ground.exporters import EXPORTERS
 from webha.layers.lists import get_packages_by_layer
@@ -14,7 +15,7 @@ from webha.programs import rights
 from webha.run import context, summary
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("metrics")
     data = context.get_settings()
 
     if not data.metrics:

@@ -8,6 +8,7 @@ from pyinfra import local
 
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
+from webha.deployment import run as deployment
 from webha.gluster import identity, replacement
 from webha.gluster.facts import Gluster
 from webha.replace import operations
@@ -15,8 +16,8 @@ from webha.run import context, survey
 from webha.upkeep.eviction import end_eviction
 
 if context.is_cluster_node():
+    names = [node.name for node in deployment.start_command()]
     data = context.get_settings()
-    names = [node.name for node in context.start_run()]
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.volume_mount)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))

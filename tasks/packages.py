@@ -6,6 +6,7 @@ This saves running apt and dpkg once for each step.
 from pyinfra.context import host
 
 from webha.apache.tier import read_web_tier
+from webha.deployment import run as deployment
 from webha.layers.lists import list_deploy_packages
 from webha.machine import operations as machine
 from webha.machine import packages
@@ -13,7 +14,7 @@ from webha.machine.repository import repository
 from webha.run import context
 
 if context.is_cluster_node():
-    context.start_run()  # stops on invalid settings, an unreachable node, or a lock held by another run
+    deployment.start_step("packages")  # stops on invalid settings, an unreachable node, or a lock held by another run
     data = context.get_settings()
 
     if data.mariadb_repository:

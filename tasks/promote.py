@@ -9,13 +9,14 @@ Options:
 See docs/several-sites.md.
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.site import copies, copy_decisions, operations, update_commands
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     names = [node.name for node in nodes]
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     site, commands = target.site, update_commands.read_update_commands(target)

@@ -17,6 +17,7 @@ from webha.backup.operations import create_backup
 from webha.cluster import operations as cluster
 from webha.cluster.facts import RECOVERY_MARKER_PATH
 from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH
+from webha.deployment import run as deployment
 from webha.fencing.devices import read_devices
 from webha.fencing.operations import switch_off_nodes
 from webha.galera.key_files import build_galera_key_files
@@ -37,8 +38,9 @@ from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
 context.exclude_unreachable_nodes()
 
 if context.is_cluster_node():
+    nodes = deployment.start_command()
     survivor = check_survivor()
-    nodes = context.start_run()
+    deployment.use_live_secrets()
     data = context.get_settings()
     lost = context.get_run_plan().absent_nodes
 

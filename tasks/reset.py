@@ -17,6 +17,7 @@ from pyinfra.context import host
 from webha.apache.tier import list_site_accounts
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import build_desired_cloud
+from webha.deployment import run as deployment
 from webha.hosts import operations as hosts
 from webha.layers import lists
 from webha.machine import operations as machine
@@ -44,7 +45,8 @@ if "cloud" in plan.layers:
         )
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
+    data = context.get_settings()
     packages_by_layer = lists.get_packages_by_layer(data)
 
     survey.run_preflight_check(
@@ -96,6 +98,9 @@ if context.is_cluster_node():
 
     if "hosts" in plan.layers:
         hosts.node_entries(name="Reset hosts: node names", nodes=nodes, present=False)
+
+    if {"drupal", "gluster", "cluster", "apache", "galera"} & set(plan.layers):
+        deployment.remove_record_on_success()
 
     if plan.is_full_reset:
         deploy_lock.remove_journal_on_success()

@@ -5,13 +5,14 @@ Options:
     --data dry=True       only show the pending work
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
 from webha.upkeep import decisions, rolling
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_settings()
 
     machine.managed_files(name="Restart: programs on the nodes", files=build_program_files(nodes))

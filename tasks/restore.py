@@ -17,6 +17,7 @@ A part, a table or a path can also be restored while one node is down. See docs/
 
 from webha.apache.site_files import render_site_description
 from webha.backup import decisions, operations, restore_plan
+from webha.deployment import run as deployment
 from webha.layers.lists import list_steps
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -32,14 +33,15 @@ data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
 is_full_restore = selection.keys() <= {"point", "until"}
 context.validate_settings()
-context.call_or_abort(decisions.require_backup_target, data.backup_target)
 context.get_run_plan().restores_site = is_full_restore
 
 if not is_full_restore:
     tolerate_absent_nodes()
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
+    data = context.get_settings()
+    context.call_or_abort(decisions.require_backup_target, data.backup_target)
     names = [node.name for node in context.get_run_hosts()]
     context.get_run_plan().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:

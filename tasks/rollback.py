@@ -10,6 +10,7 @@ Options:
 See docs/sites.md.
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
@@ -21,16 +22,17 @@ from webha.site.settings_files import render_update_script
 tolerate_absent_nodes()
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_site_settings()
     step = data.site.name_step("Site")
 
     preflight.require_same_application(data)
 
-    machine.managed_files(
-        name=f"{step}: programs on the nodes",
-        files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
-    )
+    if not context.get_run_plan().keeps_programs:
+        machine.managed_files(
+            name=f"{step}: programs on the nodes",
+            files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
+        )
 
     operations.rollback(
         name=f"{step}: previous release active on all nodes",

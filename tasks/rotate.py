@@ -13,18 +13,17 @@ from pyinfra import local
 
 from webha.apache.acme import renew_certificate
 from webha.cluster import operations as cluster
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context, summary
 from webha.secrets import rotation
 
-data = context.get_settings()
-context.validate_settings()
-passwords = [site.get_secret_name("drupal_db_password") for site in data.sites]
-part = context.call_or_abort(rotation.validate_rotation_part, data.part, data.https, passwords)
-
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
+    data = context.get_settings()
+    passwords = [site.get_secret_name("drupal_db_password") for site in data.sites]
+    part = context.call_or_abort(rotation.validate_rotation_part, data.part, data.https, passwords)
 
     if part == "corosync":
         cluster.rotate_authkey(
@@ -37,6 +36,8 @@ if context.is_cluster_node():
             name="Rotate: new certificate from the CA", nodes=[node.name for node in nodes], _if=context.is_first_node
         )
     else:
+        deployment.require_current_secrets()
+
         if part != "database" and data.https == "acme":
             summary.add_final_note(
                 "The certificate that visitors get is not part of this rotation. To replace it, run "

@@ -11,6 +11,7 @@ from pyinfra.context import host
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
 from webha.cluster.facts import Cluster
+from webha.deployment import run as deployment
 from webha.fencing import operations as fencing
 from webha.fencing.devices import list_agent_packages, list_level_ids, list_resource_ids, read_devices
 from webha.fencing.manifest import SBD_PART, WATCHDOG_RESOURCE
@@ -27,7 +28,7 @@ from webha.reset.operations import remove_part
 from webha.run import context, survey
 
 if context.is_cluster_node():
-    names = [node.name for node in context.start_run()]
+    names = [node.name for node in deployment.start_step("cluster")]
     data = context.get_settings()
     existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
     has_resource = WATCHDOG_RESOURCE in existing_ids

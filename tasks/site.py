@@ -7,6 +7,7 @@ Options:
     --data site=NAME    the site, if there are several
 """
 
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context
@@ -16,7 +17,7 @@ from webha.site.deploy_plan import plan_update
 from webha.site.settings_files import render_update_script
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("update")
     data = context.get_site_settings()
     step = data.site.name_step("Site")
     names = [node.name for node in nodes]

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from pyinfra.context import host
 
+from webha.deployment import run as deployment
 from webha.run import context, survey
 from webha.site.served_files import list_served_writable_folders
 from webha.status.decisions import build_report
@@ -26,6 +27,9 @@ data = context.get_settings()
 if data.has_site_accounts:
     context.validate_settings()
 require_writable_files(data.report, data.html)
+if context.is_cluster_node():
+    deployment.start_status()
+    data = context.get_settings()
 nodes = context.load_inventory_nodes()
 node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0
 node_states = survey.collect_from_nodes(

@@ -12,6 +12,7 @@ See docs/operations.md.
 from webha.apache import php
 from webha.apache.tier import read_web_tier
 from webha.backup import operations as backup
+from webha.deployment import run as deployment
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.machine import operations as machine
@@ -22,7 +23,7 @@ from webha.run import context
 from webha.upkeep import decisions, next_debian, release_checks, rolling
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_command()
     data = context.get_settings()
     names = [node.name for node in nodes]
 

@@ -13,6 +13,7 @@ from webha.cloud.decisions import build_desired_cloud
 from webha.cloud.operations import trusted_floating_ip
 from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
+from webha.deployment import run as deployment
 from webha.firewall import operations as firewall
 from webha.gluster.state import get_mount_unit_name
 from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, UNIT_DIR, build_program_command
@@ -33,7 +34,7 @@ from webha.vip.summary_rows import build_site_rows
 task("fencing")  # not local.include: a folder from an earlier `webha init` has no file for this step
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("vip")
     names = [member.name for member in nodes]
     require_same_release()
     data = context.get_settings()

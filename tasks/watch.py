@@ -5,6 +5,7 @@ See docs/monitoring.md.
 
 from webha.alerts import channels as alerts
 from webha.alerts.manifest import WATCH_UNIT
+from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
@@ -12,7 +13,7 @@ from webha.run import context, summary
 from webha_node.monitor.alerts import channels
 
 if context.is_cluster_node():
-    nodes = context.start_run()
+    nodes = deployment.start_step("watch")
     data = context.get_settings()
 
     machine.managed_files(

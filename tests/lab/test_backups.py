@@ -149,11 +149,11 @@ def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -
     assert "has no backup repository: is the disk or share mounted?" in output
     assert all(f"{name}: {TARGET} has no backup repository" in " ".join(status()["problems"]) for name in ADDRESSES)
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
-    output = expect_refusal("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")
+    output = expect_refusal("tasks/backups.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")
     assert "wrong password" in output
     assert "correct secrets/backup_password" in output
     assert "another" not in on("nodoha", "cat /etc/webha/backup.env")
-    converge("tasks/backup.py", *TARGET_OPTIONS)
+    converge("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")  # it uses the nodes' password
 
 
 def test_restore_brings_back_a_hard_linked_archive_that_another_node_has_deleted() -> None:

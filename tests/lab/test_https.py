@@ -20,7 +20,8 @@ from tests.lab.nodes import (
     wait_for_healthy_cluster,
 )
 from webha.secrets import certificates
-from webha.secrets.keys import CA_CERTIFICATE_FILE, SECRETS_DIR, SITE_FILE
+from webha.secrets.keys import CA_CERTIFICATE_FILE, CA_FILE, SECRETS_DIR, SITE_FILE
+from webha.settings.schema import Settings
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 NAME = "www.gonzalonazareno.com"
@@ -68,7 +69,9 @@ def test_protected_paths_return_403_over_both_http_and_https() -> None:
 
 def test_https_certificate_is_replaced_without_a_failed_request() -> None:
     before = everywhere(DESCRIBE_CERTIFICATE)
-    (ROOT / SECRETS_DIR / SITE_FILE).unlink()
+    ca_pair = (ROOT / SECRETS_DIR / CA_FILE).read_text()
+    new_pair = certificates.issue_certificate(ca_pair, Settings({}).certificate_names, datetime.now(UTC))
+    (ROOT / SECRETS_DIR / SITE_FILE).write_text(new_pair)
     with Client("https") as client:
         run = converge("tasks/apache.py")
     assert set(run.changed) == {

@@ -76,6 +76,7 @@ def main() -> None:
         steps = plan.parse_plan(arguments.replay.read_text())
     else:
         steps = plan.build_plan(arguments.seed, list_missing_pairs(), ("kill", "power-cut"), arguments.commands)
+        steps = plan.add_folder_switches(steps)
     print("# The plan. To repeat it, save these lines for --replay.", *steps, sep="\n", flush=True)
     run_plan(driver, steps)
     print(json.dumps({"commands": len(plan.list_commands(steps)), "missing_pairs": sorted(list_missing_pairs())}))

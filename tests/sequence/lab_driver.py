@@ -16,7 +16,7 @@ from lab.patience import scale_timeout
 from tests.faults.points import TARGET
 from tests.lab.nodes import DOCROOT, VIP, find_active_node, find_gluster_problem, lab, on, wait_until
 from tests.sequence.driver import Result
-from tests.sequence.lab_folder import FOLDER, HOSTS, SOURCE, format_local_settings, read_secret
+from tests.sequence.lab_folder import FOLDER, HOSTS, SECOND_FOLDER, SOURCE, format_local_settings, read_secret
 from tests.sequence.model import LIVE, STAGING, Content, Release, Tables
 from tests.sequence.repository import Repository
 from webha_node.site.state_folders import REPLACEMENT_MARKER
@@ -27,12 +27,17 @@ REPOSITORY_DIR = SHARE_DIR / Path(TARGET).name
 LOG = FOLDER / "commands.log"
 _PAGE_CACHE_SECONDS = 15  # more than a cached page lives
 _NODE_PROGRAMS = "'node[.]pyz (backup|copy|site)$'"
+_FIRST_FOLDER_COMMANDS = ("deploy", "rotate", "export", "import")  # these change the folder, or need its files
+_HASH_CONFIGURATION = (
+    "find /etc/webha /etc/apache2 /etc/php /etc/mysql /etc/systemd/system /usr/local/lib/webha/node.pyz "
+    "-type f -exec sha256sum {} +"
+)
 
 
-def start_command(*arguments: str) -> "subprocess.Popen[str]":
+def start_command(*arguments: str, folder: Path = FOLDER) -> "subprocess.Popen[str]":
     return subprocess.Popen(
         network.build_hub_command("webha", *arguments),
-        cwd=FOLDER,
+        cwd=folder,
         env=access.build_environment(),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
@@ -57,6 +62,7 @@ class LabDriver:
     uploads_path = "wp-content/uploads/sequence"
 
     def __init__(self) -> None:
+        self.folder = FOLDER  # of the admin whose turn it is
         self._may_be_locked = True
         self._cookie: tuple[str, ...] = ()  # a visitor who has just written gets past the page cache
 
@@ -65,13 +71,26 @@ class LabDriver:
         return Repository(REPOSITORY_DIR, read_secret("backup_password"))
 
     def run(self, *arguments: str) -> Result:
+        if self.folder == FOLDER or arguments[0] in _FIRST_FOLDER_COMMANDS:
+            return self._run_in(FOLDER, *arguments)
+        return self.run_in_second_folder(*arguments)
+
+    def run_in_second_folder(self, *arguments: str) -> Result:
+        """Run a command in the outdated folder, and check that it has not reconfigured the cluster."""
+        before = set(on("nodoha", _HASH_CONFIGURATION).splitlines())
+        result = self._run_in(SECOND_FOLDER, *arguments)
+        changed = before ^ set(on("nodoha", _HASH_CONFIGURATION).splitlines())
+        assert not changed, f"the second folder has changed {changed}:\n{result.output}"
+        return result
+
+    def _run_in(self, folder: Path, *arguments: str) -> Result:
         self._cookie = ()
         if arguments[0] == "export":
             shutil.rmtree(FOLDER / arguments[-1], ignore_errors=True)
-        result = finish_command(start_command(*arguments, "-y"))
+        result = finish_command(start_command(*arguments, "-y", folder=folder))
         if self._may_be_locked and "--data takeover=True" in result.output and arguments[0] != "status":
             self._may_be_locked = False
-            return finish_command(start_command(*arguments, "-y", "--data", "takeover=True"))
+            return finish_command(start_command(*arguments, "-y", "--data", "takeover=True", folder=folder))
         return result
 
     def run_successfully(self, *arguments: str) -> None:

@@ -14,6 +14,7 @@ from tests.sequence.model import LIVE, OTHER, STAGING
 from webha.settings.folder import InventoryEntry, create_project_folder
 
 FOLDER = STATE_DIR / "sequence"
+SECOND_FOLDER = STATE_DIR / "sequence-second"
 SOURCE = FOLDER / "source"
 HOSTS = {name: f"{name}.example.org" for name in (LIVE, STAGING, OTHER)}
 SOURCE_KEY = "key-live"
@@ -43,6 +44,16 @@ def create_folder(wordpress: Path, wp_cli: Path) -> None:
         wp_cli_phar=str(wp_cli.absolute()),
         wp_cli_checksum=f"sha256:{sha256(wp_cli.read_bytes()).hexdigest()}",
     )
+
+
+def create_second_folder(*, has_secrets: bool) -> None:
+    """Copy the folder as it was before the backups and the third site. Later deploys and rotations outdate it more."""
+    shutil.rmtree(SECOND_FOLDER, ignore_errors=True)
+    left_out = [SOURCE.name] if has_secrets else [SOURCE.name, "secrets"]
+    shutil.copytree(FOLDER, SECOND_FOLDER, ignore=shutil.ignore_patterns(*left_out))
+    settings = {"backup_target": None, "galera_binlog": False, "further_sites": {STAGING: FURTHER_SITES[STAGING]}}
+    with (SECOND_FOLDER / "group_data/all.py").open("a") as file:
+        file.writelines(f"{key} = {value!r}\n" for key, value in settings.items())
 
 
 def change_settings(**settings: Any) -> bool:

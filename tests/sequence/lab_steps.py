@@ -31,6 +31,16 @@ class LabSequence(Sequence):
         lab_folder.change_settings(further_sites={name: lab_folder.FURTHER_SITES[name] for name in names})
         self.run(name, "deploy")
 
+    def switch_folder(self, _name: str, number: int) -> None:
+        """Let the other admin run the next commands. The second admin begins with a deploy, which must be refused."""
+        if self.driver.folder == lab_folder.SECOND_FOLDER:
+            self.driver.folder = lab_folder.FOLDER
+            return
+        lab_folder.create_second_folder(has_secrets=bool(number % 2))
+        self.driver.folder = lab_folder.SECOND_FOLDER
+        result = self.driver.run_in_second_folder("deploy")
+        assert (result.code, "--revert" in result.output) == (3, True), result.output
+
     def maintenance(self, name: str, number: int) -> None:
         """Take the active node out of service and bring it back, sometimes while a wp command runs there."""
         node = find_active_node()

@@ -84,6 +84,16 @@ def build_plan(seed: int, missing: set[Pair], faults: Sequence[str], length: int
     return steps
 
 
+def add_folder_switches(steps: Iterable[Step]) -> list[Step]:
+    """Return the plan with a change to the other admin's folder before about every fifth command."""
+    result = []
+    for step in steps:
+        if step.kind in COMMANDS and step.number % 5 == 0:
+            result.append(Step("switch-folder", step.site, step.number))
+        result.append(step)
+    return result
+
+
 def _choose_commands(random: Random, missing: set[Pair], length: int | None) -> list[str]:
     kinds = ["backup"]
     while len(kinds) < length if length else missing:

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import settings
 
 from webha.run import summary
+from webha.secrets import credentials
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
@@ -26,3 +27,9 @@ def _discard_final_notes():
     yield
     summary._notes.clear()
     summary._rows.clear()
+
+
+@pytest.fixture(autouse=True)
+def _forget_deployed_secrets():
+    yield
+    credentials.DEPLOYED.clear()

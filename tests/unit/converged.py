@@ -3,6 +3,7 @@
 import re
 import shlex
 import time
+from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import astuple, dataclass, field
@@ -33,21 +34,34 @@ import webha.secrets.keys
 import webha.secrets.rotation
 import webha.site.installation
 from webha.apache.state import list_required_modules
+from webha.backup.manifest import ENVIRONMENT_PATH
 from webha.hosts.decisions import END_MARKER
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 from webha.machine.operations import File, build_write_if_absent_command
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
+from webha_node.backup.record import DEPLOYMENT_DIR
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, read_capture
 from .fast_pyinfra import speed_up_pyinfra
-from .prepared import DEPLOYED_WEB_TIER, PLAIN_SITE, RESOURCES, RUNS, SECRETS, SYSTEM, _inventory, frame_answers
+from .prepared import (
+    DEPLOYED_WEB_TIER,
+    NO_RECORD,
+    PLAIN_SITE,
+    RESOURCES,
+    RUNS,
+    SECRETS,
+    SYSTEM,
+    _inventory,
+    frame_answers,
+)
 from .stubs import NAMES, ROOT, echo_marker, get_stdin
 
 SUITE = "trixie"
 INSTALL = "apt-get -q -y"
+WRITES_RECORD = ".deployment*.new"
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
 _FRAME = re.compile(r"@@webha-begin ([^']+)'")
 
@@ -135,6 +149,7 @@ class Cluster:
     locks: dict[str, str] = field(default_factory=dict)
     bare: bool = False  # whether programs that a deploy installs are not there yet
     configuration: str = ""  # Pacemaker's
+    version: str = ""  # of the nodes' programs
     secrets: TemporaryDirectory[str] = field(default_factory=TemporaryDirectory)  # the control machine's
 
     def forget(self) -> None:
@@ -144,8 +159,9 @@ class Cluster:
         self.locks.clear()
 
     def changes(self) -> list[str]:
-        """Return the commands that were sent, except fact queries and lock commands."""
-        return [text for _, text in self.sent if "webha-begin" not in text and not _get_lock_reply(text)]
+        """Return the commands that were sent, except fact queries and those for the lock and the record."""
+        others = [text for _, text in self.sent if "webha-begin" not in text and WRITES_RECORD not in text]
+        return [text for text in others if not _get_lock_reply(text)]
 
     def say(self, name: str, command: str) -> str:
         """Return the output of ``command`` on the node ``name``."""
@@ -159,10 +175,16 @@ class Cluster:
             ("files", "paths"): self._files,
             ("packages", "audit", "block"): self._packages,
             ("units", "drop-ins"): self._units,
+            **dict.fromkeys(map(tuple, NO_RECORD), self._private_files),
         }.get(sections)
         if output := _get_lock_reply(command):
             self.locks[name] = command.splitlines()[-1] if output == REPLY_ACQUIRED else ""
             return output
+        if WRITES_RECORD in command:
+            for file, content in re.findall(r"(?m)^(\S+\.json) (\S+)$", command):
+                self.files[name, f"{DEPLOYMENT_DIR}/{file}"] = File(
+                    f"{DEPLOYMENT_DIR}/{file}", b64decode(content), "600"
+                )
         if INSTALL in command:
             self.missing = {(node, package) for node, package in self.missing if node != name}
         if self.bare and sections in _load_bare_captures():
@@ -213,6 +235,18 @@ class Cluster:
             )
         return _frame(files="\n".join(entries), paths="\n".join(paths))
 
+    def _private_files(self, name: str, command: str) -> str:
+        lines = []
+        for path in shlex.split(re.search(r"set -- (.*)", command)[1]):
+            on_volume = (NAMES[0], re.sub(f"^{Settings.gluster_brick}", Settings.drupal_root, path))
+            if file := self.files.get((name, path) if on_volume[1] == path else on_volume):
+                lines.append(f"{path} {b64encode(file.raw).decode()}")
+        environment = self.files.get((name, ENVIRONMENT_PATH))
+        target = re.search("RESTIC_REPOSITORY=(.*)", environment.content)[1] if environment else ""
+        return frame_answers(
+            {"program version": self.version, "backup target": target, "private files": "\n".join(lines)}
+        )
+
     def _packages(self, name: str, command: str) -> str:
         names = shlex.split(re.search(r"Package}\\n' (.*?)\n", command)[1])
         return _frame(
@@ -243,14 +277,14 @@ class Node(FakeConnector):
 def build_converged_cluster() -> Cluster:
     """Return a cluster that has everything that a deploy installs."""
     cluster = Cluster()
-    with _record_deployed_state(cluster):
+    with record_deployed_state(cluster):
         run(cluster)
     cluster.forget()
     return cluster
 
 
 @contextmanager
-def _record_deployed_state(cluster: Cluster) -> Iterator[None]:
+def record_deployed_state(cluster: Cluster) -> Iterator[None]:
     """Store on the fake nodes every file and CIB change that a run would write."""
 
     def record_existing(self: File, _state: Any) -> bool:

@@ -82,6 +82,8 @@ FURTHER_SITES = {
 }
 # The answers of SiteFiles, WritableLinks and CronMinutes for a site that has nothing of the kind.
 PLAIN_SITE = ({"scripts": "", "code": "", "writable": ""}, {"links": ""}, {"cron": ""}, {"first": ""})
+# The answers of a node that has no record of its deployment, and no secrets.
+NO_RECORD = ({"program version": "", "backup target": "", "private files": ""}, {"private files": ""})
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
 
 
@@ -135,6 +137,7 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                             ("candidate", "update"),
                         )
                     },
+                    "@@webha-begin private files": frame_answers(NO_RECORD[0]),
                     "@@webha-begin total memory": frame_answers(RESOURCES),
                     "@@webha-begin stale fpm": frame_answers(NO_WEB_TIER),
                     "@@webha-begin due": frame_answers(NO_SITE_SERVICES),

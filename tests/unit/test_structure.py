@@ -66,7 +66,7 @@ def test_modules_with_pure_decision_logic_do_not_import_pyinfra():
 
 
 FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above", "web_tier")
-ABOVE = ("cli", "console", "programs", "recover", "replace", "reset", "status")
+ABOVE = ("cli", "console", "deployment", "programs", "recover", "replace", "reset", "status")
 
 
 def floor(package):

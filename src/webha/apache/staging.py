@@ -21,8 +21,8 @@ def render_staging_files(site: ConfiguredSite) -> list[File]:
     """Return the files that only a staging site has. Raises ValueError if its password cannot be used."""
     label, folder, secret = site.name, site.account.config_dir, site.get_secret_name(STAGING_PASSWORD_NAME)
     header, script = f"# {MANAGED_HEADER} (tasks/apache.py).\n", f"{folder}/{OUTBOUND_SCRIPT}"
-    password_hash = get_or_create_hash(secret, f"{secret}.htpasswd")
     quoted_password = get_or_create_secret(secret).replace("\\", "\\\\").replace('"', '\\"')
+    password_hash = get_or_create_hash(secret, f"{secret}.htpasswd")
     networks = {destination: _parse_network(destination) for destination in site.staging_allow}
     rules = render.render(
         "apache/staging-outbound.sh.j2",

@@ -8,6 +8,7 @@ from webha.backup.target import is_s3_target, parse_sftp_target
 from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets.certificates import encode_private_key
 from webha.secrets.credentials import (
+    DEPLOYED,
     read_or_create_secret_file,
     read_supplied_secret,
     write_secret_file,
@@ -15,7 +16,7 @@ from webha.secrets.credentials import (
 from webha_node.backup.repository import SFTP_COMMAND_VARIABLE
 
 SSH_KEY_SECRET_NAME = "backup_ssh_key"
-_S3_SECRET_NAMES = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_secret"}
+S3_SECRET_NAMES = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_secret"}
 
 
 def build_target_environment(target: str) -> dict[str, str]:
@@ -29,7 +30,7 @@ def build_target_environment(target: str) -> dict[str, str]:
     return (
         {
             variable: read_supplied_secret(name, f"{target} asks for an access key")
-            for variable, name in _S3_SECRET_NAMES.items()
+            for variable, name in S3_SECRET_NAMES.items()
         }
         if is_s3_target(target)
         else {}
@@ -51,7 +52,8 @@ def build_ssh_files(target: str, host_key: str | None) -> dict[str, str]:
             f"machine's public key: ssh-keyscan -t ed25519 {server.host} shows one, "
             "compare it with the machine's own (/etc/ssh/ssh_host_ed25519_key.pub)"
         )
-    private_key = read_or_create_secret_file(SSH_KEY_SECRET_NAME, _generate_ssh_key) + "\n"
+    deployed_key = DEPLOYED.get(SSH_KEY_SECRET_NAME)
+    private_key = (deployed_key or read_or_create_secret_file(SSH_KEY_SECRET_NAME, _generate_ssh_key)) + "\n"
     public_key = load_pem_private_key(private_key.encode(), None).public_key()
     line = public_key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
     write_secret_file(f"{SSH_KEY_SECRET_NAME}.pub", f"{line} webha-backup\n")

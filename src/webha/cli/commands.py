@@ -5,7 +5,7 @@ from pprint import pformat
 
 import click
 
-from webha.cli import catalog, console, hints, project, tasks
+from webha.cli import catalog, console, hints, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, Settings
 
@@ -19,7 +19,7 @@ class SectionedGroup(click.Group):
     """A group whose help lists the commands under headings."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        sections = {"Folder": ["init", "refresh", "settings"]}
+        sections = {"Folder": ["init", "pull", "refresh", "settings"]}
         sections |= {title: [task.name for task in commands] for title, commands in catalog.SECTIONS.items()}
         sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
@@ -60,6 +60,7 @@ def settings(word: str) -> None:
 
 
 cli.add_command(project.init)
+cli.add_command(pull.pull)
 cli.add_command(project.refresh)
 for _commands in catalog.SECTIONS.values():
     for _task in _commands:

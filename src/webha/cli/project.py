@@ -19,17 +19,17 @@ from webha.settings import folder, folder_refresh
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import Settings
 
-_NODE_FORMAT = "NAME=ADDRESS[,SSH_HOST[:PORT]]"
-_NO_VIP = "none"
+NODE_FORMAT = "NAME=ADDRESS[,SSH_HOST[:PORT]]"
+NO_VIP = "none"
 _INIT_EXAMPLE = """\b
 Example:  webha init mycluster --vip 192.0.2.10 --server-name www.example.org \\
               --node web1=192.0.2.11 --node web2=192.0.2.12 --node web3=192.0.2.13"""
 
 
-def _parse_node(text: str) -> InventoryEntry:
+def parse_node(text: str) -> InventoryEntry:
     match = re.fullmatch(r"([^=\s]+)=([^,\s]+)(?:,([\w.:-]+))?", text.strip(), re.ASCII)
     if not match:
-        raise click.BadParameter(f"{text!r} is not {_NODE_FORMAT}, such as web1=192.0.2.11")
+        raise click.BadParameter(f"{text!r} is not {NODE_FORMAT}, such as web1=192.0.2.11")
     with_port = re.fullmatch(r"([\w.-]+):(\d{1,5})", match[3] or "")
     ssh_host, ssh_port = (with_port[1], int(with_port[2])) if with_port else (match[3], None)
     try:
@@ -39,7 +39,7 @@ def _parse_node(text: str) -> InventoryEntry:
 
 
 def _parse_further_node(others: Sequence[InventoryEntry], text: str) -> InventoryEntry:
-    node = _parse_node(text)
+    node = parse_node(text)
     nodes = _build_nodes([*others, node])
     if problems := _find_similar_names(nodes) + find_identity_problems(nodes):
         raise click.BadParameter(problems[0])
@@ -59,14 +59,14 @@ def _find_similar_names(nodes: Sequence[Node]) -> list[str]:
     ]
 
 
-def _parse_vip(text: str) -> str:
+def parse_vip(text: str) -> str:
     text = text.strip()
-    return _NO_VIP if text.lower() in (_NO_VIP, "null") else str(options.validate_value("vip", text))
+    return NO_VIP if text.lower() in (NO_VIP, "null") else str(options.validate_value("vip", text))
 
 
 def _parse_free_vip(nodes: Sequence[InventoryEntry], settings: dict[str, Any], text: str) -> str:
-    vip = _parse_vip(text)
-    if vip != _NO_VIP and (problems := _find_node_problems(nodes, settings | {"vip": vip})):
+    vip = parse_vip(text)
+    if vip != NO_VIP and (problems := _find_node_problems(nodes, settings | {"vip": vip})):
         raise click.BadParameter("; ".join(problems))
     return vip
 
@@ -77,13 +77,13 @@ def _parse_server_name(text: str) -> str:
     return str(options.validate_value("server_name", url[1] if url else text.strip()))
 
 
-def _parse_ssh_user(text: str) -> str:
+def parse_ssh_user(text: str) -> str:
     if not re.fullmatch(r"\w[\w.@-]*", text, re.ASCII):
         raise click.BadParameter(f"{text!r} is not a user name")
     return text
 
 
-def _make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parameter, Any], Any]:
+def make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parameter, Any], Any]:
     """Return a click callback that parses an option's value, or each value of a repeated option."""
 
     def parse_value(_context: click.Context, _parameter: click.Parameter, value: Any) -> Any:
@@ -100,26 +100,26 @@ def _make_callback(parse: Callable[[str], Any]) -> Callable[[click.Context, clic
         click.Option(
             ["--node", "nodes"],
             multiple=True,
-            metavar=_NODE_FORMAT,
-            callback=_make_callback(_parse_node),
+            metavar=NODE_FORMAT,
+            callback=make_callback(parse_node),
             help="A machine; give three or more. Add SSH_HOST if you reach it at another address than the nodes do.",
         ),
         click.Option(
             ["--vip"],
             metavar="ADDRESS",
-            callback=_make_callback(_parse_vip),
-            help=f"The virtual IP: a free address in the nodes' subnet, or '{_NO_VIP}' behind a load balancer.",
+            callback=make_callback(parse_vip),
+            help=f"The virtual IP: a free address in the nodes' subnet, or '{NO_VIP}' behind a load balancer.",
         ),
         options.build_setting_option("vip_netmask", "LENGTH"),
         click.Option(
-            ["--server-name"], metavar="NAME", callback=_make_callback(_parse_server_name), help="The site's host name."
+            ["--server-name"], metavar="NAME", callback=make_callback(_parse_server_name), help="The site's host name."
         ),
         options.build_setting_option("cluster_name", "NAME"),
         options.build_setting_option("app", "APP"),
         click.Option(
             ["--ssh-user"],
             metavar="NAME",
-            callback=_make_callback(_parse_ssh_user),
+            callback=make_callback(parse_ssh_user),
             help="The account for SSH; root by default. Any other needs sudo without a password.",
         ),
     ],
@@ -133,10 +133,10 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
     settings: dict[str, Any] = {key: value for key, value in given.items() if value is not None}
     try:
         folder.require_no_project(directory)
-        _require_valid_nodes(nodes, settings | {"vip": None})  # no answer below could correct the options
+        require_valid_nodes(nodes, settings | {"vip": None})  # no answer below could correct the options
         if sys.stdin is not None and sys.stdin.isatty():
             if not nodes and (nodes := _ask_for_nodes()) and ssh_user is None:
-                ssh_user = click.prompt("SSH user (root, or one with sudo)", "root", value_proc=_parse_ssh_user)
+                ssh_user = click.prompt("SSH user (root, or one with sudo)", "root", value_proc=parse_ssh_user)
             settings |= _ask_for_settings(nodes, settings)
         placeholders = [
             *([] if nodes else ["the nodes in inventory.py"]),
@@ -144,9 +144,9 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
         ]
         if "vip_netmask" in settings:
             settings["vip_netmask"] = int(settings["vip_netmask"])
-        if settings.get("vip") == _NO_VIP:
+        if settings.get("vip") == NO_VIP:
             settings["vip"] = None
-        _require_valid_nodes(nodes, settings)
+        require_valid_nodes(nodes, settings)
         folder.create_project_folder(directory, nodes, ssh_user, settings)
     except OSError as error:
         raise click.ClickException(str(error)) from error
@@ -176,9 +176,9 @@ def _ask_for_nodes() -> list[InventoryEntry]:
 
 
 def _ask_for_settings(nodes: Sequence[InventoryEntry], given: dict[str, Any]) -> dict[str, Any]:
-    parse_vip = partial(_parse_free_vip, nodes, given)
+    parse_free = partial(_parse_free_vip, nodes, given)
     questions: dict[str, tuple[str, Callable[[str], Any]]] = {
-        "vip": (f"Virtual IP (a free address in the nodes' subnet, or '{_NO_VIP}')", parse_vip),
+        "vip": (f"Virtual IP (a free address in the nodes' subnet, or '{NO_VIP}')", parse_free),
         "server_name": ("The site's host name", _parse_server_name),
     }
     answers = {key: _ask(*question) for key, question in questions.items() if key not in given}
@@ -190,7 +190,7 @@ def _ask(question: str, parse: Callable[[str], Any]) -> Any:
     return click.prompt(question, "", show_default=False, value_proc=lambda text: parse(text) if text.strip() else None)
 
 
-def _require_valid_nodes(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> None:
+def require_valid_nodes(entries: Sequence[InventoryEntry], settings: dict[str, Any]) -> None:
     if problems := _find_node_problems(entries, settings):
         raise click.UsageError("\n    ".join(["nothing was written:", *problems]))
 

@@ -25,10 +25,15 @@ _OPTION_NAMES = {
     "ssh_strict_host_key_checking": "StrictHostKeyChecking",
 }
 _ACTIVE = "@@webha-active"
+_OUTPUT = "@@webha-output"  # anything before it comes from the login shell
 
 
 class ConsoleError(Exception):
     """A reason why a command cannot run, as a sentence for the user."""
+
+
+class ScriptError(ConsoleError):
+    """A script has failed on a node. The message is its standard error."""
 
 
 class InvalidSetupError(ConsoleError):
@@ -135,6 +140,18 @@ def start(login: Login, script: str, stdin: bytes = b"") -> "subprocess.Popen[by
         file.write(stdin)
     process.stdin = None
     return process
+
+
+def run_private_script(login: Login, script: str) -> str:
+    """Run a script that stays out of the process list, and return its output. Raises ConsoleError."""
+    process = start(login, "sh -s", f"{{ echo {_OUTPUT}\n{script}\n}} < /dev/null\n".encode())
+    output, errors = (text.decode(errors="replace") for text in process.communicate())
+    _, has_logged_in, answer = output.partition(f"{_OUTPUT}\n")
+    if not has_logged_in:
+        raise ConsoleError(f"cannot log in to {login.name} as root or with sudo: {get_last_line(errors)}")
+    if process.returncode:
+        raise ScriptError(errors)
+    return answer
 
 
 def get_last_line(text: str) -> str:

@@ -94,7 +94,7 @@ def read_devices(
 
 def _read_password(node: str) -> str:
     for name in (f"{PASSWORD_NAME}_{node}", PASSWORD_NAME):
-        if credentials.get_secret_from_env(name) or (credentials.SECRETS_DIR / name).exists():
+        if credentials.find_secret(name) or (credentials.SECRETS_DIR / name).exists():
             return credentials.read_supplied_secret(name, f"the fence device of {node} has no usable password")
     return ""
 

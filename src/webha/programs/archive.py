@@ -10,11 +10,13 @@ from pathlib import Path
 
 import webha_node
 from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.version import get_package_version
 
 _SHEBANG_HEADER = (
     f"#!/usr/bin/python3\n# {MANAGED_HEADER}: its programs on the nodes, "
     "a zipapp of the package webha_node (unzip -l shows it).\n"
 )
+VERSION_PREFIX = "# Version: "  # begins the third line, from 0.6.0 on
 _ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # the earliest time that the zip format can store
 
 
@@ -29,7 +31,7 @@ def build_zipapp() -> bytes:
     sources = {f"webha_node/{path.relative_to(root).as_posix()}": path.read_bytes() for path in root.rglob("*.py")}
     sources["__main__.py"] = sources.pop("webha_node/launcher.py")
     buffer = io.BytesIO()
-    buffer.write(_SHEBANG_HEADER.encode())
+    buffer.write(f"{_SHEBANG_HEADER}{VERSION_PREFIX}{get_package_version()}\n".encode())
     with zipfile.ZipFile(buffer, "w") as zip_file:
         for name, content in sorted(sources.items()):
             entry = zipfile.ZipInfo(name, _ZIP_EPOCH)

@@ -30,6 +30,8 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     Every step that installs a program uploads both files in full, so that each step can run on its own. A command
     other than a deploy keeps the deployed settings, and only adds those that a newer version needs.
     """
+    if context.get_run_plan().keeps_programs:
+        return []
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
     all_values = _collect_program_values({node.name: node.address for node in nodes})
     deployed = _read_values_to_keep()

@@ -2,6 +2,7 @@
 
 from pyinfra.context import state
 
+from webha.deployment import run as deployment
 from webha.replace.decisions import find_absence_problems
 from webha.replace.facts import ClusterMembership
 from webha.run import context, summary, survey
@@ -12,7 +13,7 @@ def tolerate_absent_nodes() -> None:
     names = context.exclude_unreachable_nodes()
     if not names or not context.is_cluster_node():
         return
-    absent = {node.name: node.address for node in context.start_run() if node.name in names}
+    absent = {node.name: node.address for node in deployment.start_command() if node.name in names}
     settings = context.get_settings()
     limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
     survey.run_preflight_check(

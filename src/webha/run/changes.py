@@ -6,7 +6,6 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 from getpass import getuser
-from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from uuid import uuid4
 
@@ -15,6 +14,7 @@ from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State, StateStage
 
 from webha.ground.shell import Refusal
+from webha.ground.version import get_package_version
 from webha.run.pyinfra_patches import get_executed_commands, is_marked_as_changing
 from webha_node.system.lock import LockHolder, sanitize_for_display
 from webha_node.system.refusal import REFUSED_PREFIX
@@ -28,16 +28,12 @@ def create_run_record(tasks: Iterable[str], nodes: tuple[str, ...]) -> LockHolde
         user = os.environ.get("SUDO_USER") or getuser()
     except (KeyError, OSError):  # the user ID has no account
         user = str(os.getuid())
-    try:
-        package_version = version("pyinfra-webha")
-    except PackageNotFoundError:
-        package_version = "no version"
     return LockHolder(
         id=uuid4().hex,
         who=sanitize_for_display(f"{user}@{socket.gethostname()}"),
         folder=sanitize_for_display(str(Path.cwd())),
         task=sanitize_for_display(", ".join(tasks)),
-        version=sanitize_for_display(package_version),
+        version=sanitize_for_display(get_package_version()),
         pid=os.getpid(),
         since=int(time.time()),
         nodes=nodes,

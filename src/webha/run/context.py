@@ -201,6 +201,8 @@ class RunPlan:
     includes_cluster_step: bool = False
     includes_vip_step: bool = False
     absent_nodes: tuple[str, ...] = ()  # the nodes that are down, in a task that works without them
+    keeps_programs: bool = False  # the nodes' programs are newer than this package
+    deployment: Any = None  # the state of webha.deployment.run
 
 
 def get_run_plan() -> RunPlan:

@@ -119,10 +119,14 @@ def _format_x509_name(name: x509.Name) -> str:
     return str(common[0].value) if common else name.rfc4514_string()
 
 
+def make_ca_name(cluster: str) -> str:
+    return make_common_name(f"{cluster}: pyinfra-webha's authority")
+
+
 def generate_ca(cluster: str, now: datetime) -> str:
     """Generate a CA named after the cluster, and return its key and certificate as one PEM text."""
     key = ec.generate_private_key(_CURVE())
-    name = _make_x509_name(f"{cluster}: pyinfra-webha's authority")
+    name = _make_x509_name(make_ca_name(cluster))
     signed = (
         _make_certificate_builder(name, name, key, now, timedelta(days=365 * CA_LIFETIME_YEARS))
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
@@ -279,6 +283,15 @@ def is_signed_by(certificate: x509.Certificate, issuer: x509.Certificate) -> boo
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return False
     return True
+
+
+def is_issued_by_any(pem: str, ca_pems: str) -> bool:
+    """Return True if one of the CAs in ``ca_pems`` has signed the first certificate in ``pem``."""
+    try:
+        certificate = x509.load_pem_x509_certificate(pem.encode())
+        return any(is_signed_by(certificate, ca) for ca in x509.load_pem_x509_certificates(ca_pems.encode()))
+    except ValueError:
+        return False
 
 
 def encode_public_key(key: PublicKeyTypes) -> str:

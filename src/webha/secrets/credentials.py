@@ -14,6 +14,9 @@ SECRET_BYTES = 32  # random bytes in a generated secret
 SECRETS_DIR = Path("secrets")
 # The directory that is read instead of secrets/ during a rotation (webha.secrets.rotation).
 STAGE_DIR: ContextVar[Path | None] = ContextVar("stage", default=None)
+STAGES_SUBDIRECTORY = "rotation"
+# The secrets that this run takes from the nodes instead of the folder (webha.deployment). They stay in memory.
+DEPLOYED: dict[str, str] = {}
 
 
 def describe_password_location(name: str) -> str:
@@ -32,11 +35,22 @@ def get_secret_from_env(name: str) -> str | None:
     return os.environ.get(_make_env_variable_name(name)) or None
 
 
+def find_secret(name: str, directory: Path | None = None) -> str | None:
+    """Return the secret ``name``, or None if it does not exist. Raises ValueError if its file is unusable."""
+    folder = directory or STAGE_DIR.get() or SECRETS_DIR
+    secret = DEPLOYED.get(name, get_secret_from_env(name))
+    if secret is None and (folder / name).is_file() and (folder / name).read_bytes().strip():
+        return read_or_create_secret_file(name, str, folder)
+    return secret
+
+
 def get_or_create_secret(name: str, directory: Path | None = None) -> str:
     """Return the secret ``name``, generating and storing it if it does not exist yet.
 
     The environment variable ``WEBHA_<NAME>`` takes precedence over the stored file.
     """
+    if name in DEPLOYED:
+        return DEPLOYED[name]
     folder = directory or STAGE_DIR.get() or SECRETS_DIR
     return get_secret_from_env(name) or read_or_create_secret_file(
         name, lambda: secrets.token_urlsafe(SECRET_BYTES) + "\n", folder
@@ -46,9 +60,7 @@ def get_or_create_secret(name: str, directory: Path | None = None) -> str:
 def read_supplied_secret(name: str, purpose: str) -> str:
     """Return a one-line secret that the user must supply. Raises ValueError, starting with ``purpose``, without it."""
     path = SECRETS_DIR / name
-    secret = get_secret_from_env(name)
-    if secret is None and path.is_file() and path.read_bytes().strip():
-        secret = read_or_create_secret_file(name, str, SECRETS_DIR).removeprefix("\ufeff")
+    secret = (find_secret(name, SECRETS_DIR) or "").removeprefix("\ufeff")
     if not secret or "\n" in secret:
         raise ValueError(
             f"{purpose}: write it into {path}, one line (or set the environment variable WEBHA_{name.upper()})"

@@ -195,8 +195,7 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
     if foreign_nodes:
         problems.append(
             f"{', '.join(foreign_nodes)}: the nodes trust another CA than the one in secrets/ca.pem here: restore the "
-            "secrets/ folder that this cluster was deployed with. If it is lost: deploy.py --data galera_tls=False "
-            "--data gluster_tls=False, and then deploy.py"
+            "secrets/ folder that this cluster was deployed with. If it is lost, run webha pull (docs/team.md)"
         )
     return problems
 

@@ -4,8 +4,11 @@
 Each file also holds the private key, so that a key and its certificate can never get out of step. ``secrets/ca.crt`` is
 the CA's certificate alone, for distribution. While the CA is being rotated, the nodes trust a second one:
 ``ca-next.pem`` or ``ca-former.crt``.
+
+A folder without the CA's key can issue nothing, and works with the certificates that the nodes have.
 """
 
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -19,6 +22,11 @@ from webha.secrets.decisions import build_pem_bundle, find_certificate_problems
 SECRETS_DIR = credentials.SECRETS_DIR
 CA_FILE, CA_CERTIFICATE_FILE, SITE_FILE = "ca.pem", "ca.crt", "site.pem"
 NEXT_CA_FILE, FORMER_CA_FILE = "ca-next.pem", "ca-former.crt"
+OWN_SITE_FILE = "https.pem"  # the key and chain of https = "files", as they are read from a node
+MISSING_CA_KEY_ADVICE = (
+    f"this folder does not have the key of the cluster's CA: get the current secrets/{CA_FILE}. If that is lost, "
+    "create a new CA with tasks/rotate.py --data part=ca"
+)
 
 
 @dataclass(frozen=True)
@@ -39,7 +47,7 @@ def get_or_issue_node_certificate(node: Node, cluster: str) -> NodeCertificate:
     """
     names = list(dict.fromkeys((node.name, node.fqdn, node.address)))
     folder = _get_secrets_directory()
-    pair = _get_or_issue_certificate(cluster, names, folder, f"node-{node.name}.pem", client=True)
+    pair = _get_or_issue_certificate(cluster, names, folder, get_node_file(node.name), client=True)
     key, certificate = certificates.split_key_and_certificate(pair)
     trusted_cas = read_trusted_cas(folder)
     return NodeCertificate(
@@ -49,6 +57,29 @@ def get_or_issue_node_certificate(node: Node, cluster: str) -> NodeCertificate:
         trusted_cas,
         trusted_cas if folder == SECRETS_DIR else trusted_cas + read_trusted_cas(SECRETS_DIR),
     )
+
+
+def get_node_file(node: str) -> str:
+    return f"node-{node}.pem"
+
+
+def list_pem_blocks(text: str) -> list[str]:
+    """Return the keys and certificates in a PEM text, each once."""
+    blocks = re.findall(r"-----BEGIN [^-]+-----[^-]+-----END [^-]+-----", text)
+    return [f"{block}\n" for block in dict.fromkeys(blocks)]
+
+
+def is_ca_key_missing(directory: Path) -> bool:
+    """Return True if the nodes use a CA whose key is not in secrets/, and a rotation's stage has no new one."""
+    has_new_ca = directory != SECRETS_DIR and (directory / CA_FILE).exists()
+    return CA_CERTIFICATE_FILE in credentials.DEPLOYED and not has_new_ca
+
+
+def read_current_ca(directory: Path) -> str:
+    """Return the CA's certificate. Without its key, return all CAs that the nodes trust."""
+    if is_ca_key_missing(directory):
+        return "".join(list_pem_blocks(credentials.DEPLOYED[CA_CERTIFICATE_FILE]))
+    return certificates.extract_ca_certificate((directory / CA_FILE).read_text())
 
 
 def _get_secrets_directory() -> Path:
@@ -61,12 +92,12 @@ def list_node_common_names(nodes: Iterable[Node]) -> list[str]:
 
 def read_trusted_cas(directory: Path) -> str:
     """Return the certificates of the CAs that the nodes trust as PEM, with the signing CA first."""
-    ca_certificates = [certificates.extract_ca_certificate((directory / CA_FILE).read_text())]
+    ca_certificates = [read_current_ca(directory)]
     if (directory / NEXT_CA_FILE).exists():
         ca_certificates.append(certificates.extract_ca_certificate((directory / NEXT_CA_FILE).read_text()))
     if (directory / FORMER_CA_FILE).exists():
         ca_certificates.append((directory / FORMER_CA_FILE).read_text())
-    return "".join(ca_certificates)
+    return "".join(list_pem_blocks("".join(ca_certificates)))
 
 
 def build_site_pem(
@@ -81,11 +112,12 @@ def build_site_pem(
     """
     if https == "off":
         return None
-    text = (
-        _load_user_certificate(chain, key, names[0], aliases)
-        if https == "files"
-        else _get_or_issue_certificate(cluster, names, _get_secrets_directory(), SITE_FILE)
-    )
+    if https == "files" and OWN_SITE_FILE in credentials.DEPLOYED:
+        text = f"{credentials.DEPLOYED[OWN_SITE_FILE]}\n"
+    elif https == "files":
+        text = _load_user_certificate(chain, key, names[0], aliases)
+    else:
+        text = _get_or_issue_certificate(cluster, names, _get_secrets_directory(), SITE_FILE)
     return (
         f"# {MANAGED_HEADER} (tasks/apache.py): the site's key, its certificate, "
         f"and those that lead to its authority.\n{text}"
@@ -109,6 +141,8 @@ def _get_or_issue_certificate(
     cluster: str, names: Iterable[str], directory: Path, file: str, *, client: bool = False
 ) -> str:
     now, name_list = datetime.now(UTC), list(names)
+    if is_ca_key_missing(directory):
+        return _get_deployed_certificate(name_list, directory, file)
     ca_pair = credentials.read_or_create_secret_file(CA_FILE, lambda: certificates.generate_ca(cluster, now), directory)
     try:
         ca_certificate = certificates.extract_ca_certificate(ca_pair)
@@ -132,6 +166,16 @@ def _get_or_issue_certificate(
     ):
         credentials.write_secret_file(CA_CERTIFICATE_FILE, ca_certificate, directory)
     return build_pem_bundle(pair, pair)
+
+
+def _get_deployed_certificate(names: Sequence[str], directory: Path, file: str) -> str:
+    """Return the pair that the nodes have. For a lost node, secrets/ may still have a copy."""
+    pair = credentials.find_secret(file, directory) or ""
+    if file in credentials.DEPLOYED or certificates.is_issued_by_any(pair, read_current_ca(directory)):
+        certificate = certificates.parse_pem_certificates(pair)[0]
+        if certificate.names >= {name.lower() for name in names}:
+            return build_pem_bundle(pair, pair)
+    raise ValueError(f"a new certificate is needed for {', '.join(names)}, but {MISSING_CA_KEY_ADVICE}")
 
 
 def _reject_foreign_certificate(path: Path, pair: str, ca_certificate: str) -> None:

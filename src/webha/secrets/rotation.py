@@ -24,7 +24,6 @@ from webha.settings.schema import Settings
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
 REVOKE_CA = "revoke-ca"  # only for tasks/recover.py
-_STAGES_SUBDIRECTORY = "rotation"
 _stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 _SELF_SIGNED_MODES = ("self-signed", "acme")  # "acme" serves the self-signed certificate until it has its own
 
@@ -121,10 +120,14 @@ def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list
     if part in _stages_by_part:
         return _stages_by_part[part]
     node_list, base = list(nodes), keys.SECRETS_DIR
-    root = base / _STAGES_SUBDIRECTORY
+    root = base / credentials.STAGES_SUBDIRECTORY
     if root.exists():
         shutil.rmtree(root)
-    generate_missing_secrets(node_list, settings)
+    base.mkdir(mode=0o700, exist_ok=True)
+    if not keys.is_ca_key_missing(base):
+        generate_missing_secrets(node_list, settings)
+    elif part == "certificates":
+        raise ValueError(f"no certificate can be issued, because {keys.MISSING_CA_KEY_ADVICE}")
     prepared: list[Stage] = []
     previous_directory = base
     for number, change in enumerate(_plan_stage_changes(part, base, settings.cluster_name), 1):
@@ -151,7 +154,7 @@ def _plan_stage_changes(part: str, base: Path, cluster: str) -> tuple[Callable[[
     if part == "database":
         return (_delete_database_password,)
     if part == REVOKE_CA:
-        return (_delete_all_certificates,)
+        return (lambda stage: _replace_ca(stage, cluster),)
     if (base / keys.FORMER_CA_FILE).exists() and not _is_ca_switch_incomplete(base):
         return (_delete_former_ca,)
     if (base / keys.FORMER_CA_FILE).exists():
@@ -195,9 +198,7 @@ def move_stage_files(stage: Path, base: Path) -> None:
 
 def _is_ca_switch_incomplete(base: Path) -> bool:
     """Return True if a run stopped after saving the former CA but before installing the next one."""
-    return (base / keys.FORMER_CA_FILE).read_text() == certificates.extract_ca_certificate(
-        (base / keys.CA_FILE).read_text()
-    )
+    return keys.is_ca_key_missing(base) or (base / keys.FORMER_CA_FILE).read_text() == keys.read_current_ca(base)
 
 
 def _delete_issued_certificates(stage: Path) -> None:
@@ -205,10 +206,11 @@ def _delete_issued_certificates(stage: Path) -> None:
         path.unlink(missing_ok=True)
 
 
-def _delete_all_certificates(stage: Path) -> None:
+def _replace_ca(stage: Path, cluster: str) -> None:
     _delete_issued_certificates(stage)
     for name in (keys.CA_FILE, keys.NEXT_CA_FILE, keys.FORMER_CA_FILE):
         (stage / name).unlink(missing_ok=True)
+    credentials.write_secret_file(keys.CA_FILE, certificates.generate_ca(cluster, datetime.now(UTC)), stage)
 
 
 def _delete_database_password(stage: Path) -> None:
@@ -224,8 +226,7 @@ def _create_next_ca(stage: Path, cluster: str) -> None:
 
 
 def _switch_to_next_ca(stage: Path) -> None:
-    former = certificates.extract_ca_certificate((stage / keys.CA_FILE).read_text())
-    credentials.write_secret_file(keys.FORMER_CA_FILE, former, stage)
+    credentials.write_secret_file(keys.FORMER_CA_FILE, keys.read_current_ca(stage), stage)
     (stage / keys.NEXT_CA_FILE).replace(stage / keys.CA_FILE)
     _delete_issued_certificates(stage)
 

@@ -5,7 +5,7 @@ from webha.secrets.htpasswd import get_or_create_hash
 
 USER = "webha"
 PASSWORD_NAME = "status_page_password"
-_HASH_FILE = "status_page.htpasswd"
+HASH_FILE = "status_page.htpasswd"
 
 
 def build_htpasswd(https: str) -> str:
@@ -17,5 +17,5 @@ def build_htpasswd(https: str) -> str:
         raise ValueError(
             "status_page is True, but https is 'off': its password would be sent unencrypted. Turn on https, too"
         )
-    password_hash = get_or_create_hash(PASSWORD_NAME, _HASH_FILE)
+    password_hash = get_or_create_hash(PASSWORD_NAME, HASH_FILE)
     return f"# {MANAGED_HEADER} (tasks/apache.py): who may see the status page.\n{USER}:{password_hash}\n"

@@ -55,6 +55,7 @@ MANUAL_PAGES = (
     "errors.md",
     "backup.md",
     "security.md",
+    "team.md",
     "data.md",
     "manual-changes.md",
     "several-sites.md",
@@ -65,6 +66,7 @@ MANUAL_PAGES = (
 )
 _MANUAL_FILES = ("CHANGELOG.md", *(f"docs/{name}" for name in MANUAL_PAGES))
 _LINK_PATTERN = re.compile(r"\[([^\]]+)\]\(([^)\s#]*)([^)\s]*)\)")
+_MAX_INLINE_LENGTH = 60  # a longer dictionary gets a line for each entry
 _GITIGNORE_TEXT = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"
 
 
@@ -76,6 +78,7 @@ class InventoryEntry:
     address: str
     ssh_host: str | None = None
     ssh_port: int | None = None
+    settings: tuple[tuple[str, Any], ...] = ()  # those in which this node differs from the others
 
 
 def build_package_files() -> dict[str, str]:
@@ -114,7 +117,9 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
         fields: dict[str, Any] = {"ssh_hostname": node.ssh_host or node.address}
         fields |= {"ssh_port": node.ssh_port} if node.ssh_port else {}
         fields |= {"address": node.address} if node.ssh_host else {}
-        lines.append(f"    ({_format_python_literal(node.name)}, {json.dumps(fields)[:-1]}, **_login}}),\n")
+        fields |= node.settings
+        entries = "".join(f'"{key}": {_format_python_literal(value)}, ' for key, value in fields.items())
+        lines.append(f"    ({_format_python_literal(node.name)}, {{{entries}**_login}}),\n")
     return _NODE_LINES_PATTERN.sub(lambda _: "".join(lines), text)
 
 
@@ -139,7 +144,10 @@ def _replace_dead_links(name: str) -> str:
     return _LINK_PATTERN.sub(replace_link, _read(DATA_ROOT / name))
 
 
-def _format_python_literal(value: str | int | None) -> str:
+def _format_python_literal(value: object) -> str:
+    if isinstance(value, dict) and len(repr(value)) > _MAX_INLINE_LENGTH:
+        entries = [f"{_format_python_literal(key)}: {_format_python_literal(item)},\n" for key, item in value.items()]
+        return "{\n" + re.sub(r"(?m)^(?=.)", "    ", "".join(entries)) + "}"
     return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else repr(value)
 
 

@@ -104,6 +104,10 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
             vars(sites[name]).update(staging, site_name=name, by_site=sites)
         return sites
 
+    def get_given_value(self, key: str) -> Any:
+        """Return a setting as the user gave it, without merged defaults. If it was not given, return its default."""
+        return self._data.get(key, getattr(Settings, key))
+
     @property
     def sites(self) -> list[ConfiguredSite]:
         return [settings.site for settings in self.by_site.values()]

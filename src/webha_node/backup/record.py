@@ -19,6 +19,9 @@ RECORD_FILE_NAME, DUMP_FILE_NAME, FILES_DIR_NAME, CHECKSUMS_FILE_NAME, MACHINE_D
     "files.sha256",
     "machine",
 )
+# How the cluster was deployed, and the owner's rule files. A restore point has copies in MACHINE_DIR_NAME.
+DEPLOYMENT_DIR = "/var/lib/webha"
+DEPLOYMENT_FILE_NAME, OWNER_FILES_FILE_NAME = "deployment.json", "deployment-files.json"
 _CREATE_TABLE_PATTERN = re.compile(rb"^CREATE TABLE `((?:[^`]|``)+)` \(")
 _BINLOG_HEAD_BYTES = 1024  # how much of a binary log's start identifies it
 _BINLOG_FLAGS_SLICE = slice(21, 23)  # flags of the first event, which tell MariaDB whether the log was closed

@@ -57,7 +57,13 @@ _MACHINE_INFO_COMMANDS = {
     "volume.txt": ("gluster", "--mode=script", "volume", "info"),
     "restic.txt": ("restic", "version"),
 }
-_MACHINE_CONFIG_FILES = ("/etc/webha/node.json", "/etc/corosync/corosync.conf", "/etc/hosts")
+_MACHINE_CONFIG_FILES = (
+    "/etc/webha/node.json",
+    "/etc/corosync/corosync.conf",
+    "/etc/hosts",
+    f"{record.DEPLOYMENT_DIR}/{record.DEPLOYMENT_FILE_NAME}",
+    f"{record.DEPLOYMENT_DIR}/{record.OWNER_FILES_FILE_NAME}",
+)
 
 
 def _get_exclude_patterns(folder: str) -> tuple[str, ...]:
@@ -178,8 +184,9 @@ class StagingArea:
         for name, command in _MACHINE_INFO_COMMANDS.items():
             (machine / name).write_text(run(*command, seconds=30).stdout)
         for path in map(Path, _MACHINE_CONFIG_FILES):
+            (machine / path.name).unlink(missing_ok=True)
             with suppress(OSError):
-                (machine / path.name).write_bytes(path.read_bytes())
+                shutil.copy(path, machine)  # with its mode
         checksums = record.compute_checksums(self.stage / record.FILES_DIR_NAME, self._read_checksum_cache())
         files.write_atomically(sites.get_site_path(CHECKSUM_CACHE_FILE, self.root), json.dumps(checksums))
         (self.stage / record.CHECKSUMS_FILE_NAME).write_text(

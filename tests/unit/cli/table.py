@@ -7,10 +7,13 @@ The rows come from the catalogue of commands, so a new command joins the table b
 import json
 import re
 import shlex
+import shutil
 import sys
 from collections.abc import Iterator
 from dataclasses import astuple, dataclass
+from datetime import UTC, datetime
 from pathlib import Path
+from secrets import token_urlsafe
 from tempfile import TemporaryDirectory
 
 import paramiko
@@ -18,10 +21,14 @@ import paramiko
 from webha.cli.catalog import DRUSH_TASK, SECTIONS, TaskCommand
 from webha.cli.commands import cli
 from webha.cli.tasks import build_pyinfra_arguments
+from webha.secrets.certificates import generate_ca
+from webha.secrets.credentials import SECRET_BYTES, write_secret_file
 from webha.settings.folder import InventoryEntry, create_project_folder
+from webha.settings.schema import Settings
 
 from ..converged import ADDRESSES
 from ..lock.control import Run, ended
+from ..prepared import SECRETS
 from ..site.archives import DRUPAL, write_tar
 from ..stubs import NAMES
 from .table_nodes import EVENTS_FILE, Fault
@@ -37,6 +44,9 @@ FAULTS = {
     "a node drops out": Fault(drops=True),
 }
 LIMITS = {"--limit without nodes": "control", "--limit one node": NAMES[0]}  # only pyinfra has this option
+# In these columns, the command runs in a second folder, after the first has deployed the cluster.
+SECOND_FOLDERS = ("stale settings", "stale secrets", "no secrets", "older version")
+LATER_VERSION = "99.0.0"
 STAGING = shlex.quote('further_sites={"test": {"staging_of": "main", "server_name": "test.example.org"}}')
 # The arguments of a command are those of its example, unless they are given here.
 ARGUMENTS = {
@@ -63,12 +73,16 @@ SETTINGS = {
 
 @dataclass(frozen=True)
 class Outcome:
-    """How a run ended, and whether it sent the nodes any change and the command that does its job."""
+    """How a run ended, the changes that it sent to the nodes, and whether its job was among them."""
 
     exit_code: int
     output: str
-    has_changed: bool
+    changes: list[str]
     has_reached_job: bool
+
+    @property
+    def has_changed(self) -> bool:
+        return bool(self.changes)
 
     @property
     def last_line(self) -> str:
@@ -88,6 +102,8 @@ class Cell:
         return f"{self.column}: {self.program} {self.command.name}"
 
     def run(self, folder: Path) -> Outcome:
+        if self.column in SECOND_FOLDERS:
+            return run_in_second_folder(folder, self.column, self.program, self.command, "-y")
         fault = FAULTS.get(self.column, Fault())
         return run_command(folder, fault, self.program, self.command, "-y", limit=LIMITS.get(self.column))
 
@@ -122,8 +138,8 @@ def run_command(
     (folder / ".ssh/known_hosts").write_text("")  # ports recur, with other host keys
     nodes = json.dumps([*astuple(fault), command.name in PROGRAM_COMMANDS])
     run = ended(Run(folder, folder, nodes, program, *arguments, server=f"{__package__}.table_server"), typed)
-    events = events_file.read_text().split()
-    return Outcome(run.code, run.out + run.err, bool(events), "job" in events)
+    events = [json.loads(line) for line in events_file.read_text().splitlines()]
+    return Outcome(run.code, run.out + run.err, [script for _, script in events], any(is_job for is_job, _ in events))
 
 
 def create_folder(folder: Path) -> Path:
@@ -138,10 +154,40 @@ def create_folder(folder: Path) -> Path:
     return folder
 
 
+def run_in_second_folder(parent: Path, column: str, program: str, command: TaskCommand, options: str) -> Outcome:
+    """Run a command in a copy of the folder that has deployed the cluster. ``column`` says how the copy differs."""
+    first, second, state = parent / "first", parent / "second", parent / "nodes.pickle"
+    if not state.exists():
+        _deploy_from(create_folder(first), state)
+    shutil.rmtree(second, ignore_errors=True)
+    shutil.copytree(first, second)
+    if column == "stale settings":
+        text = (second / "group_data/all.py").read_text()
+        (second / "group_data/all.py").write_text(re.sub(r"(?m)^(backup|alert|apache|php|client)_.*", "", text))
+    if column in ("stale secrets", "no secrets"):
+        shutil.rmtree(second / "secrets")
+    if column == "stale secrets":
+        for name in ("drupal_db_password", "drupal_hash_salt", "backup_password", "status_page_password"):
+            write_secret_file(name, token_urlsafe(SECRET_BYTES), second / "secrets")
+        write_secret_file("ca.pem", generate_ca("hacloud", datetime.now(UTC)), second / "secrets")
+    fault = Fault(state=str(state), version=LATER_VERSION if column == "older version" else "")
+    return run_command(second, fault, program, command, options)
+
+
+def _deploy_from(folder: Path, state: Path) -> None:
+    (folder / "rules.conf").write_text("Redirect /old /new\n")
+    with (folder / "group_data/all.py").open("a") as file:
+        file.write("apache_rules = 'rules.conf'\nphp_settings = {'max_input_vars': 5000}\nbackup_at = '01:00'\n")
+        file.write(f"status_page = True\ndomain = {Settings.domain!r}\nserver_name = {Settings.server_name!r}\n")
+    write_secret_file("drupal_db_password", SECRETS["WEBHA_DRUPAL_DB_PASSWORD"], folder / "secrets")
+    outcome = run_command(folder, Fault(state=str(state)), "webha", COMMANDS[0], "-y")
+    assert outcome.exit_code == 0, outcome.output
+
+
 def main(words: list[str]) -> None:
     with TemporaryDirectory() as directory:
         folder = create_folder(Path(directory))
-        for cell in list_cells():
+        for cell in list_cells(*FAULTS, *LIMITS, *SECOND_FOLDERS):
             if all(word in str(cell) for word in words):
                 outcome = cell.run(folder)
                 mark = "TRACEBACK " if "Traceback" in outcome.output else ""

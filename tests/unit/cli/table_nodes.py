@@ -3,10 +3,13 @@
 A login that fails and a connection that ends are real, on the loopback interface. The rest is simulated.
 """
 
+import atexit
 import json
+import pickle
 import re
 import socket
 import sys
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -20,11 +23,11 @@ from pyinfra.connectors.util import CommandOutput, OutputLine
 from webha.cluster.facts import Cluster as ClusterFact
 from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
-from webha.ground.manifest import NODE_ARCHIVE
+from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 
 from ..captured_facts import BARE, FACTS, read_capture
-from ..converged import ADDRESSES, SUITE, Cluster
+from ..converged import ADDRESSES, SUITE, Cluster, record_deployed_state
 from ..lock.runs import encoded, run
 from ..prepared import frame_answers
 from ..refusals.nodes import answer
@@ -33,7 +36,7 @@ from ..stubs import NAMES, echo_marker, get_stdin
 REASON = "the node's own reason"
 DRUSH_OUTPUT = "\n".join(["In Preflight.php line 3:", "", "  see tasks/site.py --data confirm=x", "", "." * 400])
 OLD_RELEASE, RELEASE = "2.0.0-aaaaaaaa", "3.0.0-bbbbbbbb"
-EVENTS_FILE = "events"  # in the cluster's folder: a line for each command that changes something, and for the fault
+EVENTS_FILE = "events"  # in the cluster's folder: a line for each command that changes something
 _PROGRAM_CALL = re.compile(rf"python3 (-Iu )?{NODE_ARCHIVE} (?!departure)|systemctl start --no-block webha-backup")
 _log_in, _run_over_ssh = SSHConnector.connect, SSHConnector.run_shell_command
 _POINT = {"point": "0a1b2c3d", "node": NAMES[0], "when": 2, "seconds": 1, "files": 1, "rows": 1, "size": 1, "added": 1}
@@ -49,6 +52,7 @@ _OUTPUTS = {
     "date +%s.%N > ": "1\n{}",
     "systemctl is-active webha-backup": f"inactive\n{json.dumps({'last': _POINT | {'why': ''}})}",
     '"do": "save"': _POINT["point"],
+    '"do": "export"': "/var/tmp/export.tar",  # noqa: S108 (on the node)
     '"do": "drush"': DRUSH_OUTPUT,
     '"do": "look"': "done []",
     '"do": "restore"': "the previous state is saved as the restore point 4e5f6a7b\nrestored the file",
@@ -67,6 +71,8 @@ class Fault:
     fails: bool = False
     drops: bool = False
     drops_early: bool = False  # it answers only the check of the lock
+    state: str = ""  # a file with what a deploy has put on the nodes; the first run creates it
+    version: str = ""  # of the nodes' programs
 
 
 class Nodes(Cluster):
@@ -76,6 +82,13 @@ class Nodes(Cluster):
         super().__init__(locks=dict.fromkeys(NAMES, encoded(run().file_content)) if fault.is_locked else {})
         self.fault, self.runs_program = fault, runs_program
         self.logins: dict[str, gevent.Greenlet] = {}  # to the nodes that drop out
+        self.version = fault.version
+        if fault.state and Path(fault.state).exists():
+            self.files, self.configuration = pickle.loads(Path(fault.state).read_bytes())  # noqa: S301 (our own file)
+        elif fault.state:
+            self._recording = ExitStack()
+            self._recording.enter_context(record_deployed_state(self))
+            atexit.register(lambda: Path(fault.state).write_bytes(pickle.dumps((self.files, self.configuration))))
 
     def install(self) -> None:
         """Take the place of SSH in this process."""
@@ -99,7 +112,7 @@ class Nodes(Cluster):
         is_change = not any(word in script for word in ("webha-begin", REPLY_ACQUIRED, REPLY_RELEASED))
         is_job = is_change and (not self.runs_program or _PROGRAM_CALL.search(script) is not None)
         if is_change:
-            _record("job" if is_job else "change")
+            _record(json.dumps([is_job, f"{name}: {script}"]))
         is_gone = "webha-begin lock" not in script if self.fault.drops_early else name in self.logins
         if is_gone or (is_job and self.fault.drops):
             if name not in self.logins:
@@ -120,6 +133,8 @@ class Nodes(Cluster):
             return super().say(name, command)
         if "| awk -v d=$d" in command:
             return self._answer_parallel_probe(name, questions)
+        if questions == ["program values"] and (values := self.files.get((name, NODE_VALUES_FILE))):
+            return frame_answers({"program values": values.content})
         if fixed := next((answers for answers in _FIXED_ANSWERS if list(answers) == questions), None):
             return frame_answers(fixed)
         if "placed" in questions:

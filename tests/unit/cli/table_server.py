@@ -42,8 +42,8 @@ def run_runner(_program: str, arguments: list[str]) -> None:
 
 def run_command(folder: str, fault: str, program: str, *arguments: str) -> int:
     os.chdir(folder)
-    os.environ.update(SECRETS, HOME=folder, WEBHA_SSH_KEY=str(Path(folder, "key")))
     *fields, runs_program = json.loads(fault)
+    os.environ.update({} if Fault(*fields).state else SECRETS, HOME=folder, WEBHA_SSH_KEY=str(Path(folder, "key")))
     Nodes(Fault(*fields), runs_program).install()
     ssh.shutil = SimpleNamespace(which=lambda _: None)  # only pyinfra reaches these nodes, so drush runs its task
     sys.argv, os.execv = [program, *arguments], run_runner

@@ -41,7 +41,7 @@ AnswersByNode = Mapping[str, Sequence[str]]  # node name to the answers that rep
 @cache
 def _load_captured(suite: str) -> dict[Questions, str]:
     answers = [read_capture(suite, name) for name in FACTS]
-    answers += map(prepared.frame_answers, prepared.PLAIN_SITE)
+    answers += map(prepared.frame_answers, (*prepared.PLAIN_SITE, *prepared.NO_RECORD))
     answers += map(prepared.frame_answers, (prepared.RESOURCES, prepared.NO_WEB_TIER, {"paths": ""}))
     answers.append(prepared.frame_answers({"snapshots": "", "until": ("", 1)}))
     return {tuple(_ANSWER_NAME.findall(output)): output for output in answers}

@@ -3,12 +3,15 @@
 import os
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
 from webha.formats.errors import ReleaseError
 from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.schema import Settings, find_invalid_value_problems
+from webha.site import deploy_plan
 from webha.site.source.archive import GitOrigin, Release
 from webha.site.source.git import Checkout
 from webha.site.source.requested import resolve_release
@@ -218,3 +221,21 @@ def test_git_repository_with_sha256_commits_is_fetched_and_built_repeatedly(tmp_
         origin = checkout.fetch(None, None)
         assert origin.commit == commit
         assert (checkout.build(origin) / "index.php").read_text() == text
+
+
+def test_update_warns_only_if_its_commit_is_an_ancestor_of_the_running_one(repository, tmp_path, monkeypatch):
+    first, second = repository.commit("<?php // 1"), repository.commit("<?php // 2")
+    repository.git("checkout", "-b", "other", first)
+    sibling = repository.commit("<?php // 3")
+    monkeypatch.setattr(deploy_plan, "CACHE_DIR", tmp_path / "cache")
+
+    def warns(commit, running):
+        site = Settings({"app": "php", "site_source": repository.path.as_uri(), "site_ref": commit}).site
+        stored = resolve_release(Release("", None, site.app, GitOrigin("", commit, "")), True).name
+        volume = SimpleNamespace(running=f"git-{running[:10]}-0a1b2c3d-local", placed=[stored])
+        with patch.object(deploy_plan.logger, "warning") as warning:
+            deploy_plan._build_git_release(site, True, volume)
+        return warning.called
+
+    assert warns(first, second)
+    assert not any([warns(second, first), warns(second, second), warns(sibling, second), warns(first, "0" * 40)])

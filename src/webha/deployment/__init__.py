@@ -1,0 +1,4 @@
+"""The cluster's record of how it was deployed, which lets several folders share one cluster.
+
+See docs/decisions/0043-deployment-record.md.
+"""

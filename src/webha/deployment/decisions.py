@@ -1,0 +1,147 @@
+"""Compare a folder with the cluster's record: what a deploy changes, and which values a command works with."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from webha.deployment import scopes
+from webha.deployment import values as flat
+from webha.deployment.record import Author, Record
+from webha.deployment.redaction import has_hidden_part
+from webha.deployment.values import Values
+from webha.ground.version import is_newer
+from webha.settings.schema import Settings
+
+# The steps' own checks compare these with the nodes, to recognise the folder of another cluster.
+_IDENTITY_PATHS = (
+    *("cluster_name", "galera_cluster_name", "gluster_volume", "gluster_brick"),
+    *("app", "drupal_root", "drupal_db", "drupal_db_user"),
+)
+_SWITCH_KEYS = ("backup_*", "alert_*", "site_mail_*")  # a command may turn these on, but never off
+_RISKS = {
+    "turn off or redirect the backups": ("backup_target", "backup_host_key", "galera_binlog"),
+    "turn off or redirect the alerts": ("alert_*", "site_mail_relay", "site_mail_user"),
+    "turn off fencing": ("fencing", "sbd_nodes", "stonith_enabled"),
+    "take a site offline": (
+        *("server_name", "server_aliases", "drupal_trusted_hosts", "staging_of", "https", "address", "floating_ip"),
+        *("vip", "vip6", "vip_interface", "vip*_gateway", "web_sources", "trusted_proxies", "proxy_protocol*"),
+        "active_port",
+    ),
+}
+_HARMFUL_WHEN_SET = ("staging_of", "proxy_protocol*", "vip", "vip_interface")
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """The cluster's ``record``, and the values of the ``folder`` that ``reader`` uses."""
+
+    record: Record
+    folder: Values
+    reader: Author
+
+    def list_differences(self) -> list[str]:
+        return flat.list_differences(self.record.values, self.folder)
+
+    def find_replacement(self, path: str) -> Author | None:
+        """Return who has replaced the folder's value from another folder, or None if the value is not outdated."""
+        return self.record.find_replacement(path, self.folder, self.reader)
+
+    def list_outdated(self) -> list[str]:
+        return [path for path in self.list_differences() if self.find_replacement(path)]
+
+    def list_deploy_changes(self) -> list[str]:
+        """Return the paths that a deploy changes. It does not take back the code that another folder has deployed."""
+        updated = [path for path in self.list_outdated() if flat.has_key(path, flat.SOURCE_KEYS)]
+        kept = [path for path in updated if not self._is_site_added_or_removed(path)]
+        return [path for path in self.list_differences() if path not in kept]
+
+    def describe_change(self, path: str) -> str:
+        text = f"{path}: {flat.format_value(self.record.values, path)} -> {flat.format_value(self.folder, path)}"
+        author = self.find_replacement(path)
+        return f"{text} (this undoes a change by {author})" if author else text
+
+    def find_risks(self) -> dict[str, str]:
+        """Return the harm that each outdated value of the folder would do, by the name that confirms it."""
+        risks = {}
+        for path in self.list_outdated():
+            risk = next((risk for risk, keys in _RISKS.items() if flat.has_key(path, keys)), None)
+            if risk is None:
+                continue
+            if not self._is_site_added_or_removed(path):
+                if self._is_loss(path):
+                    risks[path] = risk
+            elif path in self.record.values:
+                risks[path.rpartition("/")[0]] = risk
+        return risks
+
+    def _is_loss(self, path: str) -> bool:
+        """Return False if the folder's value only turns something on, or only adds to a list."""
+        default = getattr(Settings, flat.get_key(path), None)
+        deployed, desired = self.record.values.get(path, default), self.folder.get(path, default)
+        if isinstance(deployed, list):
+            return any(item not in desired for item in deployed)
+        return bool(deployed) or flat.has_key(path, _HARMFUL_WHEN_SET)
+
+    def _is_site_added_or_removed(self, path: str) -> bool:
+        name_path = flat.build_site_path(flat.get_site(path), "server_name")
+        return "/" in name_path and (name_path in self.folder) != (name_path in self.record.values)
+
+    def list_ignored(self, inputs: tuple[str, ...], given: Collection[str], new_sites: Collection[str]) -> list[str]:
+        """Return the paths for which a command takes the deployed value instead of the folder's.
+
+        + inputs: the settings that it is the command's job to apply
+        + given: the paths on the command line
+        + new_sites: the sites that the command may add
+        """
+        ignored = []
+        for path in self.list_differences():
+            is_given = path in given or path.partition("/")[0] in given
+            if is_given or not self.can_use_deployed_value(path):
+                continue
+            if path not in self.folder and flat.has_key(path, _SWITCH_KEYS):
+                is_input = False
+            elif path == flat.SITES:
+                is_input = path in self.folder and bool(new_sites)
+            elif self._is_site_added_or_removed(path):
+                is_input = flat.get_site(path) in new_sites
+            else:
+                is_input = flat.has_key(path, inputs) and not self.find_replacement(path)
+            if not is_input:
+                ignored.append(path)
+        return ignored
+
+    def can_use_deployed_value(self, path: str) -> bool:
+        if path in _IDENTITY_PATHS or flat.has_key(path, (*flat.CONTROL_KEYS, *flat.INVENTORY_FIELDS)):
+            return False
+        return flat.has_key(path, flat.FILE_KEYS) or not has_hidden_part(self.record.values.get(path))
+
+    def is_applied(self, path: str, is_finished_by_step: Mapping[str, bool]) -> bool:
+        """Return True if a run had steps that apply the setting, and has finished them all."""
+        steps = scopes.list_steps(flat.SITES if self._is_site_added_or_removed(path) else path)
+        results = [is_finished_by_step[step] for step in steps if step in is_finished_by_step]
+        return bool(results) and all(results)
+
+
+def describe_outdated_package(own_version: str, cluster_versions: Collection[str]) -> str:
+    """Name the version to install if the cluster has a newer one than this package, or return an empty string."""
+    newest = own_version
+    for version in cluster_versions:
+        if is_newer(version, newest):
+            newest = version
+    if newest == own_version:
+        return ""
+    return (
+        f"the cluster has pyinfra-webha {newest}, but this machine has {own_version}: install {newest} or later "
+        "(docs/install.md), and run webha refresh"
+    )
+
+
+def describe_risks(risks: Mapping[str, str]) -> list[str]:
+    lines = [f"this folder's outdated {name} would {risk}" for name, risk in risks.items()]
+    return [*lines, describe_way_out(risks)]
+
+
+def describe_way_out(outdated: Collection[str]) -> str:
+    return (
+        "Bring this folder up to date, for example with git pull. If you do want to go back, add "
+        f"--data revert={','.join(outdated)}"
+    )

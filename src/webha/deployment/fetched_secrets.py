@@ -1,0 +1,77 @@
+"""Store the secrets that were read from the nodes in the folder's secrets/."""
+
+import time
+from pathlib import Path
+from tempfile import mkdtemp
+
+from webha.deployment import secret_check
+from webha.deployment.secret_check import LiveSecrets
+from webha.fencing.devices import PASSWORD_NAME as FENCE_PASSWORD
+from webha.secrets import credentials, keys, status_page
+from webha.settings.schema import Settings
+
+_CA_FILES = (keys.CA_FILE, keys.CA_CERTIFICATE_FILE, keys.NEXT_CA_FILE, keys.FORMER_CA_FILE)
+
+
+def store_secrets(live: LiveSecrets, settings: Settings) -> list[str]:
+    """Write the secrets in which the folder differs, keep the replaced ones, and return a report."""
+    names = [difference.name for difference in secret_check.compare_secrets(live, settings, lambda *_: False)]
+    new = _merge_fence_passwords({name: live[name] for name in names if name in live}, settings)
+    obsolete = list(new)
+    if status_page.HASH_FILE in names:
+        obsolete.append(status_page.PASSWORD_NAME)
+    if keys.CA_FILE in names:
+        new |= secret_check.select_issued_certificates(live, settings.cluster_name)
+        if keys.CA_CERTIFICATE_FILE in live:
+            new[keys.CA_CERTIFICATE_FILE] = live[keys.CA_CERTIFICATE_FILE]
+        obsolete += [*_CA_FILES, *new]
+    report = [f"Fetched into secrets/: {', '.join(sorted(new))}." if new else "secrets/ has all that the nodes use."]
+    if existing := {name for name in obsolete if (keys.SECRETS_DIR / name).exists()}:
+        folder = Path(mkdtemp(prefix=time.strftime("replaced-%Y-%m-%d-"), dir=keys.SECRETS_DIR))
+        for name in existing:
+            (keys.SECRETS_DIR / name).rename(folder / name)
+        report.append(f"The files that they replace are kept in secrets/{folder.name}/.")
+    for name, value in new.items():
+        credentials.write_secret_file(name, f"{value}\n")
+    secret_check.save_newer_certificates(live, settings.cluster_name)
+    overridden = filter(credentials.get_secret_from_env, dict.fromkeys(obsolete))
+    report += [
+        f"WEBHA_{name.upper()} overrides the fetched secret with another value: unset it." for name in overridden
+    ]
+    if keys.OWN_SITE_FILE in new and not str(settings.https_key).endswith(keys.OWN_SITE_FILE):
+        report.append(
+            f'To keep the nodes\' certificate, set https_certificate and https_key to "secrets/{keys.OWN_SITE_FILE}".'
+        )
+    return report
+
+
+def list_unavailable_secrets(live: LiveSecrets, settings: Settings) -> list[str]:
+    """Return advice on each secret that neither the folder nor the nodes have."""
+    advice = []
+    if secret_check.select_issued_certificates(live, settings.cluster_name) and not credentials.find_secret(
+        keys.CA_FILE
+    ):
+        advice.append(
+            "The CA's key is never on the nodes. Get secrets/ca.pem from a colleague, or create a new CA with "
+            "webha rotate --part ca while all nodes are up. Until then, no node or host name can be added."
+        )
+    if status_page.HASH_FILE in live and not credentials.find_secret(status_page.PASSWORD_NAME):
+        advice.append(
+            "The status page keeps its password, of which the nodes have only a hash. To set another, write it into "
+            f"secrets/{status_page.PASSWORD_NAME} and deploy."
+        )
+    if not credentials.find_secret("drupal_admin_password"):
+        advice.append(
+            "The sites' administrators keep their passwords, which cannot be read back. A deploy generates another "
+            "secrets/drupal_admin_password, which only a new installation would use."
+        )
+    return advice
+
+
+def _merge_fence_passwords(secrets: dict[str, str], settings: Settings) -> dict[str, str]:
+    """Return the secrets with one fence password, if all devices have the same and none has a file of its own."""
+    names = [f"{FENCE_PASSWORD}_{node}" for node in settings.fencing]
+    passwords = {secrets.get(name) for name in names}
+    if len(passwords) != 1 or None in passwords or any(map(credentials.find_secret, names)):
+        return secrets
+    return {FENCE_PASSWORD if name in names else name: value for name, value in secrets.items()}

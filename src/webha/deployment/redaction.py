@@ -1,0 +1,56 @@
+"""Remove the secrets from a setting's value, so that it can be shown and recorded."""
+
+import re
+from typing import Any
+
+HIDDEN = "[hidden]"
+_WEBHOOK_KEYS = ("alert_url", "alert_alive_url")  # any part of their path may be the secret
+_FREE_FORM_KEYS = ("fencing", "php_settings", "wsrep_provider_options", "gluster_options")
+_SECRET_NAME = r"[\w.-]*(?:pass|pwd|secret|token|key|auth(?!\.|oritative)|licen[cs]e|community|credential|dsn)[\w.-]*"
+_SHELL_WORD = r"""(?:"[^"]*"|'[^']*'|[^\s"';&|])+"""
+_URL = re.compile(r"""\b([a-z][a-z0-9+]*)://([^/\s"']*@)?([^/?#\s"']*)([^?#\s"']*)([?#][^\s"']*)?""", re.IGNORECASE)
+# A long run of letters and digits, or a UUID.
+_TOKEN = re.compile(r"(?=[a-z]*\d)[a-z0-9]{20,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+_NAMED_SECRET = re.compile(
+    rf"""((?<![\w.-])(?:{_SECRET_NAME}=|--{_SECRET_NAME} +(?!-)|(?:-u|--user) +(?=\S+:))){_SHELL_WORD}"""
+    rf"""|((?<![\w.-]){_SECRET_NAME}: +)[^"']+""",
+    re.IGNORECASE,
+)
+_COMMAND_KEYS = ("site_build", "site_database_commands", "site_after_commands")
+
+
+def hide_secrets(key: str, value: Any) -> Any:
+    """Return the value of the setting ``key`` with ``HIDDEN`` in place of each part that may be a secret."""
+    if isinstance(value, list):
+        return [hide_secrets(key, item) for item in value]
+    if isinstance(value, dict):
+        return {name: _hide_entry(key, name, item) for name, item in value.items()}
+    if not isinstance(value, str) or key == "backup_target":  # its validator allows no password
+        return value
+    if key in _WEBHOOK_KEYS:
+        return _URL.sub(lambda url: f"{url[1]}://{_TOKEN.sub(HIDDEN, url[3])}/{HIDDEN}", re.sub("[\"']", "", value))
+    text = _URL.sub(_hide_in_url, value)
+    if key in _COMMAND_KEYS:
+        text = _NAMED_SECRET.sub(lambda match: f"{match[1] or match[2]}{HIDDEN}", text)
+        text = _TOKEN.sub(HIDDEN, text)
+    return text
+
+
+def has_hidden_part(value: Any) -> bool:
+    return HIDDEN in repr(value)
+
+
+def _hide_entry(key: str, name: str, value: Any) -> Any:
+    if key in _FREE_FORM_KEYS and isinstance(value, str) and re.fullmatch(_SECRET_NAME, name, re.IGNORECASE):
+        return HIDDEN
+    return hide_secrets(key, value)
+
+
+def _hide_in_url(url: re.Match[str]) -> str:
+    scheme, login, server, path, query = url.groups("")
+    is_ssh_account = scheme.lower() in ("ssh", "sftp") and ":" not in login
+    if login and not is_ssh_account:  # over HTTP, the user name is often an access token
+        login = f"{HIDDEN}@"
+    if query:
+        query = f"{query[0]}{HIDDEN}"
+    return f"{scheme}://{login}{server}{_TOKEN.sub(HIDDEN, path)}{query}"

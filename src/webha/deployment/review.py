@@ -1,0 +1,127 @@
+"""The comparison of the folder's settings with the record, with which a deploy or another command begins."""
+
+from collections.abc import Collection
+from dataclasses import replace
+from typing import NoReturn
+
+from pyinfra import logger
+from pyinfra.api.exceptions import PyinfraError
+
+from webha.deployment import decisions, overrides
+from webha.deployment import values as flat
+from webha.deployment.decisions import Comparison
+from webha.deployment.scopes import Scope
+from webha.run import context
+from webha.run.pyinfra_patches import get_cli_parameter
+from webha.settings.further_sites import ALL_SITES
+from webha_node.system.sites import FIRST_SITE
+
+
+def refuse(*lines: str) -> NoReturn:
+    raise PyinfraError("\n    ".join(["nothing was changed on any node:", *lines]))
+
+
+def list_confirmed_names() -> list[str]:
+    """Return the settings and secrets that the option ``revert`` names."""
+    return str(context.get_command_line_data().get("revert", "")).replace(",", " ").split()
+
+
+def review_deploy(comparison: Comparison) -> list[str]:
+    """Show the settings that a deploy changes, and return their paths. Refuse to undo a change that matters."""
+    paths = comparison.list_deploy_changes()
+    if paths:
+        logger.info("%s", "\n    ".join(["Settings that change:", *map(comparison.describe_change, paths)]))
+    risks = comparison.find_risks()
+    if risks.keys() - list_confirmed_names():
+        if not get_cli_parameter("dry"):
+            refuse(*decisions.describe_risks(risks))
+        logger.warning(
+            "%s", "\n    ".join(["Without --dry, this run would be refused:", *decisions.describe_risks(risks)])
+        )
+    return paths
+
+
+def review_command(comparison: Comparison, scope: Scope, backup_targets: Collection[str]) -> list[str]:
+    """Make a command work with the deployed settings, and return the paths of the folder's that it applies."""
+    recorded = comparison.record.values
+    comparison = _correct_backup_target(comparison, backup_targets)
+    deployed, inputs = comparison.record.values, scope.inputs
+    if not scope.is_emergency:
+        _require_current(comparison, [path for path in comparison.list_outdated() if flat.get_key(path) == "address"])
+    if "backup_target" in inputs and "backup_target" not in deployed:
+        inputs += ("backup_*",)
+    new_sites = _list_new_sites(comparison)
+    ignored = comparison.list_ignored(inputs, overrides.list_given_paths(), new_sites)
+    effective = use_deployed_values(comparison, ignored)
+    if ignored:
+        logger.info("%s", f"{describe_ignored(ignored)} This command uses the deployed values.")
+
+    def is_applied(path: str) -> bool:
+        if flat.get_site(path) in new_sites:
+            return True
+        if flat.has_key(path, (*flat.SOURCE_KEYS, "site_code", "site_keep")):
+            return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
+        return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
+
+    return [path for path in flat.list_differences(recorded, effective) if path not in ignored and is_applied(path)]
+
+
+def use_deployed_values(comparison: Comparison, paths: list[str]) -> flat.Values:
+    """Put the deployed values of ``paths`` in place of the folder's, and return all values of the run."""
+    effective = flat.replace_values(comparison.folder, comparison.record.values, paths)
+    overrides.use_values(effective, paths)
+    return effective
+
+
+def describe_ignored(paths: list[str]) -> str:
+    names = dict.fromkeys("/".join(path.split("/")[:2]) for path in paths)
+    return f"This folder differs from the cluster in {', '.join(names)}; webha deploy --dry shows how."
+
+
+def review_source(comparison: Comparison) -> None:
+    """Refuse to replace the owner's code with a plain release, and name the other outdated settings of an update."""
+    site = context.get_site_settings().site
+    paths = [path for path in comparison.list_outdated() if flat.get_site(path) in (site.name, site.staging_of)]
+    paths = [path for path in paths if flat.get_key(path) not in context.get_command_line_data()]
+    if site.source is None and "drupal_archive" not in context.get_command_line_data():
+        _require_current(comparison, [path for path in paths if flat.get_key(path) == "site_source"])
+    for path in paths:
+        if flat.has_key(path, flat.SOURCE_KEYS):
+            logger.info("%s", comparison.describe_change(path))
+
+
+def review_cloud(comparison: Comparison) -> None:
+    """Refuse a command that would apply an outdated address to OpenStack, which only gets the folder's settings."""
+    if "openstack_cloud" in comparison.folder:
+        keys = ("vip", "floating_ip", "openstack_security_group")
+        _require_current(comparison, [path for path in comparison.list_outdated() if path in keys])
+
+
+def _require_current(comparison: Comparison, outdated: list[str]) -> None:
+    if set(outdated) - set(list_confirmed_names()):
+        refuse(*map(comparison.describe_change, outdated), decisions.describe_way_out(outdated))
+
+
+def _correct_backup_target(comparison: Comparison, live_targets: Collection[str]) -> Comparison:
+    """Allow for a reset that has removed the backups, and for a run that has set them up and then failed."""
+    values = dict(comparison.record.values)
+    if not any(live_targets):
+        values.pop("backup_target", None)
+    elif set(live_targets) == {comparison.folder.get("backup_target")}:
+        values["backup_target"] = comparison.folder["backup_target"]
+    return replace(comparison, record=replace(comparison.record, values=values))
+
+
+def _list_new_sites(comparison: Comparison) -> list[str]:
+    """Return the folder's sites that the record lacks, but that the command line names. A restore can add one."""
+    options = context.get_command_line_data()
+    named = [options.get(option) for option in ("site", "origin", "to")]
+    restores_all = context.is_restore_run() and options.get("site") in (None, ALL_SITES)
+    names = []
+    for name in flat.group_values(comparison.folder, flat.SITES):
+        path = flat.build_site_path(name, "server_name")
+        if path in comparison.record.values:
+            continue
+        if name in named or (restores_all and not comparison.find_replacement(path)):
+            names.append(name)
+    return names

@@ -1,0 +1,231 @@
+"""The record during a run: the tasks compare their folder with it, and it is updated before the lock is released.
+
+Each step of a deploy begins with :func:`start_step`, and each other command with :func:`start_command`. Call them on
+the nodes only, and before the task reads its settings.
+"""
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import cast
+
+from gevent.lock import RLock
+from pyinfra import logger
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host, inventory, state
+
+from webha.deployment import decisions, node_files, overrides, review, scopes, secret_check, secret_guard
+from webha.deployment import values as flat
+from webha.deployment.decisions import Comparison
+from webha.deployment.queries import Nodes
+from webha.deployment.record import Author, Record, select_newest
+from webha.deployment.secret_check import Difference, State
+from webha.ground import shell
+from webha.ground.inventory import Node
+from webha.ground.version import get_package_version
+from webha.lock.state import JournalEntry
+from webha.run import changes, command_line, context, deploy_lock, summary
+from webha.secrets import credentials, keys
+
+
+def start_command() -> tuple[Node, ...]:
+    """Start the run, switch to the deployed settings, and return the nodes. Raises PyinfraError."""
+    context.start_run()
+    run = _get_run()
+    run.call_once(run.compare_settings)
+    return context.start_run()  # checks the deployed values
+
+
+def start_step(step: str) -> tuple[Node, ...]:
+    """Start a step, and return the nodes. Raise PyinfraError if it would undo the work of another folder."""
+    nodes = start_command()
+    run = _get_run()
+    if run.version_problem:
+        advice = ["To restore only the site's data with this version, add --data part=all"] * context.is_restore_run()
+        review.refuse(run.version_problem, *advice)
+    run.step_starts.setdefault(host.name, []).append((step, len(host.op_hash_order)))
+    if step in secret_check.STEPS_WITH_SECRETS:
+        use_live_secrets()
+    if run.scope is None:
+        run.require_secrets(lambda difference: step in difference.steps)
+    elif run.record is None:  # the step applies the folder's settings, so it must be this cluster's folder
+        run.require_secrets(lambda difference: step in difference.steps and difference.name == keys.CA_FILE)
+    elif step == scopes.LAST_STEP:
+        review.review_cloud(run.comparison)
+    if step == scopes.UPDATE_STEP and context.is_first_node():
+        review.review_source(run.comparison)
+    return nodes
+
+
+def start_status() -> None:
+    """Let the status expect the deployed value of each setting that another folder has changed. It never refuses."""
+    run = _get_run()
+    run.call_once(run.compare_for_status)
+
+
+def use_live_secrets() -> None:
+    """Take the secrets that the folder lacks, or has out of date, from the nodes."""
+    run = _get_run()
+    run.call_once(run.compare_secrets)
+
+
+def require_current_secrets() -> None:
+    """Raise PyinfraError if a secret of the folder is missing or out of date."""
+    use_live_secrets()
+    _get_run().require_secrets(lambda _: True)
+
+
+def remove_record_on_success() -> None:
+    _get_run().removes_record = True
+
+
+def _get_run() -> "_Run":
+    plan = context.get_run_plan()
+    if plan.deployment is None:
+        plan.deployment = _Run()
+    return cast("_Run", plan.deployment)
+
+
+class _Run:
+    """The state that the nodes' tasks share."""
+
+    def __init__(self) -> None:
+        unreachable = context.list_unreachable_nodes()
+        self.nodes = Nodes([node.name for node in context.get_run_hosts() if node.name not in unreachable])
+        self.scope = scopes.find_scope(command_line.get_deploy_files())
+        identity = changes.create_run_record((), ())
+        author = Author(identity.who, identity.folder, identity.since)
+        self.comparison = Comparison(Record(), overrides.read_folder_values(), author)
+        self.settings = context.get_settings()
+        self.deployments: dict[str, node_files.NodeDeployment] = {}
+        self.record: Record | None = None
+        self.version_problem = ""
+        self.changing_paths: list[str] = []
+        self.live_secrets: dict[str, str] = {}
+        self.secret_differences: list[Difference] = []
+        self.step_starts: dict[str, list[tuple[str, int]]] = {}  # by node: each step, and its first operation's index
+        self.removes_record = False
+        self._results: dict[str, PyinfraError | None] = {}
+        self._mutex = RLock()
+        credentials.DEPLOYED.clear()
+
+    def call_once(self, method: Callable[[], None]) -> None:
+        """Call ``method`` for the first node that asks. The others wait for it, and get the same error."""
+        with self._mutex:
+            if method.__name__ not in self._results:
+                self._results[method.__name__] = None
+                try:
+                    method()
+                except PyinfraError as error:
+                    self._results[method.__name__] = error
+        if first_error := self._results[method.__name__]:
+            raise first_error
+
+    def _use_deployments(self, deployments: dict[str, node_files.NodeDeployment]) -> None:
+        self.deployments = deployments
+        self.record = select_newest(deployment.record for deployment in deployments.values())
+        self.comparison = replace(self.comparison, record=self.record or Record())
+        versions = [self.comparison.record.version, *(deployment.version for deployment in deployments.values())]
+        self.version_problem = decisions.describe_outdated_package(get_package_version(), versions)
+
+    def compare_settings(self) -> None:
+        self._use_deployments(self.nodes.read_deployments())
+        if self.version_problem:
+            if self.scope is None or not self.scope.is_emergency:
+                review.refuse(self.version_problem)
+            context.get_run_plan().keeps_programs = True
+            logger.info("The nodes keep their programs, because %s.", self.version_problem)
+        if self.record and self.scope:
+            targets = [deployment.backup_target for deployment in self.deployments.values()]
+            self.changing_paths = review.review_command(self.comparison, self.scope, targets)
+        elif self.record:
+            self.changing_paths = review.review_deploy(self.comparison)
+        self.settings = context.get_settings()
+        deploy_lock.add_lock_hooks(self._require_same_record, self._finish)
+
+    def compare_for_status(self) -> None:
+        if self.deployments:  # an earlier task of this run has made the comparison
+            return
+        self._use_deployments(self.nodes.read_deployments_quickly())
+        differing = self.comparison.list_ignored((), overrides.list_given_paths(), ())
+        if any(map(self.comparison.find_replacement, differing)):
+            review.use_deployed_values(self.comparison, differing)
+            logger.info("%s", f"{review.describe_ignored(differing)} The status expects the deployed values.")
+        if self.version_problem:
+            logger.info("The status may be incomplete, because %s.", self.version_problem)
+
+    def compare_secrets(self) -> None:
+        record, settings = self.comparison.record, self.settings
+        self.live_secrets = self.nodes.read_secrets(settings, skipped=context.get_new_node_names())
+
+        def was_replaced(name: str, value: str) -> bool:
+            return record.find_replacement(name, {name: value}, self.comparison.reader) is not None
+
+        differences = context.call_or_abort(secret_check.compare_secrets, self.live_secrets, settings, was_replaced)
+        self.secret_differences = [item for item in differences if item.name not in review.list_confirmed_names()]
+        inputs = self.scope.inputs if self.scope else ("*",)
+        if settings.backup_target != record.values.get("backup_target"):
+            inputs += ("backup_*",)
+        elif record.values.get("backup_second_password") and not credentials.find_secret("backup_second_password"):
+            credentials.DEPLOYED["backup_second_password"] = ""  # only the repository has it; add no other one
+        secret_guard.use_live_secrets(self.live_secrets, self.secret_differences, inputs, settings.cluster_name)
+        new_names = [item.name for item in differences if item.state == State.NEW]
+        if new_names and self.scope is None:
+            logger.info("Secrets that change: %s", ", ".join(new_names))
+
+    def require_secrets(self, is_needed: Callable[[Difference], bool]) -> None:
+        problems = [difference for difference in self.secret_differences if difference.state != State.NEW]
+        if any(map(is_needed, problems)):
+            review.refuse(*secret_check.describe_differences(problems))
+
+    def _require_same_record(self) -> None:
+        """Refuse if another run has changed the cluster between this run's plan and its lock."""
+        if self.nodes.read_deployments() != self.deployments:
+            review.refuse("another run has changed the cluster's settings since this one began: run this again")
+
+    def _finish(self, entry: JournalEntry) -> None:
+        """Record what the run has applied, also on nodes that are new or were down."""
+        is_done = entry.result == "done"
+        steps = self._find_finished_steps()
+        if self.version_problem or not (is_done or any(steps.values())):
+            return
+        if self.removes_record and not steps:
+            failed = self.nodes.send(self.nodes.names, shell.build_command("rm", "-f", *node_files.RECORD_PATHS))
+        elif self.record or steps.get(scopes.LAST_STEP):  # a single step says too little for a first record
+            record = self._build_record(steps, may_have_new_secrets=is_done and bool(entry.changed))
+            names = [name for name, deployment in self.deployments.items() if deployment.record != record]
+            command = shell.build_script(node_files.WRITE_SCRIPT, stdin=node_files.encode_record(record))
+            failed = self.nodes.send(names, command)
+        else:
+            return
+        if failed and is_done:
+            summary.add_final_note(
+                f"Cannot update the record of the deployed settings on {', '.join(failed)}. Check the free space in "
+                "/var/lib/webha there, and run deploy.py."
+            )
+
+    def _find_finished_steps(self) -> dict[str, bool]:
+        """Return for each step of this run whether all its operations have succeeded on all nodes."""
+        is_finished: dict[str, bool] = {}
+        for name, starts in self.step_starts.items():
+            node = inventory.get_host(name)
+            ends = [*(start for _, start in starts[1:]), None]
+            for (step, start), end in zip(starts, ends, strict=True):
+                results = [state.ops[node][key].operation_meta for key in node.op_hash_order[start:end]]
+                has_succeeded = all(result.is_complete() and result.did_succeed() for result in results)
+                is_finished[step] = is_finished.get(step, state.is_executing) and has_succeeded
+        return is_finished
+
+    def _build_record(self, steps: dict[str, bool], may_have_new_secrets: bool) -> Record:
+        old, values, author = self.comparison.record, self.comparison.folder, self.comparison.reader
+        if self.record:
+            applied = [path for path in self.changing_paths if self.comparison.is_applied(path, steps)]
+            values = flat.replace_values(old.values, values, applied)
+        record = old.change_values(values, author)
+        if steps.get(scopes.LAST_STEP):
+            record = replace(record, version=get_package_version())
+        if self.live_secrets and may_have_new_secrets:
+            with suppress(PyinfraError):  # the settings are worth recording all the same
+                current = self.nodes.read_secrets(self.settings)
+                record = record.add_history(current | self.live_secrets, self.live_secrets | current, author)
+        return old if record == old else replace(record, serial=old.serial + 1)

@@ -1,0 +1,84 @@
+"""Which changes need their own confirmation, and which of the folder's values a command takes."""
+
+import pytest
+
+from webha.cli.catalog import DRUSH_TASK, SECTIONS
+from webha.deployment.decisions import Comparison, describe_outdated_package
+from webha.deployment.scopes import SCOPES
+
+from .folders import CI, LAPTOP, SHOP, build_record, build_values
+
+
+def compare(folder, *deploys):
+    return Comparison(build_record(*deploys), build_values(**folder), LAPTOP)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "names"),
+    [
+        ({}, {"backup_target": "/srv/a"}, ["backup_target"]),
+        ({"backup_target": "/srv/a"}, {"backup_target": "/srv/b"}, ["backup_target"]),
+        ({"alert_url": "https://a.org/1"}, {"alert_url": "https://a.org/2"}, ["alert_url"]),
+        ({}, {"sbd_nodes": ["nodoha"]}, ["sbd_nodes"]),
+        ({}, {"further_sites": SHOP}, ["further_sites/shop"]),
+        ({}, {"server_aliases": ["a.org"]}, ["server_aliases"]),
+        ({}, {"vip": None}, ["vip"]),
+        ({"backup_target": "/srv/a", "further_sites": SHOP, "server_aliases": ["a.org"]}, {}, []),
+        ({}, {"php_workers": 5, "backup_at": "01:00"}, []),
+    ],
+)
+def test_only_undoing_another_folders_protection_or_site_needs_a_confirmation(old, new, names):
+    assert list(compare(old, (LAPTOP, old), (CI, new)).find_risks()) == names
+    assert compare(old, (LAPTOP, old), (LAPTOP, new)).find_risks() == {}
+    assert compare(new, (CI, old)).find_risks() == {} or not new
+
+
+def test_folder_that_is_older_than_the_record_or_than_a_long_history_is_still_outdated():
+    deploys = [(CI, {"backup_target": f"/srv/{number}"}) for number in range(60)]
+    assert list(compare({}, *deploys).find_risks()) == ["backup_target"]
+
+
+def test_deploy_does_not_record_a_source_that_another_folders_update_has_replaced():
+    source = {"site_source": "site.git"}
+    assert compare(source, (LAPTOP, source), (CI, source | {"site_ref": "v2"})).list_deploy_changes() == []
+
+
+@pytest.mark.parametrize(
+    ("task", "folder", "ignored"),
+    [
+        ("backup.py", {"backup_target": "/srv/new"}, []),
+        ("backup.py", {"backup_target": "/srv/old"}, ["backup_target"]),
+        ("backup.py", {"backup_target": None, "backup_at": "01:00"}, ["backup_target", "backup_at"]),
+        ("drill.py", {"backup_target": "/srv/new"}, ["backup_target"]),
+        ("site.py", {"site_source": "new.tar", "site_keep": 9, "metrics": True}, ["metrics"]),
+        ("alert.py", {"alert_url": "https://a.org/"}, []),
+        ("restore.py", {"site_build": None, "https_key": None, "cluster_name": "other"}, []),
+    ],
+)
+def test_command_applies_new_values_of_its_own_job_and_takes_no_local_command_or_path_from_a_node(
+    task, folder, ignored
+):
+    deployed = {"backup_target": "/srv/current", "site_build": "make", "https_key": "key.pem"}
+    comparison = compare(deployed | folder, (LAPTOP, {"backup_target": "/srv/old"}), (CI, deployed))
+    assert comparison.list_ignored(SCOPES[task].inputs, (), ()) == ignored
+    assert comparison.list_ignored(SCOPES[task].inputs, folder, ()) == []
+
+
+def test_setting_is_recorded_only_by_a_run_that_has_finished_its_steps():
+    comparison = compare({"backup_target": "/srv/a", "further_sites": SHOP}, (LAPTOP, {}))
+    for steps, expected in (
+        ({"firewall": True}, []),
+        ({"apache": True, "drupal": False, "backups": False}, []),
+        ({"backups": True, "vip": False}, ["backup_target"]),
+    ):
+        assert [path for path in comparison.list_differences() if comparison.is_applied(path, steps)] == expected
+
+
+@pytest.mark.parametrize(("own", "is_outdated"), [("0.9.0", True), ("0.10.0.dev0", True), ("0.10.0", False)])
+def test_versions_are_compared_as_numbers(own, is_outdated):
+    assert ("install 0.10.0 or later" in describe_outdated_package(own, ["", "0.10.0", "0.6.0"])) == is_outdated
+
+
+def test_every_command_but_the_deploy_declares_what_it_takes_from_its_folder():
+    files = {command.file for commands in (*SECTIONS.values(), [DRUSH_TASK]) for command in commands}
+    assert files - {"deploy.py"} == {f"tasks/{name}" for name in SCOPES}
