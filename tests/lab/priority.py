@@ -51,6 +51,7 @@ MODULES = (
         "keys",
         "https",
         "lock",
+        "team",
         "outcomes",
         "upkeep",
         "reboots",

@@ -14,7 +14,6 @@ _SOCKET_NAMES = (
     "TCP_CORK",
     "TCP_QUICKACK",
     "AF_NETLINK",
-    "AF_PACKET",
     "SO_BINDTODEVICE",
     "SO_PEERCRED",
 )

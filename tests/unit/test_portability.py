@@ -12,7 +12,8 @@ import importlib, pkgutil, socket, gevent, paramiko, webha, webha_node
 from webha.run import connection
 
 assert not hasattr(socket, "TCP_KEEPIDLE")
-for name in (*(module.name for module in pkgutil.walk_packages(webha.__path__, "webha.")), *webha_node.PROGRAMS.values()):
+names = [module.name for module in pkgutil.walk_packages(webha.__path__, "webha.")]
+for name in (*names, *webha_node.PROGRAMS.values()):
     importlib.import_module(name)
 server = socket.create_server(("127.0.0.1", 0))
 connection._ping_until_silent = lambda _: print("pings")

@@ -6,6 +6,7 @@ from ..stubs import NAMES
 from .control import CHANGE, Control, ended
 
 WAIT = ("--data", "wait=50")
+INTERRUPT = "import signal\nif context.is_first_node():\n    signal.raise_signal(signal.SIGTERM)\n"
 # The plan depends on what the previous run has left, and the operation fails if two runs overlap.
 COUNT = """
 log = Path(__file__).absolute().parent.parent / "nodes" / host.name / "log"
@@ -44,7 +45,7 @@ def test_waiting_run_names_the_holder_and_gives_up_at_its_limit(create_control):
     assert ended(holder).code == 0
 
 
-@pytest.mark.parametrize("body", [CHANGE, "raise SystemExit(1)\n", "context.call_or_abort(int, 'x')\n"])
+@pytest.mark.parametrize("body", [CHANGE, INTERRUPT, "context.call_or_abort(int, 'x')\n"])
 def test_waiting_run_releases_the_lock_if_it_ends_before_its_first_operation(create_control, body):
     control = create_control("control")
     control.run(body, *WAIT, yes=False, typed="no\n")

@@ -1,0 +1,108 @@
+"""A lost folder, and then lost nodes, from a control machine without Linux's tools. The tests build on each other."""
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lab import access, network
+from lab.patience import scale_timeout
+from tests.faults.points import TARGET
+from tests.lab import nodes
+from tests.lab.client import Client
+from tests.lab.nodes import ADDRESSES, ROOT, everywhere, on
+from tests.lab.states import Machines
+from tests.lab.test_several_sites import HOSTS, PAGES, read_site, read_words, request
+from tests.portable import build_portable_environment
+from webha.deployment.node_files import RECORD_PATHS
+
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
+WEBHOOK = "http://127.0.0.1:9/s3cret"
+
+
+def run_webha(folder: Path, *arguments: str, exit_code: int = 0) -> str:
+    variables = [f"{name}={value}" for name, value in build_portable_environment(folder.with_name("bin")).items()]
+    folder.mkdir(exist_ok=True)
+    result = subprocess.run(
+        network.build_hub_command("env", *variables, sys.executable, "-m", "webha", *arguments),
+        cwd=folder,
+        env=access.build_environment(),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=scale_timeout(1200),
+        check=False,
+    )
+    print(f"$ webha {' '.join(arguments)}\n{result.stdout}")
+    assert (result.returncode, "Traceback" in result.stdout) == (exit_code, False), result.stdout
+    return result.stdout
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """Deploy a second site and backups from files that are then lost, and return the place for a new folder."""
+    lost = tmp_path_factory.mktemp("lost")
+    (shutil.copytree(PAGES, lost / "shop") / "version.txt").write_text("1")
+    (lost / "rules.conf").write_text("Redirect gone /old\n")
+    shop = {
+        "app": "php",
+        "server_name": HOSTS["shop"],
+        "site_source": f"{lost}/shop",
+        "apache_rules": f"{lost}/rules.conf",
+    }
+    settings = {"further_sites": json.dumps({"shop": shop}), "backup_target": TARGET, "alert_url": WEBHOOK}
+    on("nodoha", f"rm -rf {TARGET} {nodes.DOCROOT}/.webha-backup; mkdir {TARGET}")
+    nodes.converge("deploy.py", *(f"--data={key}={value}" for key, value in settings.items()))
+    read_site("shop", write="kept")
+    shutil.rmtree(lost)
+    yield tmp_path_factory.mktemp("laptop") / "cluster"
+    on("nodoha", f"rm -rf {TARGET}")
+
+
+@pytest.mark.usefixtures("folder")
+def test_every_node_has_the_same_record_for_root_only() -> None:
+    (record,) = set(everywhere(f"cat {RECORD_PATHS[-1]}").values())
+    assert (TARGET in record, "s3cret" in record) == (True, False)
+    assert set(everywhere(f"stat -c '%a %U' {' '.join(RECORD_PATHS)} | sort -u").values()) == {"600 root"}
+
+
+def test_folder_from_a_node_is_written_only_once_confirmed_and_its_deploy_changes_nothing(folder: Path) -> None:
+    pull = ("pull", "--from", ADDRESSES["nodoha3"])
+    assert "site_source = " in run_webha(folder, *pull, exit_code=3)
+    assert list(folder.iterdir()) == []
+    assert "rotate --part ca" in run_webha(folder, *pull, "-y")
+    output = run_webha(folder, "deploy", "-y")
+    assert ("Done: nothing changed" in output, "that change" in output) == (True, False)
+    run_webha(folder, "backup", "-y")
+
+
+@pytest.mark.long
+def test_new_ca_without_the_old_key_fails_no_request_and_locks_the_old_folder_out(folder: Path) -> None:
+    with Client() as visitor:
+        run_webha(folder, "rotate", "--part", "ca", "-y")
+    assert visitor.failed == 0
+    assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")
+    revert = "revert=alert_url,backup_target,further_sites/shop"
+    assert "not the ones that the nodes use: ca.pem" in nodes.expect_refusal("deploy.py", "--data", revert)
+
+
+@pytest.mark.long
+def test_all_sites_return_with_only_the_repository_its_password_and_new_machines(
+    folder: Path, machines: Machines
+) -> None:
+    machines.state = None  # the new cluster has other secrets than the tests' own
+    nodes.lab("reset")
+    shutil.rmtree(folder)
+    (folder / "secrets").mkdir(parents=True)
+    shutil.copy(ROOT / "secrets/backup_password", folder / "secrets")
+    new_nodes = [f"--node={name}={address}" for name, address in ADDRESSES.items()]
+    assert "Set alert_url again" in run_webha(folder, "pull", "--backup-target", TARGET, *new_nodes, "-y")
+    run_webha(folder, "restore", "-y")
+    assert (request("main")[0], read_words("shop"), request("shop", "old")[0]) == (200, ["kept"], 410)
+    assert (folder / "secrets/drupal_hash_salt").read_text() == (ROOT / "secrets/drupal_hash_salt").read_text()
+    assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")
