@@ -12,7 +12,8 @@ from webha.deployment import run as deployment
 from webha.gluster import identity, replacement
 from webha.gluster.facts import Gluster
 from webha.replace import operations
-from webha.run import context, survey
+from webha.run import context, summary, survey
+from webha.secrets import keys
 from webha.upkeep.eviction import end_eviction
 
 if context.is_cluster_node():
@@ -42,6 +43,11 @@ if context.is_cluster_node():
         brick=data.gluster_brick,
         _if=context.is_first_node,
     )
+
+    if context.get_new_node_names() and keys.is_ca_key_missing(keys.SECRETS_DIR):
+        summary.add_closing_note(
+            f"The new machines have no certificates of their own, because {keys.MISSING_CA_KEY_ADVICE}"
+        )
 
     operations.wait_for_readiness(
         name="Nodes: new machines are ready to serve", health_port=data.health_port, _if=context.is_new_node

@@ -99,10 +99,8 @@ if context.is_cluster_node():
     if "hosts" in plan.layers:
         hosts.node_entries(name="Reset hosts: node names", nodes=nodes, present=False)
 
-    if {"drupal", "gluster", "cluster", "apache", "galera"} & set(plan.layers):
-        deployment.remove_record_on_success()
-
     if plan.is_full_reset:
+        deployment.remove_record_on_success()
         deploy_lock.remove_journal_on_success()
 
     summary.add_final_note("The secrets in secrets/ are kept; remove that folder to have new ones made.")

@@ -4,7 +4,8 @@ The release is the one in the setting site_source, drupal_archive or drupal_vers
 fetched first. If the update fails, code and database are rolled back. See docs/sites.md.
 
 Options:
-    --data site=NAME    the site, if there are several
+    --data site=NAME           the site, if there are several
+    --data revert=NAME,NAME    confirm going back to settings that another folder has replaced
 """
 
 from webha.deployment import run as deployment

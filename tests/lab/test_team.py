@@ -82,6 +82,14 @@ def test_folder_from_a_node_is_written_only_once_confirmed_and_its_deploy_change
 
 
 @pytest.mark.long
+def test_node_is_replaced_without_the_cas_key_and_gets_the_record(folder: Path) -> None:
+    nodes.lab("renew", "nodoha2")
+    nodes.wait_until(lambda: "Disconnected" in on("nodoha", "gluster pool list"), 60, "the loss is noticed")
+    assert "no certificates of their own" in run_webha(folder, "replace", "nodoha2", "-y")
+    assert len(set(everywhere(f"cat {' '.join(RECORD_PATHS)}").values())) == 1
+
+
+@pytest.mark.long
 def test_new_ca_without_the_old_key_fails_no_request_and_locks_the_old_folder_out(folder: Path) -> None:
     with Client() as visitor:
         run_webha(folder, "rotate", "--part", "ca", "-y")

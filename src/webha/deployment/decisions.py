@@ -16,7 +16,6 @@ _IDENTITY_PATHS = (
     *("cluster_name", "galera_cluster_name", "gluster_volume", "gluster_brick"),
     *("app", "drupal_root", "drupal_db", "drupal_db_user"),
 )
-_SWITCH_KEYS = ("backup_*", "alert_*", "site_mail_*")  # a command may turn these on, but never off
 _RISKS = {
     "turn off or redirect the backups": ("backup_target", "backup_host_key", "galera_binlog"),
     "turn off or redirect the alerts": ("alert_*", "site_mail_relay", "site_mail_user"),
@@ -97,17 +96,27 @@ class Comparison:
             is_given = path in given or path.partition("/")[0] in given
             if is_given or not self.can_use_deployed_value(path):
                 continue
-            if path not in self.folder and flat.has_key(path, _SWITCH_KEYS):
+            if self.record.pending.get(path) == flat.compute_digest(self.folder, path):
+                continue  # an unfinished deploy may have applied it, and going back would be a change too
+            if self._is_turned_off(path):
                 is_input = False
             elif path == flat.SITES:
                 is_input = path in self.folder and bool(new_sites)
             elif self._is_site_added_or_removed(path):
                 is_input = flat.get_site(path) in new_sites
+            elif path.startswith(f"{flat.NODES}/") and "address" in inputs:  # such as a new machine's own sizes
+                is_input = not self.find_replacement(path)
             else:
                 is_input = flat.has_key(path, inputs) and not self.find_replacement(path)
             if not is_input:
                 ignored.append(path)
         return ignored
+
+    def _is_turned_off(self, path: str) -> bool:
+        """Return True if the folder lacks a setting that a command may turn on, but never off."""
+        if flat.has_key(path, ("site_mail_*",)):
+            return "site_mail_relay" not in self.folder
+        return path not in self.folder and flat.has_key(path, ("backup_*", "alert_*"))
 
     def can_use_deployed_value(self, path: str) -> bool:
         if path in _IDENTITY_PATHS or flat.has_key(path, (*flat.CONTROL_KEYS, *flat.INVENTORY_FIELDS)):

@@ -53,7 +53,7 @@ def list_unavailable_secrets(live: LiveSecrets, settings: Settings) -> list[str]
     ):
         advice.append(
             "The CA's key is never on the nodes. Get secrets/ca.pem from a colleague, or create a new CA with "
-            "webha rotate --part ca while all nodes are up. Until then, no node or host name can be added."
+            "webha rotate --part ca. Until then, this folder cannot add a host name or renew a certificate."
         )
     if status_page.HASH_FILE in live and not credentials.find_secret(status_page.PASSWORD_NAME):
         advice.append(

@@ -43,6 +43,7 @@ class Record:
     values: Values = field(default_factory=dict)
     authors: Mapping[str, Author] = field(default_factory=dict)  # by path, also for a value that was unset
     history: Mapping[str, History] = field(default_factory=dict)  # by path, or by a secret's name
+    pending: Mapping[str, str] = field(default_factory=dict)  # digests of the values that a run has begun to apply
 
     def find_replacement(self, path: str, values: Values, reader: Author) -> Author | None:
         """Return the last other folder that has changed ``path`` since it was as in ``values``, if there is one."""
@@ -75,7 +76,7 @@ def format_files(record: Record) -> dict[str, str]:
     files = {path: value for path, value in record.values.items() if flat.has_key(path, flat.FILE_KEYS)}
     hidden = {path: value for path, value in record.values.items() if value != public[path] and path not in files}
     documents = (
-        {"hidden": hidden, "history": record.history},
+        {"hidden": hidden, "history": record.history, "pending": record.pending},
         files,
         {"serial": record.serial, "version": record.version, "values": public, "changed_by": record.authors},
     )
@@ -95,6 +96,7 @@ def parse_files(texts: Mapping[str, str]) -> Record | None:
             {sanitize_for_display(path): withheld.get(path, value) for path, value in public["values"].items()},
             _parse_authors(public["changed_by"]),
             {path: _parse_authors(history) for path, history in private.get("history", {}).items()},
+            dict(private.get("pending", {})),
         )
     except INVALID_LOCK_ERRORS:
         return None

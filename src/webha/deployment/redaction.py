@@ -7,7 +7,7 @@ HIDDEN = "[hidden]"
 _WEBHOOK_KEYS = ("alert_url", "alert_alive_url")  # any part of their path may be the secret
 _FREE_FORM_KEYS = ("fencing", "php_settings", "wsrep_provider_options", "gluster_options")
 _SECRET_NAME = r"[\w.-]*(?:pass|pwd|secret|token|key|auth(?!\.|oritative)|licen[cs]e|community|credential|dsn)[\w.-]*"
-_SHELL_WORD = r"""(?:"[^"]*"|'[^']*'|[^\s"';&|])+"""
+_SHELL_WORD = r"""(?!"?\$)(?:"[^"]*"|'[^']*'|[^\s"';&|])+"""  # but not a variable
 _URL = re.compile(r"""\b([a-z][a-z0-9+]*)://([^/\s"']*@)?([^/?#\s"']*)([^?#\s"']*)([?#][^\s"']*)?""", re.IGNORECASE)
 # A long run of letters and digits, or a UUID.
 _TOKEN = re.compile(r"(?=[a-z]*\d)[a-z0-9]{20,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
@@ -27,8 +27,12 @@ def hide_secrets(key: str, value: Any) -> Any:
         return {name: _hide_entry(key, name, item) for name, item in value.items()}
     if not isinstance(value, str) or key == "backup_target":  # its validator allows no password
         return value
-    if key in _WEBHOOK_KEYS:
-        return _URL.sub(lambda url: f"{url[1]}://{_TOKEN.sub(HIDDEN, url[3])}/{HIDDEN}", re.sub("[\"']", "", value))
+    if key not in _COMMAND_KEYS and re.fullmatch(r"https?://\S+", value, re.IGNORECASE):
+        # Nothing follows this URL, so a quote or a slash may be part of its password.
+        value = re.sub(r"(?<=://)(?:[^/]*|[^/]*:(?!\d+/).*)@", f"{HIDDEN}@", value, count=1)
+        value = re.sub(r"([?#]).*", rf"\1{HIDDEN}", value)
+    if key in _WEBHOOK_KEYS and (url := _URL.match(value)):
+        return f"{url[1]}://{_TOKEN.sub(HIDDEN, url[3])}/{HIDDEN}"
     text = _URL.sub(_hide_in_url, value)
     if key in _COMMAND_KEYS:
         text = _NAMED_SECRET.sub(lambda match: f"{match[1] or match[2]}{HIDDEN}", text)

@@ -46,12 +46,12 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
     recorded = comparison.record.values
     comparison = _correct_backup_target(comparison, backup_targets)
     deployed, inputs = comparison.record.values, scope.inputs
-    if not scope.is_emergency:
+    if not scope.is_emergency and "address" not in inputs:
         _require_current(comparison, [path for path in comparison.list_outdated() if flat.get_key(path) == "address"])
     if "backup_target" in inputs and "backup_target" not in deployed:
         inputs += ("backup_*",)
     new_sites = _list_new_sites(comparison)
-    ignored = comparison.list_ignored(inputs, overrides.list_given_paths(), new_sites)
+    ignored = comparison.list_ignored(inputs, [*overrides.list_given_paths(), *list_confirmed_names()], new_sites)
     effective = use_deployed_values(comparison, ignored)
     if ignored:
         logger.info("%s", f"{describe_ignored(ignored)} This command uses the deployed values.")

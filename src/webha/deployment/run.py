@@ -101,6 +101,7 @@ class _Run:
         self.record: Record | None = None
         self.version_problem = ""
         self.changing_paths: list[str] = []
+        self.changing_secrets: list[str] = []
         self.live_secrets: dict[str, str] = {}
         self.secret_differences: list[Difference] = []
         self.step_starts: dict[str, list[tuple[str, int]]] = {}  # by node: each step, and its first operation's index
@@ -141,7 +142,7 @@ class _Run:
         elif self.record:
             self.changing_paths = review.review_deploy(self.comparison)
         self.settings = context.get_settings()
-        deploy_lock.add_lock_hooks(self._require_same_record, self._finish)
+        deploy_lock.add_lock_hooks(self._begin, self._finish)
 
     def compare_for_status(self) -> None:
         if self.deployments:  # an earlier task of this run has made the comparison
@@ -170,18 +171,28 @@ class _Run:
             credentials.DEPLOYED["backup_second_password"] = ""  # only the repository has it; add no other one
         secret_guard.use_live_secrets(self.live_secrets, self.secret_differences, inputs, settings.cluster_name)
         new_names = [item.name for item in differences if item.state == State.NEW]
-        if new_names and self.scope is None:
-            logger.info("Secrets that change: %s", ", ".join(new_names))
+        self.changing_secrets = [name for name in new_names if flat.has_key(name, inputs)]
+        if self.changing_secrets:
+            logger.info("Secrets that change: %s", ", ".join(self.changing_secrets))
 
     def require_secrets(self, is_needed: Callable[[Difference], bool]) -> None:
         problems = [difference for difference in self.secret_differences if difference.state != State.NEW]
         if any(map(is_needed, problems)):
             review.refuse(*secret_check.describe_differences(problems))
 
-    def _require_same_record(self) -> None:
-        """Refuse if another run has changed the cluster between this run's plan and its lock."""
+    def _begin(self) -> None:
+        """Check that the plan still holds under the lock. Note what the run begins, because it may be killed."""
         if self.nodes.read_deployments() != self.deployments:
             review.refuse("another run has changed the cluster's settings since this one began: run this again")
+        if self.record is None or self.version_problem:
+            return
+        steps = dict.fromkeys(self._find_finished_steps(), True)
+        paths = [path for path in self.changing_paths if self.comparison.is_applied(path, steps)]
+        pending = {**self.record.pending, **{path: flat.compute_digest(self.comparison.folder, path) for path in paths}}
+        replaced = {name: self.live_secrets[name] for name in self.changing_secrets}
+        record = replace(self.record.add_history(replaced, {}, self.comparison.reader), pending=pending)
+        if record != self.record:
+            self._write_record(record)
 
     def _finish(self, entry: JournalEntry) -> None:
         """Record what the run has applied, also on nodes that are new or were down."""
@@ -191,11 +202,8 @@ class _Run:
             return
         if self.removes_record and not steps:
             failed = self.nodes.send(self.nodes.names, shell.build_command("rm", "-f", *node_files.RECORD_PATHS))
-        elif self.record or steps.get(scopes.LAST_STEP):  # a single step says too little for a first record
-            record = self._build_record(steps, may_have_new_secrets=is_done and bool(entry.changed))
-            names = [name for name, deployment in self.deployments.items() if deployment.record != record]
-            command = shell.build_script(node_files.WRITE_SCRIPT, stdin=node_files.encode_record(record))
-            failed = self.nodes.send(names, command)
+        elif self.record or all(map(steps.get, scopes.MAIN_STEPS)):  # single steps say too little for a first record
+            failed = self._write_record(self._build_record(steps, may_have_new_secrets=is_done and bool(entry.changed)))
         else:
             return
         if failed and is_done:
@@ -203,6 +211,13 @@ class _Run:
                 f"Cannot update the record of the deployed settings on {', '.join(failed)}. Check the free space in "
                 "/var/lib/webha there, and run deploy.py."
             )
+
+    def _write_record(self, record: Record) -> list[str]:
+        """Send the record to the nodes that had another one, and return those on which that has failed."""
+        self.record = record if record == self.record else replace(record, serial=record.serial + 1)
+        names = [name for name, deployment in self.deployments.items() if deployment.record != self.record]
+        command = shell.build_script(node_files.WRITE_SCRIPT, stdin=node_files.encode_record(self.record))
+        return self.nodes.send(names, command)
 
     def _find_finished_steps(self) -> dict[str, bool]:
         """Return for each step of this run whether all its operations have succeeded on all nodes."""
@@ -217,15 +232,16 @@ class _Run:
         return is_finished
 
     def _build_record(self, steps: dict[str, bool], may_have_new_secrets: bool) -> Record:
-        old, values, author = self.comparison.record, self.comparison.folder, self.comparison.reader
+        old, values, author = self.record or Record(), self.comparison.folder, self.comparison.reader
         if self.record:
             applied = [path for path in self.changing_paths if self.comparison.is_applied(path, steps)]
             values = flat.replace_values(old.values, values, applied)
-        record = old.change_values(values, author)
+        pending = {path: digest for path, digest in old.pending.items() if not self.comparison.is_applied(path, steps)}
+        record = replace(old.change_values(values, author), pending=pending)
         if steps.get(scopes.LAST_STEP):
             record = replace(record, version=get_package_version())
         if self.live_secrets and may_have_new_secrets:
             with suppress(PyinfraError):  # the settings are worth recording all the same
                 current = self.nodes.read_secrets(self.settings)
                 record = record.add_history(current | self.live_secrets, self.live_secrets | current, author)
-        return old if record == old else replace(record, serial=old.serial + 1)
+        return record

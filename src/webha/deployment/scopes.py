@@ -14,8 +14,8 @@ class Scope:
     is_emergency: bool = False  # it also runs from an older package, and with an outdated inventory
 
 
-_BACKUP = Scope(("backup_target", "backup_host_key"), is_emergency=True)
-_FENCING = ("fencing", "sbd_*", "fence_password*")
+_BACKUP = Scope(("backup_target", "backup_host_key", "backup_s3_*"), is_emergency=True)
+_FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
 _MEMBERSHIP = Scope((*flat.INVENTORY_FIELDS, *_FENCING, "ssh_sources", "vip_netmask", "mariadb_*", "*_packages"))
 SCOPES = {
     "alert.py": Scope(("alert_*", "site_mail_*")),
@@ -45,6 +45,7 @@ SCOPES = {
 
 UPDATE_STEP = "update"  # tasks/site.py counts as a step, because it applies settings
 LAST_STEP = "vip"
+MAIN_STEPS = ("galera", "apache", "cluster", "gluster", "drupal", LAST_STEP)  # with these, a run is a whole deploy
 # The steps that apply a setting. The first row that matches counts.
 _STEPS_BY_KEYS = (
     (SCOPES["site.py"].inputs, ("drupal", UPDATE_STEP)),

@@ -68,10 +68,10 @@ def require_cluster_lock(hosts: list[Host]) -> None:
     deploy_lock.availability.get()
 
 
-def add_lock_hooks(after_acquire: Callable[[], None], before_release: Callable[[JournalEntry], None]) -> None:
+def add_lock_hooks(before_operations: Callable[[], None], before_release: Callable[[JournalEntry], None]) -> None:
     """Have two functions called while this run holds the lock: before its first operation, and at its end."""
     if (deploy_lock := _get_deploy_lock()) is not None:
-        deploy_lock.after_acquire, deploy_lock.before_release = after_acquire, before_release
+        deploy_lock.before_operations, deploy_lock.before_release = before_operations, before_release
 
 
 def remove_journal_on_success() -> None:
@@ -104,7 +104,7 @@ class DeployLock(BaseStateCallback):
         self.privileges: dict[str, dict[str, Any]] = {}
         self.started_operations: list[tuple[Host, str]] = []
         self.availability = AsyncResult()  # of the first check
-        self.after_acquire: Callable[[], None] = lambda: None
+        self.before_operations: Callable[[], None] = lambda: None
         self.before_release: Callable[[JournalEntry], None] = lambda _: None
 
     def check_or_wait(self, seconds: object) -> None:
@@ -165,6 +165,9 @@ class DeployLock(BaseStateCallback):
             self._acquire({node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts})
         elif self.run is not None and time.monotonic() - self.last_check_time >= self.recheck_seconds:
             self._verify_still_held(self.run)
+        if self.run is not None:
+            hook, self.before_operations = self.before_operations, lambda: None
+            hook()
 
     def operation_host_start(self, state: State, host: Host, op_hash: str) -> None:  # type: ignore[override]
         """Record that an operation started on ``host``; pyinfra also calls this for uninvolved hosts."""
@@ -200,7 +203,6 @@ class DeployLock(BaseStateCallback):
             if answer != commands.REPLY_ACQUIRED:
                 other = decisions.LockCopies(decode_lock(answer), (node.name,))
                 raise LockHeldError([other.describe_conflict(time.time())], other)
-        self.after_acquire()
         self.result, self.last_check_time = "", time.monotonic()
         self.replaced_locks = decisions.group_lock_copies(self.existing_locks)
         for copies in self.replaced_locks:

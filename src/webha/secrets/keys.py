@@ -142,7 +142,7 @@ def _get_or_issue_certificate(
 ) -> str:
     now, name_list = datetime.now(UTC), list(names)
     if is_ca_key_missing(directory):
-        return _get_deployed_certificate(name_list, directory, file)
+        return _get_deployed_certificate(name_list, file, client=client)
     ca_pair = credentials.read_or_create_secret_file(CA_FILE, lambda: certificates.generate_ca(cluster, now), directory)
     try:
         ca_certificate = certificates.extract_ca_certificate(ca_pair)
@@ -168,13 +168,18 @@ def _get_or_issue_certificate(
     return build_pem_bundle(pair, pair)
 
 
-def _get_deployed_certificate(names: Sequence[str], directory: Path, file: str) -> str:
-    """Return the pair that the nodes have. For a lost node, secrets/ may still have a copy."""
-    pair = credentials.find_secret(file, directory) or ""
-    if file in credentials.DEPLOYED or certificates.is_issued_by_any(pair, read_current_ca(directory)):
-        certificate = certificates.parse_pem_certificates(pair)[0]
-        if certificate.names >= {name.lower() for name in names}:
-            return build_pem_bundle(pair, pair)
+def _get_deployed_certificate(names: Sequence[str], file: str, *, client: bool) -> str:
+    """Return the pair that the nodes have. Raise ValueError if it does not cover the site's names.
+
+    A new node borrows another node's pair, because a new CA can only be introduced once all nodes are up. Galera checks
+    only who has signed a certificate, and Gluster accepts every node's name from any node (auth.ssl-allow).
+    """
+    node_files = sorted(name for name in credentials.DEPLOYED if name.startswith("node-"))
+    if client and node_files and file not in node_files:
+        file = node_files[0]
+    pair = credentials.DEPLOYED.get(file)
+    if pair and (client or certificates.parse_pem_certificates(pair)[0].names >= {name.lower() for name in names}):
+        return build_pem_bundle(pair, pair)
     raise ValueError(f"a new certificate is needed for {', '.join(names)}, but {MISSING_CA_KEY_ADVICE}")
 
 

@@ -1,10 +1,13 @@
 """Which changes need their own confirmation, and which of the folder's values a command takes."""
 
+from dataclasses import replace
+
 import pytest
 
 from webha.cli.catalog import DRUSH_TASK, SECTIONS
 from webha.deployment.decisions import Comparison, describe_outdated_package
 from webha.deployment.scopes import SCOPES
+from webha.deployment.values import compute_digest
 
 from .folders import CI, LAPTOP, SHOP, build_record, build_values
 
@@ -30,7 +33,6 @@ def compare(folder, *deploys):
 def test_only_undoing_another_folders_protection_or_site_needs_a_confirmation(old, new, names):
     assert list(compare(old, (LAPTOP, old), (CI, new)).find_risks()) == names
     assert compare(old, (LAPTOP, old), (LAPTOP, new)).find_risks() == {}
-    assert compare(new, (CI, old)).find_risks() == {} or not new
 
 
 def test_folder_that_is_older_than_the_record_or_than_a_long_history_is_still_outdated():
@@ -82,3 +84,16 @@ def test_versions_are_compared_as_numbers(own, is_outdated):
 def test_every_command_but_the_deploy_declares_what_it_takes_from_its_folder():
     files = {command.file for commands in (*SECTIONS.values(), [DRUSH_TASK]) for command in commands}
     assert files - {"deploy.py"} == {f"tasks/{name}" for name in SCOPES}
+
+
+def test_command_does_not_take_back_what_an_unfinished_deploy_of_the_same_values_has_begun():
+    comparison = compare({"galera_tls": False, "metrics": True}, (LAPTOP, {}))
+    begun = replace(comparison.record, pending={"galera_tls": compute_digest(comparison.folder, "galera_tls")})
+    assert replace(comparison, record=begun).list_ignored((), (), ()) == ["metrics"]
+
+
+def test_alert_with_a_new_relay_does_not_send_the_former_relays_login():
+    comparison = compare(
+        {"site_mail_relay": "new.org"}, (LAPTOP, {"site_mail_relay": "old.org", "site_mail_user": "a"})
+    )
+    assert comparison.list_ignored(SCOPES["alert.py"].inputs, (), ()) == []

@@ -152,7 +152,9 @@ def test_pull_keeps_the_files_that_it_replaces():
     assert [path.read_text() for path in Path("secrets").rglob("ca.pem")] == [old_ca]
     assert start_run(live) == {}
     with pytest.raises(ValueError, match="does not have the key of the cluster's CA"):
-        keys.get_or_issue_node_certificate(Node("web4", "10.0.0.4", "web4.lan"), "hacloud")
+        keys.build_site_pem("self-signed", "hacloud", ["new.example.org"], None, None)
+    new_node = keys.get_or_issue_node_certificate(Node("web4", "10.0.0.4", "web4.lan"), "hacloud")
+    assert certificates.is_issued_by_any(new_node.pair, live["ca.crt"])
 
 
 @pytest.mark.parametrize("interrupted_stage", [None, 0, 1, 2])
