@@ -40,8 +40,8 @@ def plan():
 
 
 def test_deploy_sets_up_the_cluster_components_in_the_expected_order(plan):
-    layers = [layer for layer, _ in groupby(name.split(":")[0] for name in plan.operations)]
-    assert [layer for layer in layers if layer in LAYERS] == LAYERS
+    subjects = [name.split(":")[0] for name in plan.operations]
+    assert [layer for layer, _ in groupby(subject for subject in subjects if subject in LAYERS)] == LAYERS
 
 
 def test_a_full_restore_runs_every_operation_of_a_deploy():

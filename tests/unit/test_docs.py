@@ -138,7 +138,7 @@ def test_readme_has_at_most_110_lines():
 def test_changelog_starts_with_the_current_version():
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
     changes = (ROOT / "CHANGELOG.md").read_text()
-    assert re.search(r"^## (?!Unreleased$)(.+)$", changes, re.MULTILINE)[1] == version
+    assert re.search(r"^## (.+)$", changes, re.MULTILINE)[1] == ("Unreleased" if ".dev" in version else version)
 
 
 def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from_a_single_server():

@@ -23,7 +23,7 @@ from pyinfra import logger
 from pyinfra.api.arguments import auth_argument_meta
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
-from pyinfra.api.state import BaseStateCallback, State
+from pyinfra.api.state import BaseStateCallback, State, StateStage
 from pyinfra.context import inventory, state
 
 from webha.lock import commands, decisions
@@ -284,6 +284,9 @@ def _release_lock_before_disconnect() -> bool:
 
     def release_and_disconnect(disconnect: Callable[..., None], state: State) -> None:
         try:
+            # After an error in one host's deploy file, pyinfra lets the others go on, and even log in again.
+            if state.current_stage == StateStage.Prepare:
+                state.pool.kill(timeout=1)
             for handler in state.callback_handlers:
                 if isinstance(handler, DeployLock):
                     handler.release(state)

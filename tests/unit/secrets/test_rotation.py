@@ -164,7 +164,7 @@ def test_node_that_trusts_a_different_ca_than_the_one_in_the_secrets_folder_is_r
         {"a": foreign_cas, "b": (), "c": None}, keys.get_or_issue_node_certificate(NODES[0], "hacloud").accepted
     )
     assert problem.startswith("a: the nodes trust another CA")
-    assert "galera_tls=False" in problem
+    assert "webha pull" in problem
     assert folder.exists()
 
 
