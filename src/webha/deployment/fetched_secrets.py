@@ -61,10 +61,7 @@ def list_unavailable_secrets(live: LiveSecrets, settings: Settings) -> list[str]
             f"secrets/{status_page.PASSWORD_NAME} and deploy."
         )
     if not credentials.find_secret("drupal_admin_password"):
-        advice.append(
-            "The sites' administrators keep their passwords, which cannot be read back. A deploy generates another "
-            "secrets/drupal_admin_password, which only a new installation would use."
-        )
+        advice.append("The sites' administrators keep their passwords, which cannot be read back.")
     return advice
 
 

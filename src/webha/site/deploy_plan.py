@@ -5,6 +5,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
+from secrets import token_urlsafe
 from typing import Any
 
 from pyinfra import logger
@@ -14,7 +15,7 @@ from webha.firewall.state import parse_networks
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.inventory import Node
 from webha.run import context, summary
-from webha.secrets.credentials import get_or_create_secret
+from webha.secrets.credentials import find_secret, get_or_create_secret
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site import settings_files
@@ -115,6 +116,18 @@ def _choose_release(data: Settings, has_code: bool | None) -> Release | None:
     return context.call_or_abort(choose_release, settings, debian, site.release.feed, has_code, candidate)
 
 
+def _get_admin_password(site: ConfiguredSite) -> str:
+    """Return the password for the installer. An existing site keeps its own, so no other one is stored for it."""
+    name = site.get_secret_name("drupal_admin_password")
+    if password := find_secret(name):
+        return password
+    state = host.get_fact(SiteInstallation, **site.storage)
+    is_installed = state is not None and bool(state.tables) and not state.installing
+    if is_installed or context.is_restore_run() or not context.is_first_node():
+        return token_urlsafe()
+    return get_or_create_secret(name)
+
+
 def build_installation_arguments(data: Settings, nodes: Iterable[Node], password: str) -> dict[str, Any]:
     """Return the settings files and the installer's input, as arguments of :func:`webha.site.installation.site`."""
     site = data.site
@@ -140,7 +153,7 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "site_name": site.title,
         "mail": site.admin_mail,
         "admin": site.admin,
-        "password": context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_admin_password")),
+        "password": context.call_or_abort(_get_admin_password, site),
     }
     return {
         **site.storage,

@@ -15,7 +15,7 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
     base_url = f"http://{host}" if settings.https == "off" else secure_url
     rows = {"page": f"http://{host}/{_describe_other_urls(settings, secure_url)}"}
     if (path := settings.site.app.login) and settings.site.install:
-        password = credentials.describe_password_location("drupal_admin_password")
+        password = _describe_password("drupal_admin_password")
         rows["log_in"] = f"as {settings.site.admin} at {base_url}/{path}, {password}"
     elif path:
         rows["log_in"] = f"at {base_url}/{path} {_describe_imported_login(settings.site)}"
@@ -23,9 +23,15 @@ def build_site_rows(settings: Settings) -> dict[str, str]:
         url = site.url if settings.https == "off" else site.url.replace("http://", "https://")  # it asks for a password
         rows["page"] += f"{_ROW_BREAK}{site.name}: {url}{_describe_login(site)}"
     if settings.status_page:
-        password = credentials.describe_password_location(status_page.PASSWORD_NAME)
+        password = _describe_password(status_page.PASSWORD_NAME)
         rows["status"] = f"as {status_page.USER} at {base_url}/webha-status/, {password}"
     return rows
+
+
+def _describe_password(name: str) -> str:
+    """A folder that was rebuilt from the nodes lacks the passwords of which they only have a hash."""
+    is_known = credentials.get_secret_from_env(name) or (credentials.SECRETS_DIR / name).exists()
+    return credentials.describe_password_location(name) if is_known else "with its existing password"
 
 
 def _describe_login(site: ConfiguredSite) -> str:
@@ -34,7 +40,7 @@ def _describe_login(site: ConfiguredSite) -> str:
     if not (site.staging_of or site.install):
         return f" {_describe_imported_login(site)}"
     user, secret = (STAGING_USER, STAGING_PASSWORD_NAME) if site.staging_of else (site.admin, "drupal_admin_password")
-    return f" as {user}, {credentials.describe_password_location(site.get_secret_name(secret))}"
+    return f" as {user}, {_describe_password(site.get_secret_name(secret))}"
 
 
 def _describe_imported_login(site: ConfiguredSite) -> str:

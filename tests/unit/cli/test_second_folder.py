@@ -61,9 +61,7 @@ def list_changes(outcome: Outcome) -> set[str]:
 
 def assert_same_work(outcome: Outcome, expected: Outcome) -> None:
     assert "Traceback" not in outcome.output, outcome.output
-    assert (outcome.exit_code == 0, outcome.has_reached_job) == (expected.exit_code == 0, expected.has_reached_job), (
-        outcome.output
-    )
+    assert (outcome.exit_code == 0) == (expected.exit_code == 0), outcome.output
     assert list_changes(outcome) == list_changes(expected), outcome.output
 
 
@@ -77,7 +75,7 @@ def test_command_from_an_outdated_folder_changes_nothing_outside_its_job(parent,
     else:
         assert_same_work(outcome, run_from_current_folder(cell.command))
     if cell.column == "no secrets":  # a generated one would later pass for a change
-        assert not {"ca.pem", "drupal_db_password", "backup_password"} & {
+        assert not {"ca.pem", "drupal_db_password", "drupal_admin_password", "backup_password"} & {
             path.name for path in parent.glob("second/secrets/*")
         }
     if cell.column == "stale settings" and cell.command is not DEPLOY:

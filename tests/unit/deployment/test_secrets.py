@@ -48,6 +48,8 @@ SETTINGS = Settings(DATA)
 def _work_in_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(rotation, "_stages_by_part", {})
+    for site in SETTINGS.sites:
+        monkeypatch.setenv(f"WEBHA_{site.get_secret_name('drupal_admin_password').upper()}", "unused")
     supplied = ("backup_s3_id", "backup_s3_secret", "site_mail_password", "fence_password", "staging_password_test")
     for name in (*supplied, "backup_password", "drupal_db_password_app", "drupal_hash_salt_my_blog"):
         credentials.write_secret_file(name, AWKWARD)
