@@ -319,6 +319,10 @@ class TakeOutOfService(UpkeepRequest, verb="leave"):
     reason: str = ""
 
 
+class DrainAddress(UpkeepRequest, verb="drain"):
+    """Move the virtual IP away from this node between two requests. The node stays in service."""
+
+
 class ReturnToService(UpkeepRequest, verb="back"):
     """Return this node to service once it has caught up."""
 

@@ -26,10 +26,12 @@ from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, RUNTIME_DIR, build_program_command
 from webha.ground.scripts import load_script
 from webha.run import remote
+from webha_node.protocol import DrainAddress
 
 DOCROOT_KEEPER_UNITS = (
     "webha-docroot.timer webha-docroot.service"  # these would restart the processes that are being restarted here
 )
+_REMOUNT_TIMEOUT_SECONDS = 600  # includes the waits for requests, jobs and a load balancer
 SERVER_QUORUM_OPTION = "cluster.server-quorum-type"
 
 # The file at PLAINTEXT_BRICKS_PATH lists the nodes whose bricks do not use TLS. Its second line holds the volume's
@@ -81,6 +83,7 @@ for i in 1 2 3 4 5 6 7 8 9 10; do pkill -f "$pattern" || break; sleep 0.3; done
 """
 _PROBE_BRICK_TLS_SCRIPT = load_script("gluster/probe_brick_tls")
 _REMOUNT_SCRIPT = f"""
+drain_vip() {{ echo '{DrainAddress().encode()}' | {build_program_command(DrainAddress.program)}; }}
 release_vip() {{ {build_program_command("departure")}; }}
 {load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE)}
 """
@@ -175,13 +178,15 @@ class RollingRestart:
         The active node is remounted last, after the virtual IP has moved away from it.
         """
         selected = list(names or self.names)
-        vip_counts = self.run_on_nodes('ip -4 -o address show | grep -cF " $1/" || :', self.vip, names=selected)
-        order = sorted(selected, key=lambda name: vip_counts[name].strip() != "0")
-        for name in order:
-            self.run_on_node(name, _REMOUNT_SCRIPT, self.unit, self.root, self.vip)
+        for name in self._sort_active_last(selected):
+            self.run_on_node(name, _REMOUNT_SCRIPT, self.unit, self.root, self.vip, seconds=_REMOUNT_TIMEOUT_SECONDS)
         self.run_on_nodes(_STOP_SELF_HEAL_DAEMON_SCRIPT, names=selected)
         for name in selected:
             self.start_volume_processes(name)
+
+    def _sort_active_last(self, names: Sequence[str]) -> list[str]:
+        vip_counts = self.run_on_nodes('ip -4 -o address show | grep -cF " $1/" || :', self.vip, names=names)
+        return sorted(names, key=lambda name: vip_counts[name].strip() != "0")
 
     def probe_brick_tls_modes(self) -> dict[str, str]:
         """Return each brick's TLS mode by node: ``on``, ``off``, ``down`` or ``unknown``."""
@@ -243,7 +248,8 @@ class RollingRestart:
         """
         with self.pause_docroot_keeper():
             self.wait_for_heal()
-            for name, processes in stale.items():
+            for name in self._sort_active_last(list(stale)):  # so that the virtual IP moves only once
+                processes = stale[name]
                 if "glusterd" in processes:
                     self.run_on_node(name, "systemctl restart glusterd.service")
                     self.wait_for_peers()

@@ -19,6 +19,8 @@ from webha_node.web.apache import reload_apache
 JOB_TIMEOUT_SECONDS = 30.0  # to wait for the jobs that the move would stop (templates/vip/cache-agent.sh.j2)
 IDLE_TIMEOUT_SECONDS = 20.0  # to wait for requests to finish while new ones are still accepted
 FINAL_DRAIN_SECONDS = 0.5  # to wait for requests to finish while new connections are dropped
+REMOUNT_DRAIN_SECONDS = 3.0  # the same before a remount, because the restarted bricks slow the pages down
+BLOCK_SECONDS = 5  # covers the move itself
 VIP_MOVE_TIMEOUT_SECONDS = 20.0  # for the address to leave this node
 NFT_TABLE = "webha_drain"
 # The set element expires by itself, so visitors are let in again even if this program dies.
@@ -30,7 +32,7 @@ table {family} {table} {{
         {family} daddr @leaving tcp dport {{ 80, 443 }} tcp flags & (syn | ack) == syn drop
     }}
 }}
-add element {family} {table} leaving {{ {vip} timeout 5s }}
+add element {family} {table} leaving {{ {vip} timeout {seconds}s }}
 """
 # mod_status scoreboard states: sending a reply (W), finishing (G), logging (L) and closing (C). Reading (R) counts only
 # while new connections are dropped, because a browser's spare connection stays in that state for a long time.
@@ -62,14 +64,15 @@ def wait_until_idle(port: int, seconds: float, states: str = _RESPONDING_STATES)
 
 
 @contextmanager
-def block_new_connections(vip: str, vip6: str | None = None) -> Generator[None]:
+def block_new_connections(vip: str, vip6: str | None = None, seconds: int = BLOCK_SECONDS) -> Generator[None]:
     """Drop new HTTP and HTTPS connections to the virtual IPs while the context is active.
 
     Nothing is blocked if nft is not installed.
     """
     blocked = [("ip", "ipv4_addr", vip), *([("ip6", "ipv6_addr", vip6)] if vip6 else [])]
     for family, address_type, address in blocked:
-        run("nft", _NFT_RULES.format(family=family, address_type=address_type, table=NFT_TABLE, vip=address))
+        fields = {"family": family, "address_type": address_type, "vip": address, "seconds": seconds}
+        run("nft", _NFT_RULES.format(table=NFT_TABLE, **fields))
     try:
         yield
     finally:
@@ -77,7 +80,12 @@ def block_new_connections(vip: str, vip6: str | None = None) -> Generator[None]:
             run("nft", "delete", "table", family, NFT_TABLE)
 
 
-def drain_virtual_ip(values: Values) -> None:
+def drain_before_remount(values: Values) -> str:
+    drain_virtual_ip(values, REMOUNT_DRAIN_SECONDS)
+    return ""
+
+
+def drain_virtual_ip(values: Values, final_seconds: float = FINAL_DRAIN_SECONDS) -> None:
     if not vip.is_vip_local(values.vip):
         return
     print(f"{values.vip} moves to another node", flush=True)
@@ -86,10 +94,10 @@ def drain_virtual_ip(values: Values) -> None:
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
     if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
         print(f"requests are still running after {IDLE_TIMEOUT_SECONDS:.0f} s, and may be aborted", flush=True)
-    with block_new_connections(values.vip, values.vip6):
+    with block_new_connections(values.vip, values.vip6, BLOCK_SECONDS + int(final_seconds)):
         if can_reload:
             reload_apache()  # closes keep-alive connections, which would keep sending requests
-        wait_until_idle(values.health_port, FINAL_DRAIN_SECONDS, _ALL_BUSY_STATES)
+        wait_until_idle(values.health_port, final_seconds, _ALL_BUSY_STATES)
         has_moved = vip.hand_over_vip(values.vip, FINAL_DRAIN_SECONDS + 3)
     if not has_moved and not vip.hand_over_vip(values.vip, VIP_MOVE_TIMEOUT_SECONDS):
         raise UpkeepError(

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 from webha_node import protocol
 from webha_node.system.refusal import RefusedError, exit_with_error
-from webha_node.upkeep import debian, evict, health, node_standby, rolling_update
+from webha_node.upkeep import debian, drain, evict, health, node_standby, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
@@ -29,6 +29,7 @@ ACTIONS: dict[type[protocol.Request], Callable[..., str]] = {
     protocol.ReturnToService: node_standby.return_to_service,
     protocol.BeginReleaseUpgrade: debian.begin_release_upgrade,
     protocol.CheckEviction: evict.report_obstacles,
+    protocol.DrainAddress: drain.drain_before_remount,
     protocol.EvictNode: evict.shut_out_node,
     protocol.CheckReleaseUpgrade: debian.gather_upgrade_facts,
     protocol.TakeOutOfService: node_standby.take_out_of_service,
