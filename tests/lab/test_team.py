@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,6 @@ from lab import access, network
 from lab.patience import scale_timeout
 from tests.faults.points import TARGET
 from tests.lab import nodes
-from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, ROOT, everywhere, on
 from tests.lab.states import Machines
 from tests.lab.test_several_sites import HOSTS, PAGES, read_site, read_words, request
@@ -48,6 +48,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Deploy a second site and backups from files that are then lost, and return the place for a new folder."""
     lost = tmp_path_factory.mktemp("lost")
     (shutil.copytree(PAGES, lost / "shop") / "version.txt").write_text("1")
+    (lost / "shop/slow.php").write_text("<?php usleep(700000);")
     (lost / "rules.conf").write_text("Redirect gone /old\n")
     shop = {
         "app": "php",
@@ -91,9 +92,13 @@ def test_node_is_replaced_without_the_cas_key_and_gets_the_record(folder: Path) 
 
 @pytest.mark.long
 def test_new_ca_without_the_old_key_fails_no_request_and_locks_the_old_folder_out(folder: Path) -> None:
-    with Client() as visitor:
-        run_webha(folder, "rotate", "--part", "ca", "-y")
-    assert visitor.failed == 0
+    statuses = []
+    with ThreadPoolExecutor() as pool:
+        rotation = pool.submit(run_webha, folder, "rotate", "--part", "ca", "-y")
+        while not rotation.done():  # a slow page is almost always running when the address moves
+            statuses.append(request("shop", "slow.php")[0])
+    rotation.result()
+    assert set(statuses) == {200}
     assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")
     revert = "revert=alert_url,backup_target,further_sites/shop"
     assert "not the ones that the nodes use: ca.pem" in nodes.expect_refusal("deploy.py", "--data", revert)
