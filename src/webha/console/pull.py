@@ -72,7 +72,7 @@ def pull_secrets(cluster: Cluster) -> list[str]:
     live = merge_node_secrets(_read_secrets(cluster.get_login(name), name, *all_settings) for name in records)
     if not live:
         raise ValueError("the nodes hold no secrets, so nothing is deployed on them yet: check inventory.py")
-    report += fetched_secrets.store_secrets(live, cluster.settings)
+    report += fetched_secrets.store_secrets(live, cluster.settings, newest)
     if newest:
         report += _describe_settings(cluster, newest)
     return [*report, *_format_tasks(fetched_secrets.list_unavailable_secrets(live, cluster.settings))]

@@ -54,7 +54,8 @@ class Comparison:
         return [path for path in self.list_differences() if path not in kept]
 
     def describe_change(self, path: str) -> str:
-        text = f"{path}: {flat.format_value(self.record.values, path)} -> {flat.format_value(self.folder, path)}"
+        old, new = flat.format_value(self.record.values, path), flat.format_value(self.folder, path)
+        text = f"{path}: {old} -> {'another hidden part' if old == new else new}"
         author = self.find_replacement(path)
         return f"{text} (this undoes a change by {author})" if author else text
 
@@ -145,12 +146,12 @@ def describe_outdated_package(own_version: str, cluster_versions: Collection[str
 
 
 def describe_risks(risks: Mapping[str, str]) -> list[str]:
-    lines = [f"this folder's outdated {name} would {risk}" for name, risk in risks.items()]
+    lines = [f"undoing another folder's change of {name} would {risk}" for name, risk in risks.items()]
     return [*lines, describe_way_out(risks)]
 
 
 def describe_way_out(outdated: Collection[str]) -> str:
     return (
-        "Bring this folder up to date, for example with git pull. If you do want to go back, add "
+        "If this folder is out of date, update it, for example with git pull. If you do want to go back, add "
         f"--data revert={','.join(outdated)}"
     )

@@ -5,7 +5,9 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from webha.deployment import secret_check
-from webha.deployment.secret_check import LiveSecrets
+from webha.deployment.record import Record
+from webha.deployment.secret_check import LiveSecrets, State
+from webha.deployment.values import compute_digest
 from webha.fencing.devices import PASSWORD_NAME as FENCE_PASSWORD
 from webha.secrets import credentials, keys, status_page
 from webha.settings.schema import Settings
@@ -13,9 +15,18 @@ from webha.settings.schema import Settings
 _CA_FILES = (keys.CA_FILE, keys.CA_CERTIFICATE_FILE, keys.NEXT_CA_FILE, keys.FORMER_CA_FILE)
 
 
-def store_secrets(live: LiveSecrets, settings: Settings) -> list[str]:
-    """Write the secrets in which the folder differs, keep the replaced ones, and return a report."""
-    names = [difference.name for difference in secret_check.compare_secrets(live, settings, lambda *_: False)]
+def store_secrets(live: LiveSecrets, settings: Settings, record: Record | None = None) -> list[str]:
+    """Write the secrets that the folder lacks or has out of date, keep the replaced files, and return a report.
+
+    With a ``record``, a value that the cluster has never had is a change that awaits its deploy, and stays.
+    """
+
+    def was_replaced(name: str, value: str) -> bool:
+        return record is None or not value or compute_digest({name: value}, name) in record.history.get(name, {})
+
+    differences = secret_check.compare_secrets(live, settings, was_replaced)
+    names = [difference.name for difference in differences if difference.state != State.NEW]
+    kept = [difference.name for difference in differences if difference.state == State.NEW]
     new = _merge_fence_passwords({name: live[name] for name in names if name in live}, settings)
     obsolete = list(new)
     if status_page.HASH_FILE in names:
@@ -25,12 +36,18 @@ def store_secrets(live: LiveSecrets, settings: Settings) -> list[str]:
         if keys.CA_CERTIFICATE_FILE in live:
             new[keys.CA_CERTIFICATE_FILE] = live[keys.CA_CERTIFICATE_FILE]
         obsolete += [*_CA_FILES, *new]
-    report = [f"Fetched into secrets/: {', '.join(sorted(new))}." if new else "secrets/ has all that the nodes use."]
+    report = [f"Fetched into secrets/: {', '.join(sorted(new))}." if new else "No secret needs fetching."]
+    if kept:
+        files = ", ".join(kept).replace(status_page.HASH_FILE, status_page.PASSWORD_NAME)
+        report.append(
+            f"These differ from the nodes' and look new, so the next deploy applies them: {files}. "
+            "To get the nodes' instead, move the files away and pull again."
+        )
     if existing := {name for name in obsolete if (keys.SECRETS_DIR / name).exists()}:
         folder = Path(mkdtemp(prefix=time.strftime("replaced-%Y-%m-%d-"), dir=keys.SECRETS_DIR))
         for name in existing:
             (keys.SECRETS_DIR / name).rename(folder / name)
-        report.append(f"The files that they replace are kept in secrets/{folder.name}/.")
+        report.append(f"Moved to secrets/{folder.name}/: {', '.join(sorted(existing))}.")
     for name, value in new.items():
         credentials.write_secret_file(name, f"{value}\n")
     secret_check.save_newer_certificates(live, settings.cluster_name)

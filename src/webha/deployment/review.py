@@ -7,11 +7,11 @@ from typing import NoReturn
 from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.deployment import decisions, overrides
+from webha.deployment import decisions, overrides, scopes
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.deployment.scopes import Scope
-from webha.run import context
+from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.further_sites import ALL_SITES
 from webha_node.system.sites import FIRST_SITE
@@ -29,8 +29,8 @@ def list_confirmed_names() -> list[str]:
 def review_deploy(comparison: Comparison) -> list[str]:
     """Show the settings that a deploy changes, and return their paths. Refuse to undo a change that matters."""
     paths = comparison.list_deploy_changes()
-    if paths:
-        logger.info("%s", "\n    ".join(["Settings that change:", *map(comparison.describe_change, paths)]))
+    steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
+    _show_changes(comparison, [path for path in paths if comparison.is_applied(path, steps)])
     risks = comparison.find_risks()
     if risks.keys() - list_confirmed_names():
         if not get_cli_parameter("dry"):
@@ -39,6 +39,11 @@ def review_deploy(comparison: Comparison) -> list[str]:
             "%s", "\n    ".join(["Without --dry, this run would be refused:", *decisions.describe_risks(risks)])
         )
     return paths
+
+
+def _show_changes(comparison: Comparison, paths: list[str]) -> None:
+    if paths:
+        logger.info("%s", "\n    ".join(["Settings that change:", *map(comparison.describe_change, paths)]))
 
 
 def review_command(comparison: Comparison, scope: Scope, backup_targets: Collection[str]) -> list[str]:
@@ -51,7 +56,8 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
     if "backup_target" in inputs and "backup_target" not in deployed:
         inputs += ("backup_*",)
     new_sites = _list_new_sites(comparison)
-    ignored = comparison.list_ignored(inputs, [*overrides.list_given_paths(), *list_confirmed_names()], new_sites)
+    given = overrides.list_given_paths()
+    ignored = comparison.list_ignored(inputs, [*given, *list_confirmed_names()], new_sites)
     effective = use_deployed_values(comparison, ignored)
     if ignored:
         logger.info("%s", f"{describe_ignored(ignored)} This command uses the deployed values.")
@@ -59,11 +65,19 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
     def is_applied(path: str) -> bool:
         if flat.get_site(path) in new_sites:
             return True
+        if path in given and flat.has_key(path, flat.SOURCE_KEYS):
+            return False  # a rebuilt folder must follow the branch, not stay at the commit of the last CI job
         if flat.has_key(path, (*flat.SOURCE_KEYS, "site_code", "site_keep")):
             return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 
-    return [path for path in flat.list_differences(recorded, effective) if path not in ignored and is_applied(path)]
+    paths = [path for path in flat.list_differences(recorded, effective) if path not in ignored and is_applied(path)]
+    if "*" not in inputs:  # a reset applies nothing
+        shown = [
+            path for path in flat.list_differences(deployed, effective) if path in paths and flat.has_key(path, inputs)
+        ]
+        _show_changes(comparison, shown)
+    return paths
 
 
 def use_deployed_values(comparison: Comparison, paths: list[str]) -> flat.Values:
@@ -79,15 +93,12 @@ def describe_ignored(paths: list[str]) -> str:
 
 
 def review_source(comparison: Comparison) -> None:
-    """Refuse to replace the owner's code with a plain release, and name the other outdated settings of an update."""
+    """Refuse to replace the owner's code with a plain release, because the folder lacks its source."""
     site = context.get_site_settings().site
     paths = [path for path in comparison.list_outdated() if flat.get_site(path) in (site.name, site.staging_of)]
     paths = [path for path in paths if flat.get_key(path) not in context.get_command_line_data()]
     if site.source is None and "drupal_archive" not in context.get_command_line_data():
         _require_current(comparison, [path for path in paths if flat.get_key(path) == "site_source"])
-    for path in paths:
-        if flat.has_key(path, flat.SOURCE_KEYS):
-            logger.info("%s", comparison.describe_change(path))
 
 
 def review_cloud(comparison: Comparison) -> None:
@@ -122,6 +133,9 @@ def _list_new_sites(comparison: Comparison) -> list[str]:
         path = flat.build_site_path(name, "server_name")
         if path in comparison.record.values:
             continue
+        is_added = context.is_restore_run() or flat.SITES in options or path in comparison.record.pending
+        if name in named and not is_added and (author := comparison.find_replacement(path)):
+            refuse(f"the site {name} was removed by {author}: bring this folder up to date")
         if name in named or (restores_all and not comparison.find_replacement(path)):
             names.append(name)
     return names

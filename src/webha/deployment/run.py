@@ -163,6 +163,11 @@ class _Run:
             return record.find_replacement(name, {name: value}, self.comparison.reader) is not None
 
         differences = context.call_or_abort(secret_check.compare_secrets, self.live_secrets, settings, was_replaced)
+        retired = context.call_or_abort(
+            secret_check.describe_retired_passwords, self.live_secrets, settings, was_replaced
+        )
+        if retired and self.scope is None:
+            review.refuse(*retired)
         self.secret_differences = [item for item in differences if item.name not in review.list_confirmed_names()]
         inputs = self.scope.inputs if self.scope else ("*",)
         if settings.backup_target != record.values.get("backup_target"):

@@ -77,5 +77,14 @@ def find_scope(files: Sequence[str]) -> Scope | None:
     return Scope(inputs, all(SCOPES[file].is_emergency for file in files))
 
 
+def list_requested_steps(files: Sequence[str]) -> set[str]:
+    """Return the steps that a run of these deploy files may have."""
+    all_steps = {"guards", "hosts", "packages", *(step for _, steps in _STEPS_BY_KEYS for step in steps)}
+    named = {file.removesuffix(".py") for file in files}
+    if LAST_STEP in named:
+        named.add("fencing")
+    return named if named and named <= all_steps else all_steps
+
+
 def list_steps(path: str) -> tuple[str, ...]:
     return next(steps for keys, steps in _STEPS_BY_KEYS if flat.has_key(path, keys))

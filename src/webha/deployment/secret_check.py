@@ -83,6 +83,21 @@ def compare_secrets(
     return differences
 
 
+def describe_retired_passwords(
+    live: LiveSecrets, settings: Settings, was_replaced: Callable[[str, str], bool]
+) -> list[str]:
+    """Name the replaced passwords that would become valid again, because their site or page is turned on again."""
+    staging = [site.get_secret_name(htpasswd.STAGING_PASSWORD_NAME) for site in settings.sites if site.staging_of]
+    files = {name: name for name in staging}
+    if settings.status_page:
+        files[status_page.HASH_FILE] = status_page.PASSWORD_NAME
+    return [
+        f"another folder has replaced this folder's {file}: write the current or a new password into secrets/{file}"
+        for name, file in files.items()
+        if name not in live and was_replaced(name, _read_own_secret(name, "", settings) or "")
+    ]
+
+
 def select_issued_certificates(live: LiveSecrets, cluster: str) -> dict[str, str]:
     """Return the keys and certificates that the cluster's CA has issued. The site's may be the owner's own."""
     issued = {}
@@ -183,5 +198,5 @@ def describe_differences(differences: Iterable[Difference]) -> list[str]:
         lines.append(f"these secrets of this folder are not the ones that the nodes use: {', '.join(outdated)}")
     lines.append("Get the current secrets/, or fetch them from the nodes with webha pull (docs/team.md).")
     if outdated and keys.CA_FILE not in outdated:
-        lines[-1] += f" To deploy this folder's instead, add --data revert={','.join(outdated)}"
+        lines[-1] += f" To use this folder's instead, add --data revert={','.join(outdated)}"
     return lines

@@ -14,7 +14,7 @@ from pyinfra.context import config, ctx_host
 
 from webha.ground.package_data import TASKS_DIR
 from webha.run import failure, outcome, pyinfra_patches, user_files
-from webha.run.connection import get_ssh_transport
+from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
 
 STATUS_TASK_FILE = "status.py"
@@ -78,6 +78,7 @@ def configure() -> None:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
     if get_deploy_files() == [EVICT_TASK_FILE]:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_unless_evicted)
+    ignore_abandoned_channels()
     outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)
 

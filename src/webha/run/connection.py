@@ -4,6 +4,7 @@ pyinfra reads without a timeout, so a node that loses power during a command wou
 """
 
 import socket
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar
@@ -39,6 +40,20 @@ def send_or_report_loss(host: Host, send: Callable[..., T], *arguments: Any, **k
     if isinstance(result, tuple) and not result[0] and transport is not None and not transport.is_active():
         raise ConnectionError(CONNECTION_ENDED_MESSAGE)
     return result
+
+
+def ignore_abandoned_channels() -> None:
+    """Keep Python from printing a traceback at exit for each command that a refused run did not wait for.
+
+    paramiko closes a command's streams in a finalizer, which cannot send anything once gevent has shut down.
+    """
+    report = sys.unraisablehook
+
+    def report_other_errors(error: "sys.UnraisableHookArgs") -> None:
+        if "BufferedFile.__del__" not in f"{error.object} {error.err_msg}":
+            report(error)
+
+    sys.unraisablehook = report_other_errors
 
 
 def detect_dead_node(transport: Transport | None) -> None:

@@ -286,6 +286,7 @@ def _release_lock_before_disconnect() -> bool:
         try:
             # After an error in one host's deploy file, pyinfra lets the others go on, and even log in again.
             if state.current_stage == StateStage.Prepare:
+                state.pool.join(timeout=2)
                 state.pool.kill(timeout=1)
             for handler in state.callback_handlers:
                 if isinstance(handler, DeployLock):

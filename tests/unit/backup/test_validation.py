@@ -27,7 +27,7 @@ def repository(tmp_path_factory: pytest.TempPathFactory) -> str:
         ("typo", "right", "", True),
         ("typo", "other", "", True),
         (None, "first", "", True),
-        ("right", "other", "-new", True),
+        ("right", "other", "/locks", True),
     ],
     ids=["typo", "correction", "neither works", "first deploy", "new target"],
 )
@@ -41,3 +41,12 @@ def test_changed_backup_password_is_refused_only_if_it_cannot_open_the_repositor
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (result.returncode == 0) is is_accepted, result.stderr
     assert ("correct secrets/backup_password" in result.stdout) is not is_accepted
+
+
+@pytest.mark.parametrize(("suffix", "phrase"), [("-typo", "does not exist"), ("/", "Write the password")])
+def test_unusable_folder_does_not_replace_the_deployed_target(repository: str, tmp_path: Path, suffix, phrase) -> None:
+    for name, target, password in (("new", repository + suffix, "other"), ("installed", repository, "right")):
+        (tmp_path / name).write_text(render("backup/backup.env.j2", target=target, password=password, more={}))
+    command = ["sh", "-euc", RESTIC.script, "restic", tmp_path / "new", tmp_path / "installed"]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (result.returncode, phrase in result.stdout) == (1, True)

@@ -148,3 +148,8 @@ def test_settings_and_inventory_are_checked_before_any_login(tmp_path, program, 
     outcome = run_command(tmp_path, Fault(down=NAMES), program, COMMAND_BY_NAME[name], "-y")
     assert_ending(outcome, get_refusal_code(program), phrase)
     assert "Could not connect" not in outcome.output
+
+
+def test_source_on_an_updates_command_line_is_not_recorded(run_from_current_folder):
+    outcome = run_from_current_folder(COMMAND_BY_NAME["update"])
+    assert (outcome.exit_code, WRITES_RECORD in str(outcome.changes)) == (0, False)

@@ -13,6 +13,7 @@ from webha.apache.mail import render_mail_files
 from webha.apache.staging import render_staging_files
 from webha.backup.files import build_credentials_file, build_ssh_files
 from webha.deployment import fetched_secrets, live_secrets, secret_check, secret_guard
+from webha.deployment.record import Record
 from webha.deployment.secret_check import State
 from webha.fencing.devices import read_devices
 from webha.fencing.operations import render_password_script
@@ -25,6 +26,7 @@ from webha.settings.schema import Settings
 from webha.site.deploy_plan import build_installation_arguments
 
 from ..converged import ADDRESSES
+from .folders import CI
 
 NODES = [Node(name, address, f"{name}.lan") for name, address in ADDRESSES.items()]
 AWKWARD = 'it\'s "a" \\ $ecret ñ #1'
@@ -187,3 +189,20 @@ def test_recovery_without_secrets_creates_a_new_ca_and_no_other_password():
     (stage,) = rotation.prepare_stages(rotation.REVOKE_CA, NODES, SETTINGS)
     assert {path.suffix for path in stage.folder.iterdir()} == {".pem", ".crt"}
     assert not certificates.is_issued_by_any((stage.folder / "node-nodoha.pem").read_text(), live["ca.crt"])
+
+
+def test_pull_fetches_a_replaced_password_but_keeps_one_that_awaits_its_deploy():
+    live = read_live(render_files(SETTINGS))
+    record = Record().add_history({"site_mail_password": "former"}, live, CI)
+    credentials.write_secret_file("site_mail_password", "former")
+    credentials.write_secret_file("staging_password_test", "next")
+    assert (
+        "the next deploy applies them: staging_password_test"
+        in fetched_secrets.store_secrets(live, SETTINGS, record)[1]
+    )
+    assert start_run(live) == {"staging_password_test": State.NEW}
+
+
+def test_replaced_password_does_not_return_with_a_staging_site_that_is_added_again():
+    (problem,) = secret_check.describe_retired_passwords({}, SETTINGS, lambda _, value: value == AWKWARD)
+    assert "secrets/staging_password_test" in problem
