@@ -226,7 +226,7 @@ class Cluster:
         return output
 
     def _files(self, name: str, command: str) -> str:
-        paths = shlex.split(re.search(r"for f in (.*?); do", command)[1])
+        paths = shlex.split(re.search(r"set -- (.*)", command)[1])
         entries = []
         for path in paths:
             file = None if (name, path) in self.absent else self.files.get((name, path))

@@ -9,6 +9,7 @@ from webha.ground import manifest, probe
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, RUNTIME_DIR, UNIT_DIR
+from webha.ground.scripts import load_script
 from webha.machine import networkd, state
 from webha.machine.state import DaemonState, FileState, PackageState, UnitState, get_dpkg_lines
 from webha_node.upkeep import debian
@@ -29,13 +30,7 @@ class Files(Probe[dict[str, FileState]]):
         quoted = " ".join(map(quote, to_tuple(paths)))
         return probe.build_script(
             {
-                "files": (
-                    f'for f in {quoted}; do if [ -f "$f" ]; then stat -L -c "%a %U:%G" "$f" && sha256sum < "$f" || '
-                    "exit 1; "
-                    f'case $(grep -m1 -noaF {quote(MANAGED_HEADER)} "$f") in '
-                    "[1-5]:*) echo ours;; *) echo other;; esac; "
-                    'elif [ -e "$f" ]; then echo "$f is not a file"; exit 1; else echo absent; fi; done'
-                ),
+                "files": f"set -- {quoted}\n{load_script('machine/describe_files', HEADER=MANAGED_HEADER)}",
                 "paths": f"printf '%s\\n' {quoted}",
             }
         )
