@@ -114,6 +114,8 @@ def _validate_option(_context: click.Context, parameter: click.Parameter, value:
 
 
 def _validate_single_value(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> Any:
+    if parameter.metavar == "NAME,NAME" and values:
+        values = (",".join(values),)
     if len(set(values)) > 1:
         raise click.BadParameter("it takes only one value: run the command once for each")
     return _validate_option(context, parameter, values[0] if values else None)

@@ -133,13 +133,11 @@ def _read_repository_options(host: _Host | None, nodes: list[InventoryEntry], va
 
 
 def _prepare_directory(directory: Path) -> None:
-    try:
-        folder.require_no_project(directory)
-    except FileExistsError:
-        raise FolderError(
-            f"{directory.absolute()} already has files of a cluster's folder. Name a new folder, or run webha pull "
-            "there without options to fetch only the secrets."
-        ) from None
+    if existing := folder.list_project_files(directory):
+        advice = "Name a new folder"
+        if options.DEFAULT_INVENTORY in existing:
+            advice += ", or run webha pull there without options to fetch only the secrets"
+        raise FolderError(f"{directory.absolute()} has {', '.join(existing[:3])} already. {advice}.")
     directory.mkdir(parents=True, exist_ok=True)
 
 

@@ -36,12 +36,12 @@ def store_secrets(live: LiveSecrets, settings: Settings, record: Record | None =
         if keys.CA_CERTIFICATE_FILE in live:
             new[keys.CA_CERTIFICATE_FILE] = live[keys.CA_CERTIFICATE_FILE]
         obsolete += [*_CA_FILES, *new]
-    report = [f"Fetched into secrets/: {', '.join(sorted(new))}." if new else "No secret needs fetching."]
+    report = []
     if kept:
         files = ", ".join(kept).replace(status_page.HASH_FILE, status_page.PASSWORD_NAME)
         report.append(
             f"These differ from the nodes' and look new, so the next deploy applies them: {files}. "
-            "To get the nodes' instead, move the files away and pull again."
+            "To get the nodes' instead, remove their files or WEBHA_ variables, and pull again."
         )
     if existing := {name for name in obsolete if (keys.SECRETS_DIR / name).exists()}:
         folder = Path(mkdtemp(prefix=time.strftime("replaced-%Y-%m-%d-"), dir=keys.SECRETS_DIR))
@@ -50,7 +50,8 @@ def store_secrets(live: LiveSecrets, settings: Settings, record: Record | None =
         report.append(f"Moved to secrets/{folder.name}/: {', '.join(sorted(existing))}.")
     for name, value in new.items():
         credentials.write_secret_file(name, f"{value}\n")
-    secret_check.save_newer_certificates(live, settings.cluster_name)
+    fetched = ", ".join(sorted([*new, *secret_check.save_newer_certificates(live, settings.cluster_name)]))
+    report.insert(0, f"Fetched into secrets/: {fetched}." if fetched else "No secret needs fetching.")
     overridden = filter(credentials.get_secret_from_env, dict.fromkeys(obsolete))
     report += [
         f"WEBHA_{name.upper()} overrides the fetched secret with another value: unset it." for name in overridden

@@ -31,7 +31,14 @@ def review_deploy(comparison: Comparison) -> list[str]:
     paths = comparison.list_deploy_changes()
     steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
     _show_changes(comparison, [path for path in paths if comparison.is_applied(path, steps)])
-    risks = comparison.find_risks()
+    if any(flat.has_key(path, flat.SOURCE_KEYS) for path in paths) and "drupal" in steps:
+        logger.info("A site that has code keeps it. Its source and commands take effect with tasks/site.py.")
+    # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
+    risks = {
+        name: risk
+        for name, risk in comparison.find_risks().items()
+        if "watch" in steps or not name.startswith("alert_")
+    }
     if risks.keys() - list_confirmed_names():
         if not get_cli_parameter("dry"):
             refuse(*decisions.describe_risks(risks))

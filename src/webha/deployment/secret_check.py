@@ -110,8 +110,9 @@ def select_issued_certificates(live: LiveSecrets, cluster: str) -> dict[str, str
     return issued
 
 
-def save_newer_certificates(live: LiveSecrets, cluster: str) -> None:
-    """Copy into secrets/ the certificates that another folder has issued with this folder's CA."""
+def save_newer_certificates(live: LiveSecrets, cluster: str) -> list[str]:
+    """Copy into secrets/ the certificates that another folder has issued with the same CA, and return their names."""
+    saved = []
     own_ca = _read_file(keys.CA_FILE) or _read_file(keys.CA_CERTIFICATE_FILE)
     for name, pair in select_issued_certificates(live, cluster).items():
         own = _read_file(name)
@@ -122,6 +123,8 @@ def save_newer_certificates(live: LiveSecrets, cluster: str) -> None:
             own_certificate.issuer == deployed.issuer and own_certificate.begins < deployed.begins
         ):
             credentials.write_secret_file(name, f"{pair}\n", keys.SECRETS_DIR)
+            saved.append(name)
+    return saved
 
 
 def _compare_ca(live: LiveSecrets, cluster: str) -> State | None:

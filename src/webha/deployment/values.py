@@ -135,6 +135,8 @@ def get_public_value(values: Values, path: str) -> Any:
     """Return a value without its secrets. Of a file, only the size and a checksum are public."""
     value = values[path]
     if has_key(path, FILE_KEYS) and isinstance(value, str):
+        if not value:
+            return "an empty or missing file"
         return f"a file of {len(value)} characters, checksum {compute_digest(values, path)}"
     return hide_secrets(get_key(path), value)
 

@@ -65,7 +65,8 @@ def require_cluster_lock(hosts: list[Host]) -> None:
         deploy_lock.check_or_wait(override_data.get("wait", 0))
     elif task not in deploy_lock.tasks:
         deploy_lock.tasks.append(task)
-    deploy_lock.availability.get()
+    if refusal := deploy_lock.availability.get():
+        raise refusal
 
 
 def add_lock_hooks(before_operations: Callable[[], None], before_release: Callable[[JournalEntry], None]) -> None:
@@ -103,7 +104,7 @@ class DeployLock(BaseStateCallback):
         self.last_check_time, self.recheck_seconds = 0.0, MIN_RECHECK_SECONDS
         self.privileges: dict[str, dict[str, Any]] = {}
         self.started_operations: list[tuple[Host, str]] = []
-        self.availability = AsyncResult()  # of the first check
+        self.availability = AsyncResult()  # the error of the first check, or None
         self.before_operations: Callable[[], None] = lambda: None
         self.before_release: Callable[[JournalEntry], None] = lambda _: None
 
@@ -117,7 +118,7 @@ class DeployLock(BaseStateCallback):
             else:
                 self.require_lock_available()
         except PyinfraError as error:
-            self.availability.set_exception(error)
+            self.availability.set(error)
         else:
             self.availability.set()
 

@@ -36,7 +36,7 @@ INITIAL_SETTINGS = (
 )
 # The package's defaults for these are the how-to's, which belong to a real school.
 _PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org", "floating_ip": None}
-_USER_FILES = ("inventory.py", "group_data/all.py", ".gitignore")
+_USER_FILES = ("inventory.py", "group_data/all.py")
 CHECKSUMS_FILE = ".webha-checksums"
 _NODE_LINES_PATTERN = re.compile(r'(^    \(".+_login}\),\n)+', re.MULTILINE)
 # The manual pages for cluster operators.
@@ -151,9 +151,14 @@ def _format_python_literal(value: object) -> str:
     return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else repr(value)
 
 
+def list_project_files(directory: Path) -> list[str]:
+    """Return the files in ``directory`` that a new project folder would overwrite."""
+    return [name for name in (*_USER_FILES, *build_package_files()) if os.path.lexists(directory / name)]
+
+
 def require_no_project(directory: Path) -> None:
     """Raise FileExistsError if ``directory`` has one of the files of a project folder."""
-    existing = [name for name in (*_USER_FILES, *build_package_files()) if os.path.lexists(directory / name)]
+    existing = list_project_files(directory)
     if existing:
         raise FileExistsError(
             f"{directory} has {', '.join(existing[:3])} already: nothing was written. "
@@ -174,10 +179,12 @@ def create_project_folder(
     require_no_project(directory)
     files = build_package_files()
     files[CHECKSUMS_FILE] = format_checksums(files)
-    user_texts = (_render_inventory(nodes, ssh_user), _render_group_data(settings or {}), _GITIGNORE_TEXT)
+    user_texts = (_render_inventory(nodes, ssh_user), _render_group_data(settings or {}))
     files |= dict(zip(_USER_FILES, user_texts, strict=True))
     for name, text in files.items():
         path = directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
-    return list(files)
+    with (directory / ".gitignore").open("a", encoding="utf-8") as file:  # a new repository may have one
+        file.write(f"\n{_GITIGNORE_TEXT}" if file.tell() else _GITIGNORE_TEXT)
+    return [*files, ".gitignore"]

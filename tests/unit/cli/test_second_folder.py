@@ -116,10 +116,10 @@ def test_deploy_begins_with_the_settings_that_change_and_hides_their_secrets(par
     assert not outcome.has_changed
 
 
-def test_deploy_turns_off_what_another_folder_has_turned_on_only_if_each_setting_is_named(parent):
-    options = "-y --step backups --revert backup_target"
+def test_deploy_turns_off_what_another_folder_has_turned_on_only_if_that_setting_is_named(parent):
+    options = "-y --step backups --revert backup_at"
     assert not run_in_second_folder(parent, "stale settings", "webha", DEPLOY, options).has_changed
-    outcome = run_in_second_folder(parent, "stale settings", "webha", DEPLOY, f"{options},alert_url")
+    outcome = run_in_second_folder(parent, "stale settings", "webha", DEPLOY, f"{options} --revert backup_target")
     assert outcome.exit_code == 0, outcome.output
     assert "changed     Backup: disabled" in outcome.output
 

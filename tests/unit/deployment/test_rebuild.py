@@ -100,3 +100,9 @@ def test_record_with_an_unknown_name_or_an_invalid_value_is_refused(values):
 def test_pull_with_incomplete_options_names_what_is_missing_and_leaves_nothing(arguments, exit_code, phrase):
     result = CliRunner().invoke(cli, ["pull", *arguments.split()])
     assert (result.exit_code, phrase in result.output, list(Path().iterdir())) == (exit_code, True, []), result.output
+
+
+def test_folder_can_be_rebuilt_in_a_new_repository_that_has_a_gitignore():
+    Path(".gitignore").write_text("*.swp")
+    rebuild.write_folder(rebuild.plan_folder(build_record((LAPTOP, {})), {}), None)
+    assert Path(".gitignore").read_text().splitlines()[:2] == ["*.swp", "/secrets/"]
