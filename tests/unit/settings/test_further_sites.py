@@ -175,7 +175,9 @@ def test_status_hints_name_the_site_for_tasks_that_need_it():
 
 
 @pytest.mark.parametrize("is_installed", [True, False])
-def test_deploy_summary_names_the_admin_password_only_for_sites_that_it_installs(is_installed):
+def test_deploy_summary_names_the_admin_password_only_for_sites_that_it_installs(is_installed, monkeypatch):
+    for name in ("WEBHA_DRUPAL_ADMIN_PASSWORD", "WEBHA_DRUPAL_ADMIN_PASSWORD_SHOP"):
+        monkeypatch.setenv(name, "secret")
     setting = {"drupal_install": is_installed}
     rows = build_site_rows(Settings({**setting, "further_sites": {"shop": SHOP | setting}}))
     for site, row in (("main", rows["log_in"]), ("shop", rows["page"])):
