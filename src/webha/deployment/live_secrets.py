@@ -1,4 +1,4 @@
-"""Where a node holds the secrets that it uses, and how they are read back under their names in secrets/."""
+"""The locations of the secrets on a node, and the parsers that read them back under their names in secrets/."""
 
 import re
 import shlex

@@ -36,7 +36,7 @@ History = Mapping[str, Author]  # the digest of each former value, and who repla
 
 @dataclass(frozen=True)
 class Record:
-    """How the cluster was deployed. Of the nodes' copies, the one with the highest ``serial`` counts."""
+    """The cluster's deployment record. Of the nodes' copies, the one with the highest ``serial`` counts."""
 
     serial: int = 0
     version: str = ""

@@ -1,4 +1,4 @@
-"""What each command may take from its folder, and which step of a deploy applies which setting."""
+"""The tables of the settings that each command takes from its folder, and of the steps that apply each setting."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

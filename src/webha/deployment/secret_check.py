@@ -29,7 +29,7 @@ STEPS_WITH_SECRETS = {step for _, steps in _STEPS_BY_NAMES for step in steps}
 
 
 class State(StrEnum):
-    """How a secret of the folder differs from the one in use."""
+    """The state of a secret in the folder, compared with the one in use."""
 
     MISSING = auto()
     OUTDATED = auto()

@@ -52,7 +52,7 @@ def _read_inventory_data() -> dict[str, Any]:
 
 def get_command_line_data() -> dict[str, Any]:
     """Return the values of ``--data``."""
-    return dict(inventory.get_override_data())  # type: ignore[no-untyped-call]
+    return dict(inventory.get_override_data())  # type: ignore[no-untyped-call]  # pyinfra has no types for it
 
 
 def get_site_option() -> object:
@@ -268,7 +268,7 @@ _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is 
 
 def validate_values() -> None:
     """Raise PyinfraError for a setting that has the wrong type or is out of range."""
-    host_data = _route_overrides(host.data.dict())  # type: ignore[no-untyped-call]
+    host_data = _route_overrides(host.data.dict())  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if errors := schema.find_invalid_value_problems(host_data, command_line.get_raw_cli_data()):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
 

@@ -137,7 +137,7 @@ class DeployLock(BaseStateCallback):
                 if attempt == 0:
                     logger.info("Waiting up to %s s, because %s.", seconds, error.holder)
                 # A random pause keeps two waiting runs from blocking each other again and again.
-                gevent.sleep(WAIT_POLL_SECONDS * random.uniform(0.5, 1.5))  # noqa: S311
+                gevent.sleep(WAIT_POLL_SECONDS * random.uniform(0.5, 1.5))  # noqa: S311 (it is no secret)
             else:
                 return
 
