@@ -494,7 +494,7 @@ gluster_options = {
     "performance.stat-prefetch": "on",
     "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
     "performance.parallel-readdir": "on",
-    "network.inode-lru-limit": "200000",
+    "network.inode-lru-limit": "50000",  # each of these files takes about 3 KB of a brick's memory
     "storage.reserve": "1",
 }
 
@@ -551,6 +551,10 @@ site_database_commands = []
 
 # The commands that run after an update, such as ["wp cache flush"].
 site_after_commands = []
+
+# True: dump the database before each update that may change data, because plugins migrate their tables when they
+# load. False: dump it only before database updates and site_database_commands, which is quicker on a large site.
+site_update_dump = True
 
 # wp-cli for a site that has none of its own: a URL, or a file on the control machine.
 wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"

@@ -40,6 +40,7 @@ if context.is_cluster_node():
         nodes=[node.name for node in context.get_run_hosts()],
         where=data.site,
         confirmed=data.confirm == data.cluster_name,
+        dumps_database=data.site_update_dump,
         _if=context.is_first_node,
     )
 

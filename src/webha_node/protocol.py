@@ -132,6 +132,7 @@ class ActivateRelease(SiteRequest, verb="update"):
     after_commands: Sequence[str] = ()
     url: str = ""  # the site's public URL, for those commands
     wp_cli: str = ""  # the path of wp-cli for a site that has none
+    dumps_database: bool = True  # False: only before database updates
 
 
 class RunAfterCommands(SiteRequest, verb="after"):
@@ -147,6 +148,7 @@ class RollBackRelease(SiteRequest, verb="rollback"):
 
     release: str
     restore: bool  # restore its database too
+    dumps_database: bool = True
 
 
 class RecoverChange(SiteRequest, verb="return"):
@@ -177,6 +179,10 @@ class CreateWritableFolders(SiteRequest, verb="writable"):
     """Create the current release's writable folders."""
 
 
+class HandOverFiles(SiteRequest, verb="hand-over"):
+    """Give the first site's files to its own user."""
+
+
 class RebuildCaches(SiteRequest, verb="rebuild"):
     """Discard the application's caches."""
 
@@ -188,6 +194,7 @@ class ImportFile(SiteRequest, verb="bring"):
     path: str
     checksum: str
     files: int | None = None  # the number of files in the archive
+    unpacked_bytes: int = 0  # the space that they take
 
 
 class ExportSite(SiteRequest, verb="export"):

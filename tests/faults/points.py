@@ -138,7 +138,7 @@ def measure_pages_during_backup(clients: int, rounds: int) -> dict[str, Any]:
     during: list[float] = []
     reports: list[dict[str, Any]] = []
     for _ in range(rounds):
-        everywhere("rm -rf /var/lib/webha/backup/point /var/lib/webha/backup/known.json /var/lib/webha/backup/cache")
+        everywhere("rm -rf /var/lib/webha/backup/{point,checksums.db,cache}")
         with ThreadPoolExecutor(1) as pool:
             run = pool.submit(back_up_on_other_cpus)
             time.sleep(4)  # skip pyinfra's own CPU-heavy start

@@ -1,11 +1,13 @@
 """A client that makes the site save a file and a matching row twenty times a second.
 
-Run it as ``python -m tests.faults.saving`` in the lab's network. When its standard input ends, it prints JSON: the
-acknowledged and the deleted names, the number of failed requests, and the longest wait.
+Run it as ``python -m tests.faults.saving [HOST RATE]`` in the lab's network. When its standard input ends, it prints
+JSON: the acknowledged and the deleted names, the number of failed requests, the longest wait, and the time of the 503s.
 """
 
 import http.client
 import json
+import socket
+import ssl
 import sys
 import threading
 import time
@@ -26,8 +28,10 @@ RATE, WORKERS = 20, 4
 class SavingClient:
     """The client's requests and their results."""
 
-    def __init__(self) -> None:
-        """Start without any requests."""
+    def __init__(self, host: str = "", rate: int = RATE) -> None:
+        """Start without any requests. With a ``host``, they go to that site over HTTPS."""
+        self.host, self.rate = host, rate
+        self.closed_at: list[float] = []
         self.ended = threading.Event()
         self.saved: list[str] = []
         self.gone: list[str] = []
@@ -38,6 +42,7 @@ class SavingClient:
 
     def save(self, worker: int) -> None:
         """Send save requests one at a time, at this worker's share of the rate."""
+        time.sleep(worker / self.rate)
         number, begin = 0, time.monotonic()
         prefix = f"w{worker}-{int(time.time())}"
         while not self.ended.is_set():
@@ -45,7 +50,7 @@ class SavingClient:
             name = f"{prefix}-{number}"
             self.tried.append(name)
             sent_at, since = time.time(), time.monotonic()
-            status, body = _request(f"/{PAGE}?name={name}")
+            status, body = _request(f"/{PAGE}?name={name}", self.host)
             self.waits.append(time.monotonic() - since)
             words = body.replace(",", "").split()
             if status == http.client.OK and words[:2] == ["saved", name]:
@@ -54,13 +59,19 @@ class SavingClient:
                 self.log.append((sent_at, time.time(), name, *words[3:4]))
             else:
                 self.failed += 1
-            time.sleep(max(0.0, begin + number * WORKERS / RATE - time.monotonic()))
+                if status == http.client.SERVICE_UNAVAILABLE:
+                    self.closed_at.append(since)
+            time.sleep(max(0.0, begin + number * WORKERS / self.rate - time.monotonic()))
 
 
-def _request(path: str) -> tuple[int, str]:
+def _request(path: str, host: str) -> tuple[int, str]:
     connection = http.client.HTTPConnection(VIP, timeout=30)
     try:
-        connection.request("GET", path)
+        if host:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection.sock = context.wrap_socket(socket.create_connection((VIP, 443), 30), server_hostname=host)
+        connection.request("GET", path, headers={"Host": host or VIP})
         response = connection.getresponse()
         return response.status, response.read().decode("utf-8", "replace")
     except (OSError, http.client.HTTPException):
@@ -70,13 +81,13 @@ def _request(path: str) -> tuple[int, str]:
 
 
 @contextmanager
-def run_saving_client(result: dict[str, Any]) -> Iterator[None]:
+def run_saving_client(result: dict[str, Any], host: str = "", rate: int = RATE) -> Iterator[None]:
     """Run the client in the lab's network during the block, and store its report in ``result``."""
     served = (
         f"test -e {webroot.get_document_root()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
     )
     wait_until(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
-    command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving"]
+    command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving", host, str(rate)]
     with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as process:
         time.sleep(3)
         try:
@@ -107,7 +118,7 @@ def clear() -> None:
 
 def main() -> None:
     """Save until standard input ends."""
-    client = SavingClient()
+    client = SavingClient(sys.argv[1], int(sys.argv[2])) if sys.argv[1:] else SavingClient()
     threads = [threading.Thread(target=client.save, args=(number,)) for number in range(WORKERS)]
     for thread in threads:
         thread.start()
@@ -124,6 +135,7 @@ def main() -> None:
                 "tried": len(client.tried),
                 "failed": client.failed,
                 "longest_s": round(max(client.waits, default=0.0), 2),
+                "closed_s": round(max(client.closed_at, default=0) - min(client.closed_at, default=0), 1),
             }
         )
     )

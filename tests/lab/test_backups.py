@@ -1,6 +1,7 @@
 """Restore points on real nodes: backups under load, drills, a damaged repository, and full and partial restores."""
 
 import re
+import shlex
 from typing import Any
 
 import pytest
@@ -39,6 +40,10 @@ def _restore_point() -> None:
     """Ensure that a restore point and the backup timers exist."""
     if not on("nodoha", f"ls {TARGET}"):
         converge("tasks/backup.py", *TARGET_OPTIONS)
+
+
+def build_python_command(program: str) -> str:
+    return f"PYTHONPATH={NODE_ARCHIVE} python3 -c {shlex.quote(program)}"
 
 
 def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> None:
@@ -159,9 +164,10 @@ def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -
 def test_restore_brings_back_a_hard_linked_archive_that_another_node_has_deleted() -> None:
     """The restoring node's Gluster client still knows the deleted name."""
     source, target = "/root/linked", f"{DOCROOT}/.webha-faults/linked"
-    restore = (
-        f"PYTHONPATH={NODE_ARCHIVE} python3 -c 'from pathlib import Path; from webha_node.backup import file_restore; "
-        f'file_restore.restore_directory(Path("{source}"), Path("{target}"))\''
+    restore = build_python_command(
+        "from webha_node.backup.file_restore import *\n"
+        f"with plan_replacement(Path('{source}'), Path('{target}'), healing.LocalBrick('', '/none', '')) as plan:\n"
+        "    plan.apply()"
     )
     links = "echo code > a.tar.gz; ln -f a.tar.gz b.tar.gz; ln -f a.tar.gz d.tar.gz"
     on("nodoha", f"mkdir -p {target} {source}/.webha-releases; cd $_; {links}; {restore}; ls -l {target}/.webha-*")
@@ -169,3 +175,18 @@ def test_restore_brings_back_a_hard_linked_archive_that_another_node_has_deleted
     on("nodoha", f"{restore} && rm -r {source}")
     names = on("nodoha3", f"ls {target}/.webha-releases; rm -r {target}").split()
     assert names == ["a.tar.gz", "b.tar.gz", "d.tar.gz"]
+
+
+@pytest.mark.core
+def test_every_kind_of_write_to_the_volume_is_noticed_on_the_brick_without_a_scan() -> None:
+    writes = "echo >> appended; echo > rewritten; truncate -s 0 emptied; mv renamed moved; rm deleted; mkdir new"
+    program = (
+        "from webha_node.gluster.brick_changes import *\n"
+        "with watch_brick(Path('/gluster'), Path('/gluster/.webha-faults/w'), Path.cwd(), Exclusions()) as changes:\n"
+        f"    os.system('{writes}')\n"
+        "    print(*changes.take_paths())"
+    )
+    names, folder = ["appended", "rewritten", "emptied", "renamed", "deleted"], f"{DOCROOT}/.webha-faults/w"
+    create = f"mkdir -p {folder}; cd $_; echo text | tee untouched {' '.join(names)} > /dev/null; sleep 3"
+    output = on("nodoha2", f"{create}; {build_python_command(program)}; rm -r {folder}")
+    assert set(output.split()) == {*names, "moved", "new"}

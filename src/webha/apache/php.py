@@ -34,8 +34,7 @@ def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) ->
 
 def render_site_php_settings(data: Settings) -> tuple[File, File]:
     """Return the php.ini additions of a site with its own account, for web requests and for the command line."""
-    # Debian's phpsessionclean does not read these files, so PHP removes expired sessions itself.
-    web, cli = _render_ini_texts({"session.gc_probability": 1, **_collect_ini_values(data)})
+    web, cli = _render_ini_texts(_collect_ini_values(data))
     folder, owner = data.site.account.config_dir, f"root:{data.site.account.user}"
     return File(f"{folder}/web/webha.ini", web, "640", owner), File(f"{folder}/cli/webha.ini", cli, "640", owner)
 

@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import asdict
+from posixpath import dirname
 
 from webha.apache import manifest, php, staging
 from webha.apache.handler import WebTier
@@ -23,6 +24,7 @@ from webha_node.web.account import Account
 
 LAUNCHER_FILE = "php-fpm"  # in the site's configuration directory
 _TMPFILES = "/etc/tmpfiles.d/webha-site.conf"
+_SESSION_CLEANUP = f"{UNIT_DIR}/phpsessionclean.service.d/webha.conf"
 _GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 
 
@@ -45,6 +47,9 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         twig_cache=add_label(TWIG_CACHE, label),
         gates=[add_label(path, label) for path in _GATES],
     )
+    session_cleanup = render.render(
+        "apache/session-cleanup.conf.j2", vip=site.vip, run_as=" ".join(site.account.run_as)
+    )
     return [
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, tier, sizes),
@@ -56,6 +61,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
         File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
         File(tmpfiles, directories),
+        File(add_label(_SESSION_CLEANUP, label), session_cleanup),
         File(f"{UNIT_DIR}/{add_label(fpm.SITE_UNIT, label)}", unit),
     ]
 
@@ -74,11 +80,11 @@ def build_site_part(name: str) -> Component:
         for kind, file in (("sites", "webha"), ("conf", manifest.PROTECTION_CONF))
         for state in ("enabled", "available")
     ]
-    labelled = (_TMPFILES, manifest.PHP_RUNTIME_DIR, TWIG_CACHE, str(writable.CONFIG_PATH), *_GATES)
+    labelled = (_TMPFILES, _SESSION_CLEANUP, manifest.PHP_RUNTIME_DIR, TWIG_CACHE, str(writable.CONFIG_PATH), *_GATES)
     return Component(
         f"PHP-FPM and virtual hosts of the site {name}",
         # The configuration directory comes last, because it tells the next run that something is left.
         files=(*apache_files, *(add_label(path, name) for path in labelled), str(Account(name).config_dir)),
         units=(add_label(fpm.SITE_UNIT, name),),
-        folders=(str(CONFIG_DIR),),
+        folders=(str(CONFIG_DIR), dirname(_SESSION_CLEANUP)),
     )

@@ -7,6 +7,8 @@ from webha.backup.state import BackupState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
+from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.system.progress import format_duration
 
 DISK_FULL_PERCENT = 90
 USABLE_TARGET_STATES = ("repository", "remote")
@@ -119,6 +121,7 @@ def find_backup_problems(
     ]
     known = {name: state for name, state in states.items() if state is not None}
     messages += [f"{name}: {line}" for name, state in known.items() for line in _find_target_problems(state, target)]
+    messages += [f"{name}: {line}" for name, state in known.items() if (line := _describe_missing_space(state))]
     if first_state := next(iter(known.values()), None):
         messages += [
             *_find_last_backup_problems(first_state, now, max_age_hours),
@@ -139,6 +142,19 @@ def _find_target_problems(state: BackupState, target: str) -> Iterator[str]:
         yield "no timer makes restore points: run deploy.py"
 
 
+def _describe_missing_space(state: BackupState) -> str:
+    """Say so if a restore of the last point would not fit on the node, which may be the active one by then."""
+    if state.last is None or state.usable_bytes is None or not state.last.scratch_bytes:
+        return ""
+    needed = state.last.scratch_bytes + (0 if state.is_staged else state.last.staged_bytes)
+    if needed <= state.usable_bytes:
+        return ""
+    return (
+        f"a restore would not fit, because it needs {needed / 1e6:.0f} MB in {BACKUP_WORK_DIR}: "
+        f"free {(needed - state.usable_bytes) / 1e6:.0f} MB more, or enlarge the disk (docs/large-sites.md)"
+    )
+
+
 def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: float) -> Iterator[str]:
     if state.failed is not None:
         yield f"{state.failed.node}: the last backup failed: {state.failed.why}"
@@ -147,13 +163,13 @@ def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: fl
         return
     if now - state.last.when > max_age_hours * _HOUR_SECONDS:
         yield (
-            f"the last restore point is {format_age(now - state.last.when)} old (backup_max_age is {max_age_hours:g} "
-            "hours): run tasks/backup.py"
+            f"the last restore point is {format_duration(now - state.last.when)} old "
+            f"(backup_max_age is {max_age_hours:g} hours): run tasks/backup.py"
         )
     if state.last.when > now + MAX_CLOCK_SKEW_SECONDS:
         yield (
-            f"{state.last.node}: the last restore point is dated {format_age(state.last.when - now)} in the future: "
-            "is that node's clock right?"
+            f"{state.last.node}: the last restore point is dated {format_duration(state.last.when - now)} in the "
+            "future: is that node's clock right?"
         )
     if state.last.why:
         yield f"the last restore point's database and files are from different moments: {state.last.why}"
@@ -166,11 +182,11 @@ def _find_drill_problems(state: BackupState, now: float) -> Iterator[str]:
         yield f"{state.drill.node}: the last drill failed: {state.drill.why}"
     elif state.drill.at > now + MAX_CLOCK_SKEW_SECONDS:
         yield (
-            f"{state.drill.node}: the last drill is dated {format_age(state.drill.at - now)} in the future: "
+            f"{state.drill.node}: the last drill is dated {format_duration(state.drill.at - now)} in the future: "
             "is that node's clock right? Run tasks/drill.py"
         )
     elif now - state.drill.at > MAX_DRILL_AGE_SECONDS:
-        yield f"the last drill was {format_age(now - state.drill.at)} ago: run tasks/drill.py"
+        yield f"the last drill was {format_duration(now - state.drill.at)} ago: run tasks/drill.py"
 
 
 def _find_binlog_problems(
@@ -192,9 +208,13 @@ def _find_binlog_problems(
             yield f"{name}: its binary logs could not be saved: {binlog_backup.why}"
         elif now - binlog_backup.at > MAX_MISSED_BINLOG_BACKUPS * binlog_interval_minutes * _MINUTE_SECONDS:
             yield (
-                f"{name}: its binary logs were last saved {format_age(now - binlog_backup.at)} ago, "
+                f"{name}: its binary logs were last saved {format_duration(now - binlog_backup.at)} ago, "
                 f"but should be every {binlog_interval_minutes} minutes: journalctl -u {LOGS_SERVICE} there"
             )
+
+
+def list_activities(states: Mapping[str, BackupState | None]) -> list[str]:
+    return [f"{name} is {state.activity}" for name, state in states.items() if state and state.activity]
 
 
 def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -> str:
@@ -203,21 +223,15 @@ def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -
     if state is None or state.last is None:
         return ""
     drill_note = (
-        f", drill {format_age(now - state.drill.at)} ago" if state.drill is not None and not state.drill.why else ""
+        f", drill {format_duration(now - state.drill.at)} ago"
+        if state.drill is not None and not state.drill.why
+        else ""
     )
     last = state.last
     return (
-        f"last point {last.point}, {format_age(now - last.when)} ago ({last.files} files, {last.rows} rows, "
+        f"last point {last.point}, {format_duration(now - last.when)} ago ({last.files} files, {last.rows} rows, "
         f"{last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"
     )
-
-
-def format_age(seconds: float) -> str:
-    """Format a duration in days, hours, minutes or seconds, whichever reads best."""
-    for unit, size in (("days", 86400), ("hours", 3600), ("minutes", 60)):
-        if seconds >= 2 * size:
-            return f"{seconds / size:.0f} {unit}"
-    return f"{max(seconds, 0):.0f} seconds"
 
 
 def describe_other_databases(databases: Iterable[str], site_database: str) -> str:

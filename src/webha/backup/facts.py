@@ -1,6 +1,7 @@
 """The facts that report the backup state and the restore points, as seen from one node."""
 
 import json
+from collections.abc import Iterable
 from dataclasses import replace
 from shlex import quote
 from typing import Any, ClassVar
@@ -14,7 +15,9 @@ from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.manifest import UNIT_DIR
 from webha.ground.volume import build_enter_script
 from webha_node.backup.consistency import CONTROL_DIR_NAME
-from webha_node.backup.record import STATE_FILE_NAME
+from webha_node.backup.record import CHECKSUMS_FILE_NAME, STATE_FILE_NAME
+from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR, STAGING_LOCK_FILE
+from webha_node.system.disk_space import compute_reserve
 from webha_node.system.sites import get_site_path
 
 
@@ -48,7 +51,14 @@ class RestorePoints(Probe[BackupState]):
         installed = f"[ -e {UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)} ]"
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
             return probe.build_script(
-                {"state": state, "target": "echo remote", "full": "true", "writable": "true", "installed": installed}
+                {
+                    "state": state,
+                    "target": "echo remote",
+                    "full": "true",
+                    "writable": "true",
+                    "installed": installed,
+                    "scratch": _build_scratch_script(root),
+                }
             )
         return probe.build_script(
             {
@@ -57,6 +67,7 @@ class RestorePoints(Probe[BackupState]):
                 "full": f"[ ! -d {quoted_target} ] || timeout 5 df -P {quoted_target} | awk 'NR > 1 {{ print $5 }}'",
                 "writable": f"timeout 5 test -w {quoted_target}",
                 "installed": installed,
+                "scratch": _build_scratch_script(root),
             }
         )
 
@@ -75,7 +86,27 @@ class RestorePoints(Probe[BackupState]):
             logs={name: _build_dataclass(BinlogBackup, entry) for name, entry in stored_state.get("logs", {}).items()},
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
+            **_parse_scratch(answers["scratch"].lines if "scratch" in answers else ()),
         )
+
+
+def _build_scratch_script(root: str) -> str:
+    lock, checksums = get_site_path(STAGING_LOCK_FILE, root), get_site_path(STAGING_DIR, root) / CHECKSUMS_FILE_NAME
+    return (
+        f'[ ! -e {lock} ] || flock -ns {lock} true || echo "activity $(cat {lock})"; '
+        f"[ ! -e {checksums} ] || echo staged; "
+        "! pgrep -f 'node[.]pyz (backup|copy)' >/dev/null || exit 0; "  # a running job's data would count twice
+        f"stat -f -c 'disk %S %b %a' {BACKUP_WORK_DIR} {BACKUP_WORK_DIR.parent} 2>/dev/null | head -n 1"
+    )
+
+
+def _parse_scratch(lines: Iterable[str]) -> dict[str, Any]:
+    fields = dict(line.partition(" ")[::2] for line in lines)
+    usable_bytes = None
+    if "disk" in fields:
+        block_bytes, total_blocks, free_blocks = map(int, fields["disk"].split())
+        usable_bytes = free_blocks * block_bytes - compute_reserve(total_blocks * block_bytes)
+    return {"activity": fields.get("activity", ""), "usable_bytes": usable_bytes, "is_staged": "staged" in fields}
 
 
 class RepositoryListing(Probe[Listing]):

@@ -48,7 +48,6 @@ def build_unit_files(data: Settings, rights: object) -> list[File]:
             action=request.verb,
             site=data.site.further_name,
             program=build_program_command(request.program),
-            has_site_accounts=data.has_site_accounts,
             rights=rights,
             docroot=data.volume_mount,
         )

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from webha.backup.decisions import format_age
 from webha.ground.conversions import JsonSerializable
 from webha.ground.scripts import load_script
 from webha_node.backup import repository, selection
 from webha_node.backup.repository import BackupRefusedError, RestorePoint
+from webha_node.system.progress import format_duration
 
 LIST_SCRIPT = load_script(
     "backup/list_points", ENVIRONMENT=str(repository.ENVIRONMENT_FILE), CACHE=str(repository.CACHE_DIR)
@@ -52,7 +52,7 @@ def find_latest_point(points: Sequence[RestorePoint], site: str, cluster: str) -
 
 def describe_restore_point(point: RestorePoint, cluster: str, now: float) -> str:
     """Describe a restore point in one line: its ID, time, age, size, and whatever is unusual about it."""
-    text = f"restore point {point.id} of {point.utc_time}, {format_age(now - point.timestamp)} ago"
+    text = f"restore point {point.id} of {point.utc_time}, {format_duration(now - point.timestamp)} ago"
     if (size := _get_size(point)) is not None:
         text += f", {size / 1e6:.0f} MB"
     notes = [description for tag, description in TAG_DESCRIPTIONS.items() if tag in point.tags]

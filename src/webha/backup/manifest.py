@@ -8,7 +8,13 @@ from webha.ground.manifest import Component
 from webha_node.backup.binlog import BINLOG_BASENAME, BINLOG_STAGING_DIR
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.backup.repository import ENVIRONMENT_FILE as _ENVIRONMENT
-from webha_node.backup.staging import BACKUP_WORK_DIR, CHECKSUM_CACHE_FILE, STAGING_DIR
+from webha_node.backup.staging import (
+    BACKUP_WORK_DIR,
+    CHECKSUM_CACHE_FILE,
+    FORMER_CHECKSUM_CACHE_FILE,
+    STAGING_DIR,
+    STAGING_LOCK_FILE,
+)
 from webha_node.system.sites import add_label
 
 ENVIRONMENT_PATH = str(_ENVIRONMENT)
@@ -45,7 +51,10 @@ def build_site_part(name: str) -> Component:
     services = (add_label(BACKUP_SERVICE, name), add_label(DRILL_SERVICE, name))
     return Component(
         f"backup timers of the site {name}",
-        files=tuple(str(add_label(path, name)) for path in (STAGING_DIR, CHECKSUM_CACHE_FILE)),
+        files=tuple(
+            str(add_label(path, name))
+            for path in (STAGING_DIR, STAGING_LOCK_FILE, CHECKSUM_CACHE_FILE, FORMER_CHECKSUM_CACHE_FILE)
+        ),
         units=(add_label(BACKUP_TIMER, name), add_label(DRILL_TIMER, name)),
         companions=services,
         stop=f"systemctl stop {' '.join(services)} 2>/dev/null || :",

@@ -1,20 +1,16 @@
 """Operations that set up the backup repository and create, test and restore backups."""
 
-import json
-import time
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
-import gevent
-from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
-from pyinfra.context import host, inventory
+from pyinfra.context import host
 
 from webha.backup import decisions, restore_plan
 from webha.backup.facts import RestorePoints
-from webha.backup.manifest import BACKUP_SERVICE
+from webha.backup.service_run import BACKUP_TIMEOUT_SECONDS, start_backup_and_wait
 from webha.backup.target import is_remote_target
 from webha.galera.facts import Galera
 from webha.ground import shell
@@ -24,13 +20,13 @@ from webha.machine.facts import Files
 from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.node_progress import call_with_progress
 from webha.run.remote import (
     CommandError,
     NodeRunner,
     build_program_call,
     get_fact_from_hosts,
     run_in_parallel,
-    run_or_none,
     run_or_refuse,
 )
 from webha.run.summary import add_closing_note, add_final_note
@@ -39,20 +35,16 @@ from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import ReleaseState
 from webha_node import protocol
 from webha_node.backup import restore
-from webha_node.backup.consistency import CONTROL_DIR_NAME, list_final_messages
-from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME, fingerprint_password
+from webha_node.backup.consistency import list_final_messages
+from webha_node.backup.record import fingerprint_password
 from webha_node.backup.repository import BackupRefusedError
 from webha_node.site.model import Site
-from webha_node.system.sites import get_site_path
 
-BACKUP_TIMEOUT_SECONDS = 24 * 3600
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.
 _WAIT_FOR_REPOSITORY_SCRIPT = (
     'for i in 1 2 3 4 5 6 7 8; do [ ! -e "$1/config" ] || exit 0; ls "$1" > /dev/null; sleep 5; done; echo no'
 )
 _REMOVE_REPOSITORY_SCRIPT = 'rm -rf -- "$1"/config "$1"/data "$1"/index "$1"/keys "$1"/locks "$1"/snapshots'
-_POLL_SECONDS = 1.0  # interval between checks on a running backup
-_MAX_IDLE_POLLS = 2  # polls to allow with no service running: the recorded result may become visible slightly later
 BACKUPS_DISABLED_MESSAGE = "backup_target is None: no restore points are made"
 PASSWORD_NOTICE = (
     "the restore points are encrypted: they can be opened only with {where}. "
@@ -184,7 +176,7 @@ def create_backup(
     all_nodes, member = NodeRunner(), host.get_fact(Galera)
 
     def back_up_and_report() -> None:
-        backup_state = _start_backup_and_wait(names, where, all_nodes)
+        backup_state = start_backup_and_wait(names, where, all_nodes)
         last = backup_state["last"]
         add_final_note(
             f"{where.message_prefix}restore point {last['point']}, made on {last['node']} in {last['seconds']:.0f} s: "
@@ -198,52 +190,6 @@ def create_backup(
             add_final_note(note)
 
     yield from run_or_refuse(back_up_and_report)
-
-
-def _start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) -> dict[str, Any]:
-    """Start the backup service on all nodes and return the backup state once one of them has finished."""
-    folder, service = f"{where.root}/{CONTROL_DIR_NAME}", get_site_path(BACKUP_SERVICE, where.root)
-    start_script = f"systemctl reset-failed {service} 2>/dev/null || :; systemctl start --no-block {service}"
-    # An unverified brick may have the file without its content.
-    read_state_script = f'grep -s . "$1"/{STATE_FILE_NAME} || echo "{{}}"'
-    request_script = (
-        f'mkdir -p -m 700 "$1"; date +%s.%N > "$1"/.{REQUEST_FILE_NAME}; '
-        f'mv "$1"/.{REQUEST_FILE_NAME} "$1"/{REQUEST_FILE_NAME}; cat "$1"/{REQUEST_FILE_NAME}; {read_state_script}'
-    )
-    time_text, state_json = (
-        all_nodes.run(host.name, shell.build_script(request_script, folder), 60).strip().split("\n", 1)
-    )
-    request_time, previous_point = float(time_text), json.loads(state_json).get("last", {}).get("point")
-    all_nodes.run_on_all(names, shell.build_script(start_script))
-    poll_command = shell.build_script(f"systemctl is-active {service} || :; {read_state_script}", folder)
-    deadline, idle_polls, responding_nodes = time.monotonic() + BACKUP_TIMEOUT_SECONDS, 0, names
-    while time.monotonic() < deadline:
-        gevent.sleep(_POLL_SECONDS)
-        answers = _poll_nodes(responding_nodes, poll_command, all_nodes)
-        responding_nodes = list(answers)
-        backup_state: dict[str, Any] = max(
-            (json.loads(lines[-1]) for lines in answers.values()),
-            key=lambda lines: float(lines.get("last", {}).get("when", 0)),
-        )
-        last = backup_state.get("last", {})
-        # Compare the IDs too: the previous restore point may be dated in the future by a wrong clock.
-        if last.get("when", 0) > request_time and last["point"] != previous_point:
-            return backup_state
-        failed = backup_state.get("failed", {})
-        # After a failure that is local to one node, keep waiting while another node takes over.
-        if failed.get("at", 0) > request_time and (idle_polls > _MAX_IDLE_POLLS or not failed.get("own")):
-            raise PyinfraError(f"{failed['node']}: {failed['why']}")
-        idle_polls = (
-            0
-            if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values())
-            else idle_polls + 1
-        )
-        if idle_polls > _MAX_IDLE_POLLS + 1:
-            raise PyinfraError(f"no node made a restore point: journalctl -u {service} on the nodes shows why")
-    raise PyinfraError(
-        f"no restore point was made within {BACKUP_TIMEOUT_SECONDS / 3600:.0f} hours: see journalctl -u "
-        f"{service} on the nodes"
-    )
 
 
 @operation()
@@ -322,7 +268,7 @@ def restore_backup(
             ).values():
                 add_final_note(line) if line else None
         try:
-            output = all_nodes.call_program(_find_active_node(volumes), request)
+            output = call_with_progress(all_nodes, _find_active_node(volumes), request)
         except CommandError as error:
             _report_restore(error.stdout, where, request)
             add_final_note(f"{where.message_prefix}the restore did not finish: remove the cause, and run it again")
@@ -413,7 +359,9 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     all_nodes = NodeRunner(root=where.root)
 
     def run_drill_and_report() -> None:
-        for line in all_nodes.call_program(next(iter(passive_nodes), host.name), protocol.RunDrill()).splitlines():
+        for line in call_with_progress(
+            all_nodes, next(iter(passive_nodes), host.name), protocol.RunDrill()
+        ).splitlines():
             add_final_note(where.message_prefix + line)
 
     yield from run_or_refuse(run_drill_and_report)
@@ -432,23 +380,6 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
 
 def _get_site_fact(where: Site) -> Any:
     return host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
-
-
-def _poll_nodes(names: Iterable[str], command: StringCommand, all_nodes: NodeRunner) -> dict[str, list[str]]:
-    """Run ``command`` on each node and return its output lines by node name.
-
-    A node that no longer answers is left out, because another node takes over its work.
-    """
-    jobs = {
-        name: gevent.spawn(run_or_none, inventory.get_host(name), command, 120, all_nodes.privileges) for name in names
-    }
-    gevent.joinall(list(jobs.values()))
-    answers = {name: job.value for name, job in jobs.items() if job.value}
-    if lost := sorted(jobs.keys() - answers.keys()):
-        add_final_note(f"{', '.join(lost)} no longer answered while the restore point was made")
-    if not answers:
-        raise PyinfraError("no node answers any more while the restore point is made: run tasks/status.py")
-    return answers
 
 
 def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:

@@ -20,6 +20,8 @@ class LastBackup(JsonSerializable):
     + files: the number of files in it
     + rows: the number of database rows in it
     + size: the size of its files and dump in bytes
+    + staged_bytes: the space that its files take on a node; 0 before version 0.6.0
+    + scratch_bytes: the further space that a restore or a drill of it needs; 0 before version 0.6.0
     """
 
     point: str
@@ -32,6 +34,8 @@ class LastBackup(JsonSerializable):
     files: int
     rows: int
     size: int
+    staged_bytes: int = 0
+    scratch_bytes: int = 0
 
 
 @dataclass(frozen=True)
@@ -80,3 +84,6 @@ class BackupState(JsonSerializable):
     logs: Mapping[str, BinlogBackup] = field(default_factory=dict)
     begun: str = ""  # the target in which the cluster last created or found its repository
     second: str = ""  # fingerprint of the repository's second password (part of its SHA-256)
+    activity: str = ""  # such as "making a backup", if this node is doing that now
+    usable_bytes: int | None = None  # the space that a restore may use on this node
+    is_staged: bool = False  # this node has the site's staged files

@@ -74,7 +74,7 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
             return True
         if path in given and flat.has_key(path, flat.SOURCE_KEYS):
             return False  # a rebuilt folder must follow the branch, not stay at the commit of the last CI job
-        if flat.has_key(path, (*flat.SOURCE_KEYS, "site_code", "site_keep")):
+        if flat.has_key(path, (*flat.SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")):
             return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 

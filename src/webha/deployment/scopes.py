@@ -38,7 +38,7 @@ SCOPES = {
     "restore.py": _BACKUP,
     "rollback.py": Scope(is_emergency=True),
     "rotate.py": Scope(("drupal_db_password*",)),
-    "site.py": Scope((*flat.SOURCE_KEYS, "site_code", "site_keep")),
+    "site.py": Scope((*flat.SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")),
     "status.py": Scope(is_emergency=True),
     "upgrade.py": Scope(),
 }

@@ -18,6 +18,7 @@ from webha.gluster.facts import (
     Gluster,
     build_peers_connected_condition,
 )
+from webha.gluster.heal_progress import HealProgress
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.gluster.pending_heals import PendingHeals
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
@@ -28,6 +29,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
+from webha.run.node_progress import show_progress
 from webha.run.progress import Progress
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 
@@ -289,7 +291,7 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
         host.noop("no brick lacks anything")
         return
     heal_command = f'gluster --mode=script volume heal "{volume}"'
-    yield shell.build_wait_command(
+    wait_command = shell.build_wait_command(
         f"counts=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && "
         "bricks=$(printf '%s\\n' \"$counts\" | grep -c '^Brick ') && "
         '[ "$(printf \'%s\\n\' "$counts" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
@@ -297,3 +299,10 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
         "all files to heal",
         f"{heal_command} info summary",
     )
+    runner, name = NodeRunner(), host.name
+
+    def wait_with_progress() -> None:
+        with show_progress(HealProgress(runner, names, brick).describe):
+            runner.run(name, wait_command, seconds + CHANGE_TIMEOUT_SECONDS)
+
+    yield from run_or_refuse(wait_with_progress)

@@ -56,6 +56,7 @@ MANUAL_PAGES = (
     "backup.md",
     "security.md",
     "team.md",
+    "large-sites.md",
     "data.md",
     "manual-changes.md",
     "several-sites.md",

@@ -302,7 +302,7 @@ class ServiceSettings:
         "performance.stat-prefetch": "on",
         "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
         "performance.parallel-readdir": "on",
-        "network.inode-lru-limit": "200000",
+        "network.inode-lru-limit": "50000",  # each of these files takes about 3 KB of a brick's memory
         "storage.reserve": "1",
     }
 

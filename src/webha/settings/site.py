@@ -62,6 +62,10 @@ class SiteSettings:
     # The commands that run after an update, such as ["wp cache flush"].
     site_after_commands: Sequence[types.CommandLine] = []
 
+    # True: dump the database before each update that may change data, because plugins migrate their tables when they
+    # load. False: dump it only before database updates and site_database_commands, which is quicker on a large site.
+    site_update_dump: bool = True
+
     # wp-cli for a site that has none of its own: a URL, or a file on the control machine.
     wp_cli_phar: str = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 

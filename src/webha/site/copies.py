@@ -11,6 +11,7 @@ from webha.ground.verdict import Action
 from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation
+from webha.run.node_progress import call_with_progress
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
@@ -81,7 +82,7 @@ def copy_site(
             request.source, request.release, release, commands.url, commands.wp_cli, command, point
         )
         try:
-            output = all_nodes.call_program(active_node, data_request)
+            output = call_with_progress(all_nodes, active_node, data_request)
         except PyinfraError:
             add_final_note(f"If the copy is incomplete, {target.name} answers 503 until you run {command}")
             raise
@@ -108,7 +109,7 @@ def _copy_release(all_nodes: NodeRunner, volumes: Mapping[str, ReleaseState], re
 def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool) -> str:
     """Save the site that a copy overwrites, and return the restore point, or an empty string."""
     try:
-        point = "".join(list_final_messages(all_nodes.call_program(node, protocol.SaveBeforeCopy())))
+        point = "".join(list_final_messages(call_with_progress(all_nodes, node, protocol.SaveBeforeCopy())))
     except PyinfraError as error:
         if not is_optional:
             raise

@@ -29,6 +29,7 @@ from webha.site.state import (
 from webha_node.site import layout, replacement
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.change import REASON_REQUESTED
+from webha_node.site.file_list import PROGRAM_DIGEST_KEY
 from webha_node.site.htaccess import METADATA_KEY
 from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
@@ -201,6 +202,9 @@ class SiteInstallation(Probe[SiteState]):
         )
 
 
+_PROGRAM_DIGEST_PATTERN = f'"{PROGRAM_DIGEST_KEY}": "[0-9a-f]*'
+
+
 class SiteReleases(Probe[ReleaseState]):
     """The releases on the volume and on this node's disk, and which of them is active.
 
@@ -232,6 +236,7 @@ class SiteReleases(Probe[ReleaseState]):
                 "told": f"cat {get_site_path(SERVED_RELEASE_FILE, root)} 2>/dev/null || :",
                 "imported": f"{enter_volume}; [ ! -e {IMPORT_RECORD_FILE} ] || cat {IMPORT_RECORD_FILE}",
                 "here": f"[ ! -d {local_dir} ] || ls -1 {local_dir}",
+                "digests": f"{enter_volume}; grep -soH '{_PROGRAM_DIGEST_PATTERN}' {RELEASES_DIR}/*.json || :",
             }
         )
 
@@ -241,10 +246,15 @@ class SiteReleases(Probe[ReleaseState]):
         filenames = answers["placed"].lines
         # Without this prefix, the name is the second path component for both volume and local releases.
         link = re.sub(rf"^{re.escape(str(layout.LOCAL_RELEASES_DIR))}[^/]*", "", answers["running"].text.strip())
+        running = link.split("/")[1] if link else None
+        digests = dict(
+            re.findall(r'/(\S+)\.json:.*"(\w+)$', answers["digests"].text, re.MULTILINE) if "digests" in answers else ()
+        )
         return ReleaseState(
             mounted=answers["mounted"].ok,
             flat=answers["top"].text.strip() == "flat",
-            running=link.split("/")[1] if link else None,
+            running=running,
+            same_program=tuple(name for name, digest in digests.items() if digest == digests.get(running)),
             placed=tuple(
                 name
                 for name in (

@@ -4,13 +4,17 @@ When a cluster gets further sites, the first site's files pass from Apache's use
 new user is in Apache's group, so that the old and the new PHP workers can both work.
 """
 
+from functools import partial
+
 from pyinfra.context import host
 
 from webha.ground import shell
-from webha.ground.scripts import load_script
 from webha.machine.facts import Directories
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.node_progress import call_with_progress
+from webha.run.remote import NodeRunner, run_or_refuse
+from webha_node import protocol
 from webha_node.site.apps import APPS
 from webha_node.site.ownership import list_inner_fences
 from webha_node.system import sites
@@ -73,8 +77,11 @@ def fence_first_site(root: str, app: str) -> Commands:
     if not _list_open_folders(folders, _FIRST_USER):
         host.noop("the first site's folders are closed to other sites")
         return
-    script = load_script("site/fence_first_site", ROOT=root, MODE=f"{FENCE_MODE:o}", FOLDERS=" ".join(folders))
-    yield shell.build_script(f"{_REQUIRE_ACCOUNT_SCRIPT}\n{script}", _FIRST_USER)
+    all_nodes = NodeRunner(root=root)
+    yield shell.build_script(_REQUIRE_ACCOUNT_SCRIPT, _FIRST_USER)
+    if (yield from run_or_refuse(partial(call_with_progress, all_nodes, host.name, protocol.HandOverFiles()))):
+        close = f'chown {WEB_SERVER_USER}:{_FIRST_USER} "$folder"; chmod 00{FENCE_MODE:o} "$folder"'
+        yield shell.build_script(f'for folder; do [ ! -d "$folder" ] || {{ {close}; }}; done', *folders)
 
 
 @operation()

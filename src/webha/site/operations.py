@@ -17,6 +17,7 @@ from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.context import get_debian_release
 from webha.run.fact_cache import operation
+from webha.run.node_progress import call_with_progress
 from webha.run.remote import (
     NodeRunner,
     build_background_program_call,
@@ -57,7 +58,7 @@ from webha_node.site.layout import LOCAL_SUFFIX, LayoutError
 from webha_node.site.local_releases import get_list_path
 from webha_node.site.model import Site
 
-RELEASE_CHANGE_TIMEOUT_SECONDS = 7200  # for a release change; database updates can take very long
+RELEASE_CHANGE_TIMEOUT_SECONDS = 24 * 3600  # dumps and updates of a large database can take very long
 
 
 @operation()
@@ -176,7 +177,9 @@ def activate_release(
 
 
 @operation()
-def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: bool) -> Commands:
+def rollback(
+    release: str | None, nodes: Iterable[str], where: Site, confirmed: bool, dumps_database: bool = True
+) -> Commands:
     """Roll all nodes back to an earlier release. Run this on one node only.
 
     If the update changed the database, the database is restored too, which needs confirmation. Data written since the
@@ -186,6 +189,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: 
     + nodes: names of all nodes in the cluster
     + where: location of the site
     + confirmed: whether the user confirmed the database restore by giving the cluster's name
+    + dumps_database: whether to dump the database before a rollback of only the code
 
     Example::
 
@@ -201,7 +205,7 @@ def rollback(release: str | None, nodes: Iterable[str], where: Site, confirmed: 
     volume = next((state for state in volumes.values() if state is not None), None)
     target = release or (volume.before if volume else None)
     request: protocol.SiteRequest = protocol.RollBackRelease(
-        release=target or "", restore=verdict.action == Action.RESTORE
+        release=target or "", restore=verdict.action == Action.RESTORE, dumps_database=dumps_database
     )
     if volume is not None and volume.unfinished:
         request = protocol.RecoverChange()
@@ -388,7 +392,7 @@ def apply_release_change(
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)
         output_lines = (
-            [] if verdict.action == Action.FOLLOW else all_nodes.call_program(active_node, request).splitlines()
+            [] if verdict.action == Action.FOLLOW else call_with_progress(all_nodes, active_node, request).splitlines()
         )
         result = json.loads(output_lines[-1]) if output_lines else {}
         all_nodes.call_program_on_all([*others, active_node], protocol.ServeCurrentRelease())

@@ -123,7 +123,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     if target == volume.before and not volume.schema:
         return Verdict(Action.CHANGE, "the database was not changed by the update")
     if target not in volume.dumped:
-        return refuse(f"the database of the release {target} was not saved, so the site cannot be rolled back to it")
+        return _decide_rollback_without_dump(volume, target)
     if not confirmed:
         return refuse(
             f"the database has changed since {target}: going back restores it as it was when {target} was replaced, "
@@ -131,6 +131,15 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
             "repeat with --data confirm= and the cluster's name"
         )
     return Verdict(Action.RESTORE, f"the database goes back with the release {target}")
+
+
+def _decide_rollback_without_dump(volume: ReleaseState, target: str) -> Verdict:
+    if target in volume.same_program and target != volume.before:
+        return Verdict(Action.CHANGE, "only static files differ")
+    return refuse(
+        f"the database of the release {target} was not saved, so the site cannot be rolled back to it in one step. "
+        "Go back one release at a time, or deploy its code again with tasks/site.py, which keeps the current data"
+    )
 
 
 def select_stale_local_releases(

@@ -116,6 +116,7 @@ class ReleaseState(JsonSerializable):
     imported: tuple[str, ...] = ()  # checksums of the imported dump and uploads archive
     returned: bool = False  # the last change was a rollback that the user requested
     commands_due: bool = False  # the commands after the last update have not all succeeded
+    same_program: tuple[str, ...] = ()  # releases that differ from the active one in static files at most
 
     @property
     def is_local_copy_missing(self) -> bool:

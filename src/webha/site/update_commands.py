@@ -27,7 +27,11 @@ from webha_node.site.tools import WP_CLI_BUNDLE
 def read_update_commands(data: Settings) -> UpdateCommands:
     site = data.site
     return UpdateCommands(
-        tuple(site.database_commands), tuple(site.after_commands), site.url, wp_cli.get_node_path(data.wp_cli_checksum)
+        tuple(site.database_commands),
+        tuple(site.after_commands),
+        site.url,
+        wp_cli.get_node_path(data.wp_cli_checksum),
+        data.site_update_dump,
     )
 
 

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Mapping
 
-from webha.backup.decisions import describe_last_backup, describe_other_databases, find_backup_problems
+from webha.backup.decisions import describe_last_backup, describe_other_databases, find_backup_problems, list_activities
 from webha.status.site import check_each_site
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 
@@ -22,7 +22,7 @@ def _check_site_points(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     databases = {name for status in statuses.values() if status.galera for name in status.galera.databases}
     databases = databases - {site.database for site in settings.sites} if is_first_site else set()
     return LayerStatus(
-        describe_last_backup(points_by_node, now),
+        "; ".join(filter(None, [*list_activities(points_by_node), describe_last_backup(points_by_node, now)])),
         tuple(
             find_backup_problems(
                 points_by_node, str(settings.backup_target), now, settings.backup_max_age, binlog_minutes

@@ -12,7 +12,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.backup import coordinator, record, repository
+from webha_node.backup import coordinator, locks, repository
 from webha_node.backup.staging import BACKUP_WORK_DIR, get_binlog_dir, run_query
 
 BINLOG_BASENAME = "webha-bin"  # base name of the logs in MariaDB's data directory
@@ -22,27 +22,28 @@ LOCK_TIMEOUT_SECONDS = 150.0  # the other nodes save their logs at the same time
 
 
 def run_scheduled_binlog_backup(values: coordinator.Values) -> None:
-    """Save this node's binary logs, unless a backup, drill or restore is holding the lock."""
-    with suppress(coordinator.RepositoryBusyError), coordinator.hold_backup_lock(values, LOCK_TIMEOUT_SECONDS):
+    """Save this node's binary logs, unless old data are being removed from the repository."""
+    with suppress(locks.RepositoryBusyError), locks.hold_lock(locks.BINLOGS, Path(values.root), LOCK_TIMEOUT_SECONDS):
         save_binlogs(values)
 
 
 def save_binlogs(values: coordinator.Values) -> None:
     """Save this node's binary logs and record the outcome on the volume.
 
-    The caller must hold the backup lock. Raises BackupError if the logs cannot be saved.
+    The caller must hold the lock of the binary logs. Raises BackupError if the logs cannot be saved.
     """
-    log_states = record.read_backup_state(values.control_dir).get("logs", {})
     started_at = time.time()
     try:
         _upload_binlogs(values, started_at)
     except (repository.BackupError, OSError) as error:
-        last_success = log_states.get(values.name, {}).get("at", 0.0)
-        record.update_backup_state(
-            values.control_dir, logs={**log_states, values.name: {"at": last_success, "why": str(error)}}
-        )
+        _record_outcome(values, why=str(error))
         raise
-    record.update_backup_state(values.control_dir, logs={**log_states, values.name: {"at": started_at, "why": ""}})
+    _record_outcome(values, at=started_at, why="")
+
+
+def _record_outcome(values: coordinator.Values, **outcome: object) -> None:
+    with locks.edit_backup_state(Path(values.root)) as state:
+        state.setdefault("logs", {}).setdefault(values.name, {"at": 0.0}).update(outcome)
 
 
 def _upload_binlogs(values: coordinator.Values, started_at: float) -> None:

@@ -40,18 +40,19 @@ def take_consistent_snapshot(
     folder: Path,
     is_active_node: Callable[[], bool],
     take_snapshot: Callable[[], None],
-    discard_snapshot: Callable[[], None],
+    prepare: Callable[[], None],
     label: str = "",
 ) -> str:
     """Take a snapshot while page requests are paused; return "" or the reason why that failed.
 
-    An attempt that takes too long is repeated. ``discard_snapshot`` cleans up after each failed attempt, while pages
-    are served again. If all attempts fail, the snapshot is taken without a pause. ``label`` selects the gate.
+    An attempt that takes too long is repeated. ``prepare`` runs before each attempt, while pages are still served.
+    If all attempts fail, the snapshot is taken without a pause. ``label`` selects the gate.
     """
     failure = "no attempt was made"
     for attempt in range(MAX_SNAPSHOT_ATTEMPTS):
         if attempt:
             time.sleep(RETRY_DELAY_SECONDS)
+        prepare()
         failure = (
             _snapshot_with_local_pause(take_snapshot, label)
             if is_active_node()
@@ -60,7 +61,7 @@ def take_consistent_snapshot(
         if not failure:
             return ""
         print(f"{_PAUSE_ATTEMPT_PREFIX}: {failure}", flush=True)
-        discard_snapshot()
+    prepare()
     take_snapshot()
     return failure
 

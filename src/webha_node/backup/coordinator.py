@@ -8,21 +8,21 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
-from typing import IO
 
-from webha_node.backup import consistency, record, repository, retention, staging
-from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, BackupRefusedError, LocalBackupError
+from webha_node.backup import consistency, locks, record, repository, retention, staging
+from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, LocalBackupError
 from webha_node.backup.staging import StagingArea
+from webha_node.gluster.healing import LocalBrick, LocalBrickError
 from webha_node.site import replacement
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE, is_importing
-from webha_node.system import sites, sql, vip
-from webha_node.system.commands import wait_until
+from webha_node.system import sites, vip
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.web.account import find_account
 
-LOCK_FILE_NAME = "lock"
 MAX_START_SPREAD_SECONDS = 60.0  # the timers of all nodes fire within this time
 ACTIVE_NODE_DELAY_SECONDS = 30.0  # head start that the active node gives the other nodes
+LAST_NODE_HEAD_START_SECONDS = 3.0  # the node that made the last restore point has the least to copy
 STANDBY_TIMEOUT_SECONDS = 12 * 3600.0  # longest time a node stands by
 # After a boot, a restore point made this long before the program started counts as the timer's, unless a backup was
 # requested since. This keeps a node that was off at the scheduled time from making a backup alone, while the active
@@ -35,15 +35,10 @@ CATCH_UP_WINDOW_SECONDS = 3600.0  # time after a boot in which a timer may catch
 RELEASE_CHANGE_TIMEOUT_SECONDS = 900.0  # time to wait for a change of the site's release to finish
 MAX_COPY_ATTEMPTS = 3
 MOUNT_TIMEOUT_SECONDS = 90.0  # time to wait for the volume to be mounted after a boot
-MOUNT_CACHE_SECONDS = 1.5  # a node's mount may show a file this long after another node has replaced it
 _REQUEST_POLL_SECONDS = (
     0.25  # interval between checks for pause requests; each lists a directory on the volume that serves pages
 )
 _LOCK_POLL_SECONDS = 2.0
-
-
-class RepositoryBusyError(BackupRefusedError):
-    """A timeout while waiting for another process to release the cluster-wide backup lock."""
 
 
 @dataclass(frozen=True)
@@ -78,23 +73,16 @@ class Values:
     @property
     def stage(self) -> Path:
         """The directory in which the site's restore points are assembled, which is also their path."""
-        return sites.get_site_path(staging.STAGING_DIR, self.root)
+        return self.staging_area.stage
 
     @cached_property
     def staging_area(self) -> StagingArea:
-        return StagingArea(
-            Path(self.site.root), Path(self.brick), self.volume, self.site.database, self.name, self.stage
-        )
+        return StagingArea(Path(self.root), LocalBrick(self.name, self.brick, self.volume), self.database)
 
     @property
     def control_dir(self) -> Path:
         """The directory on the volume through which the nodes coordinate backups."""
         return self.staging_area.root / consistency.CONTROL_DIR_NAME
-
-    @property
-    def lock_file(self) -> Path:
-        """The cluster-wide lock for the repository, which all sites share."""
-        return sites.get_volume_mount(self.staging_area.root) / consistency.CONTROL_DIR_NAME / LOCK_FILE_NAME
 
     def is_active_node(self) -> bool:
         return vip.is_vip_local(self.vip)
@@ -105,34 +93,35 @@ def run_on_one_node(
     state_keys: Iterable[str],
     job: Callable[[], object],
     *,
-    needs_pause: bool = True,
+    lock: locks.Lock = locks.BACKUP,
     is_eligible: bool = True,
 ) -> None:
     """Run ``job`` on this node, or stand by until another node has run it.
 
-    ``state_keys`` are the entries of the backup state that record the job's success or failure. ``needs_pause`` says
-    that the job needs the active node to pause page requests, and ``is_eligible`` that this node can run the job.
+    ``state_keys`` are the entries of the backup state that record the job's success or failure. The job holds
+    ``lock``, and ``is_eligible`` says that this node can run it.
     Raises BackupError if the job fails here or the wait times out.
     """
     started_at, answered_ids = time.time(), set[str]()
-    folder = prepare_control_dir(values, MOUNT_TIMEOUT_SECONDS)
+    folder = locks.prepare_control_dir(Path(values.root), MOUNT_TIMEOUT_SECONDS)
     last_check, busy_at, label = 0.0, started_at, find_account(values.root).label
-    with values.lock_file.open("a") as file:
+    with lock.locate(Path(values.root)).open("a") as file:
         while time.time() < started_at + STANDBY_TIMEOUT_SECONDS:
             if time.monotonic() >= last_check + _LOCK_POLL_SECONDS:
                 last_check = time.monotonic()
                 if _is_job_finished(values, state_keys, started_at):
                     return
-                if not (is_eligible and try_lock(file)):
+                delay = _get_start_delay(values)
+                if not (is_eligible and locks.try_lock(file)):
                     busy_at = time.time()  # another site's backup may be ahead of this one
-                elif values.is_active_node() and time.time() < busy_at + ACTIVE_NODE_DELAY_SECONDS:
+                elif time.time() < busy_at + delay:
                     fcntl.lockf(file, fcntl.LOCK_UN)
                 else:
-                    time.sleep(MOUNT_CACHE_SECONDS)
+                    time.sleep(locks.MOUNT_CACHE_SECONDS)
                     if not _is_job_finished(values, state_keys, started_at):
                         job()
                     return
-            if needs_pause and values.is_active_node():
+            if lock is locks.BACKUP and values.is_active_node():
                 with suppress(OSError):  # the volume may hang briefly; the request is then repeated with a new ID
                     consistency.answer_pause_requests(folder, answered_ids, values.is_active_node, label)
             time.sleep(_REQUEST_POLL_SECONDS)
@@ -142,40 +131,23 @@ def run_on_one_node(
     )
 
 
-def prepare_control_dir(values: Values, timeout: float = 0.0) -> Path:
-    """Create the control directory on the volume, accessible only to root, and return it.
-
-    Raises BackupError if the volume is not mounted within ``timeout`` seconds.
-    """
-    folder, volume = values.control_dir, values.lock_file.parent.parent
-    if not wait_until(volume.is_mount, timeout, 1):
-        raise BackupError(f"the volume {volume} is not mounted here: see journalctl -u webha-docroot")
-    for path in (values.lock_file.parent, folder):
-        path.mkdir(mode=0o700, exist_ok=True)
-    return folder
-
-
-def try_lock(file: IO[str]) -> bool:
-    """Lock ``file`` without waiting and return True on success. The lock is released if the node dies."""
-    try:
-        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        return False
-    return True
+def _get_start_delay(values: Values) -> float:
+    """Return how long this node leaves a job to nodes that are better suited."""
+    brick = values.staging_area.brick
+    if brick.is_catching_up():
+        return 2 * ACTIVE_NODE_DELAY_SECONDS
+    if values.is_active_node():
+        return ACTIVE_NODE_DELAY_SECONDS if brick.read_heartbeats() else 0.0
+    last_node = record.read_backup_state(values.control_dir).get("last", {}).get("node", values.name)
+    return 0.0 if last_node == values.name else LAST_NODE_HEAD_START_SECONDS
 
 
 @contextmanager
-def hold_backup_lock(values: Values, timeout: float = 900.0) -> Generator[Path]:
-    """Hold the cluster-wide lock for the repository, and yield the control directory.
-
-    Raises RepositoryBusyError if another process holds the lock for more than ``timeout`` seconds.
-    """
-    folder = prepare_control_dir(values)
-    with values.lock_file.open("a") as file:
-        if not wait_until(lambda: try_lock(file), timeout, 0.5):
-            raise RepositoryBusyError("a restore point is being made: try again when it is finished (tasks/status.py)")
-        time.sleep(MOUNT_CACHE_SECONDS)
-        yield folder
+def hold_backup_lock(values: Values) -> Generator[None]:
+    """Hold the lock for making and restoring restore points. Raises RepositoryBusyError."""
+    with locks.hold_lock(locks.BACKUP, Path(values.root)):
+        time.sleep(locks.MOUNT_CACHE_SECONDS)
+        yield
 
 
 def _is_job_finished(values: Values, state_keys: Iterable[str], started_at: float) -> bool:
@@ -215,17 +187,19 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
     """
     started_at = time.time()
     try:
-        summary = _stage_and_upload(values, tags, started_at)
-    except Exception as error:  # after any error, the dump must be stopped and the status must show the failure
-        values.staging_area.discard_dump()
+        with values.staging_area.reserve("making a backup"):
+            summary = _stage_and_upload(values, tags, started_at)
+    except Exception as error:  # the status must show any failure
         reason = str(error) or type(error).__name__
-        is_local = isinstance(error, LocalBackupError)
-        record.update_backup_state(
-            values.control_dir, failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
+        is_local = isinstance(error, LocalBackupError | LocalBrickError | NoSpaceError)
+        locks.update_backup_state(
+            Path(values.root), failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
         )
         raise BackupError(str(error)) from error
+    if not tags:  # otherwise a restore follows, possibly of the oldest restore point
+        _remove_expired_points(values)
     if repository.BEFORE_RESTORE_TAG not in tags:  # such a point must not hide that regular ones are missing
-        record.update_backup_state(values.control_dir, last=summary, failed=None)
+        locks.update_backup_state(Path(values.root), last=summary, failed=None)
     return str(summary["point"])
 
 
@@ -246,7 +220,7 @@ def save_current_state(values: Values, tag: str) -> str:
 
 def _prepare_repository(control_dir: Path) -> None:
     for path in control_dir.glob("*.*"):  # left over from a node that died
-        if path.name != record.STATE_FILE_NAME:
+        if record.STATE_FILE_NAME not in path.name:
             path.unlink(missing_ok=True)
     if not repository.is_initialized():
         raise BackupError(
@@ -260,29 +234,18 @@ def _prepare_repository(control_dir: Path) -> None:
 def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) -> dict[str, object]:
     staging_area, folder = values.staging_area, values.control_dir
     _prepare_repository(folder)
-    snapshot_times: list[float] = []
-
-    def take_snapshot() -> None:
-        staging_area.take_snapshot()
-        snapshot_times.append(time.time())
-
     for _ in range(MAX_COPY_ATTEMPTS):
         # A tagged backup precedes a restore. It must not wait: the broken release may be the reason for the restore.
         release = staging_area.read_release_state() if tags else wait_for_stable_release(staging_area)
-        staging_area.precopy_volume()
-        with desync_galera_node():
-            inconsistency = consistency.take_consistent_snapshot(
-                folder, values.is_active_node, take_snapshot, staging_area.discard_dump, find_account(values.root).label
-            )
-            if staging_area.read_release_state() == release:
-                backup_record = staging_area.finish_staging(values.cluster, snapshot_times[-1], inconsistency)
-                break
-            staging_area.discard_dump()
+        snapshot = staging_area.take_snapshot(values.is_active_node)
+        if snapshot.release_state == release:
+            break
     else:
         raise BackupError(
             "the site's release kept changing while its files were copied: "
             "run tasks/backup.py again when the update has finished"
         )
+    backup_record, inconsistency = staging_area.write_metadata(values.cluster, snapshot), snapshot.inconsistency
     if not tags and (unfinished := replacement.read_marker(staging_area.root)):
         raise BackupError(f"{values.site.message_prefix}{unfinished.describe()}")
     if IMPORT_MARKER_TABLE in backup_record.rows and not tags:
@@ -293,15 +256,19 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
     all_tags = (
         values.tag,
         *tags,
+        f"node={values.name}",
         f"size={backup_record.size}",
         *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
         *((repository.UNVERIFIED_TAG,) if unverified_flags else ()),
     )
-    restic_summary = repository.save_snapshot(values.stage, values.cluster, all_tags, backup_record.when, values.limit)
+    restic_summary = repository.save_snapshot(
+        values.stage, values.cluster, all_tags, backup_record.when, values.limit, parent=_find_parent(values)
+    )
     for flag in unverified_flags:
         if flag.parent == folder or not values.site.further_name:  # the first site's backup needs the node's flag too
             flag.unlink()
-    summary = {
+    dump_bytes = staging_area.dump_file.stat().st_size
+    return {
         "at": time.time(),
         "point": repository.find_restore_point_id(restic_summary, values.cluster, values.tag),
         "when": backup_record.when,
@@ -313,12 +280,24 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
         "size": backup_record.size,
         "files": backup_record.files,
         "rows": sum(backup_record.rows.values()),
+        "staged_bytes": backup_record.file_bytes,
+        # A restore holds the point beside a dump of the current state, and a drill loads the dump.
+        "scratch_bytes": dump_bytes + max(backup_record.file_bytes + dump_bytes, backup_record.table_bytes),
     }
-    if not tags:  # otherwise a restore follows, possibly of the oldest restore point
-        with suppress(BackupError):  # the account may be append-only
-            log_days = values.log_days or int("logs" in record.read_backup_state(folder))
-            retention.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
-    return summary
+
+
+def _find_parent(values: Values) -> str:
+    """Return this node's last restore point. Compared with another node's, every file would seem to have changed."""
+    points = repository.list_restore_points(values.cluster, values.tag)
+    return next((point.id for point in reversed(points) if f"node={values.name}" in point.tags), "")
+
+
+def _remove_expired_points(values: Values) -> None:
+    """Apply the retention rules. That is left to a later backup during a drill, and fails on an append-only target."""
+    root = Path(values.root)
+    with suppress(BackupError), locks.hold_lock(locks.DRILL, root, 2), locks.hold_lock(locks.BINLOGS, root, 150):
+        log_days = values.log_days or int("logs" in record.read_backup_state(values.control_dir))
+        retention.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
 
 
 def wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]:
@@ -335,21 +314,3 @@ def wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]
             )
         time.sleep(2)
     return release_state
-
-
-@contextmanager
-def desync_galera_node() -> Generator[None]:
-    """Let this Galera node fall behind during the block without slowing down the other nodes.
-
-    Does nothing in a cluster of fewer than three members, which has no Synced node to spare.
-    """
-    size_query = "SELECT VARIABLE_VALUE FROM information_schema.global_status WHERE VARIABLE_NAME='wsrep_cluster_size'"
-    members = sql.run_query(size_query, seconds=60).stdout.strip()
-    if not members.isdigit() or int(members) < 3:  # noqa: PLR2004  # the active node and one more must stay Synced
-        yield
-        return
-    sql.run_query("SET GLOBAL wsrep_desync=ON", seconds=60)
-    try:
-        yield
-    finally:
-        sql.run_query("SET GLOBAL wsrep_desync=OFF", seconds=60)

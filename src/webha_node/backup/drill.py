@@ -4,17 +4,18 @@ The restore point is restored into a scratch database and directory and compared
 """
 
 import os
-import shutil
 import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from webha_node.backup import coordinator, record, repository, scratch_database, selection
-from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.backup import coordinator, extraction, locks, record, repository, scratch_database, selection
+from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
 from webha_node.site.apps import APPS
 from webha_node.site.transfer.table_prefix import find_prefixes
 from webha_node.system import sql
 from webha_node.system.commands import run
+from webha_node.system.disk_space import NoSpaceError
+from webha_node.trees.paths import walk_files
 
 DRILL_DIR = BACKUP_WORK_DIR / "drill"
 MAX_FULL_CHECK_BYTES = 4 << 30  # a smaller repository is verified in full
@@ -43,13 +44,13 @@ def run_scheduled_drill(values: coordinator.Values) -> None:
 
     Raises BackupError if the drill fails.
     """
-    coordinator.run_on_one_node(values, ("drill",), lambda: run_restore_drill(values), needs_pause=False)
+    coordinator.run_on_one_node(values, ("drill",), lambda: run_restore_drill(values), lock=locks.DRILL)
 
 
 def run_restore_drill(values: coordinator.Values) -> None:
     """Test the newest restore point on this node and record the outcome on the volume.
 
-    The caller must hold the backup lock. Raises BackupError if the drill fails.
+    The caller must hold the drill's lock. Raises BackupError if the drill fails.
     """
     started_at, details = time.time(), {"node": values.name}
     try:
@@ -59,20 +60,19 @@ def run_restore_drill(values: coordinator.Values) -> None:
         quarter = f"{int(time.time() // 604800) % CHECK_SUBSET_COUNT + 1}/{CHECK_SUBSET_COUNT}"
         if not values.site.further_name:  # all sites share the repository
             repository.check_integrity("100%" if repository.get_stored_bytes() < MAX_FULL_CHECK_BYTES else quarter)
-        # Twice the size: the dump is loaded on the same disk
-        folder = repository.extract_snapshot(point.id, values.stage, DRILL_DIR, 2.0)
-        backup_record = record.read_record(folder)
-        problems = [
-            *_find_file_problems(folder, backup_record),
-            *_find_database_problems(folder, backup_record, values.staging_area.root),
-        ]
+        remove_abandoned_scratch()
+        with use_scratch_dir(DRILL_DIR):
+            folder = extraction.extract_snapshot(point.id, values.stage, DRILL_DIR)
+            backup_record = record.read_record(folder)
+            problems = list(_find_file_problems(folder, backup_record))
+            for path, _ in walk_files(files := folder / record.FILES_DIR_NAME):  # from here on, only the names matter
+                os.truncate(f"{files}/{path}", 0)
+            problems += _find_database_problems(folder, backup_record, values.staging_area.root)
         failure = "; ".join(problems)
-    except (repository.BackupError, OSError, ValueError) as error:
+    except (repository.BackupError, NoSpaceError, OSError, ValueError) as error:
         failure = str(error)
-    finally:
-        shutil.rmtree(DRILL_DIR, ignore_errors=True)
     outcome = {**details, "at": time.time(), "seconds": round(time.time() - started_at, 1), "why": failure}
-    record.update_backup_state(values.control_dir, drill=outcome)
+    locks.update_backup_state(Path(values.root), drill=outcome)
     if failure:
         raise repository.BackupError(failure)
     print(
@@ -87,7 +87,7 @@ def _find_file_problems(folder: Path, backup_record: record.BackupRecord) -> Ite
         "sh",
         "-c",
         f"cd {folder / record.FILES_DIR_NAME} && sha256sum --quiet -c ../{record.CHECKSUMS_FILE_NAME}",
-        seconds=7200,
+        seconds=None,
     )
     if result.returncode != 0:
         output_lines = (result.stdout + result.stderr).strip().splitlines()
@@ -100,6 +100,7 @@ def _find_file_problems(folder: Path, backup_record: record.BackupRecord) -> Ite
 def _find_database_problems(folder: Path, backup_record: record.BackupRecord, root: Path) -> Iterable[str]:
     limit = sql.run_query("SELECT @@wsrep_max_ws_size").stdout.strip()
     max_write_set_bytes = int(limit) if limit.isdigit() else DEFAULT_MAX_WRITE_SET_BYTES
+    scratch_database.require_space(folder, backup_record.table_bytes or (folder / record.DUMP_FILE_NAME).stat().st_size)
     with scratch_database.run_scratch_server(
         DRILL_DIR, backup_record.database, backup_record.charset, backup_record.collation, max_write_set_bytes
     ) as server:

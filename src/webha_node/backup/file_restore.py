@@ -1,47 +1,106 @@
 """Put the files of an extracted restore point, or of another site, onto the volume."""
 
-import heapq
 import os
 import shutil
-from collections.abc import Collection
-from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from webha_node.backup import gate
 from webha_node.backup.repository import BackupError, BackupRefusedError
-from webha_node.backup.staging import CLUSTER_LOCAL_PATHS, run_rsync
-from webha_node.site import apps, own_settings, writable
+from webha_node.backup.staging import EXCLUDED_PATHS
+from webha_node.gluster import healing
+from webha_node.gluster.brick_changes import BrickChanges, watch_brick
+from webha_node.site import apps, own_settings, replacement, writable
 from webha_node.site.layout import RELEASES_DIR
+from webha_node.system.disk_space import require_free_space, round_to_blocks
+from webha_node.trees.comparison import Comparison, Differences
+from webha_node.trees.copying import copy_to_volume, run_rsync
+from webha_node.trees.paths import TOP, Exclusions
+from webha_node.web.account import find_account
 
-PARALLEL_WRITERS = 8  # creating one file on the volume takes a dozen round trips
-MAX_COMPARED_FILES, MAX_COMPARED_FILE_BYTES = 200, 1 << 20  # reading all files through the mount takes too long
-_rsync = partial(run_rsync, "the files could not be restored")
+_RUNNING_REQUESTS_SECONDS = 5.0
+_CLOCK_SKEW_SECONDS = 5.0
 
 
-def restore_directory(source: Path, target: Path, kept: Collection[str] = ()) -> None:
-    """Make ``target`` on the volume match ``source``: copy in parallel, then sync once more in full.
+@dataclass
+class FilePlan:
+    """The differences between a site's files and their replacement, found while the site is still open."""
 
-    ``kept`` are rsync patterns for further paths of ``target`` that stay as they are.
+    comparison: Comparison
+    changes: BrickChanges
+    brick: healing.LocalBrick
+    root: Path
+    folder: str  # the part of the site that is replaced
+    differences: Differences
+    started_at: float
+
+    @property
+    def growth(self) -> int:
+        return self.differences.growth
+
+    def catch_up(self) -> None:
+        """Account for the site's changes so far. Call this just before the site is closed."""
+        if self.comparison.target != self.root:
+            self.comparison = replace(self.comparison, target=healing.find_readable_copy(self.brick, self.root))
+        if self._is_tracking():
+            self._compare_again()
+
+    def apply(self) -> None:
+        """Make the volume match. The site must be closed."""
+        self._wait_for_running_requests()
+        if replacement.read_marker(self.comparison.target) != replacement.read_marker(self.root):
+            self.comparison = replace(self.comparison, target=self.root)  # the brick is cut off
+        self._compare_again()
+        copy_to_volume(self.differences, self.comparison.source, self.root)
+        if self.folder == TOP:
+            _add_skipped_archives(self.comparison.source / RELEASES_DIR, self.root / RELEASES_DIR)
+
+    def _is_tracking(self) -> bool:
+        return self.changes.is_tracking and self.comparison.target != self.root
+
+    def _compare_again(self) -> None:
+        """Compare the paths that differed or have changed. If the changes are unknown, at least read no file again."""
+        changed = self.changes.take_paths() if self._is_tracking() else {TOP}
+        comparison, differing = self.comparison, set(self.differences.paths)
+
+        def is_unchanged(path: str, status: os.stat_result) -> bool:
+            return path not in differing and status.st_ctime < self.started_at - _CLOCK_SKEW_SECONDS
+
+        if TOP in changed:
+            comparison, changed = replace(comparison, is_known_equal=is_unchanged), {self.folder}
+        changed = {path for path in changed if self.folder in (TOP, path.partition("/")[0])}
+        self.differences = comparison.find_differences(changed | differing)
+
+    def _wait_for_running_requests(self) -> None:
+        with suppress(OSError):  # a node that has never served the site has no gate
+            if closed_gate := gate.close_gate(_RUNNING_REQUESTS_SECONDS, find_account(self.root).label):
+                closed_gate.open()
+
+
+@contextmanager
+def plan_replacement(
+    files: Path, root: Path, brick: healing.LocalBrick, uploads_of: apps.App | None = None
+) -> Iterator[FilePlan]:
+    """Compare the site's folder ``root`` with its replacement ``files``, and track the site's later changes.
+
+    With ``uploads_of``, only that application's shared directory is replaced, except for its settings files. Raises
+    NoSpaceError if the result would not fit on the volume.
     """
-    exclude_options = [f"--exclude={pattern}" for pattern in (*CLUSTER_LOCAL_PATHS, *kept)]
-    _rsync(*exclude_options, "-f", "+ */", "-f", "- *", f"{source}/", f"{target}/")
-    names = sorted(
-        str(path.relative_to(source)) for path in source.rglob("*") if path.is_file() and not path.is_symlink()
-    )
-
-    # Releases share archives through hard links, so writing one in place could change another.
-    names = [name for name in names if not (name.startswith(f"{RELEASES_DIR}/") and name.endswith(".tar.gz"))]
-
-    def copy_batch(batch: list[str], *extra_options: str) -> None:
-        if batch:
-            options = ("--force", "--inplace", "--whole-file", "--from0", "--files-from=-", *exclude_options)
-            _rsync(*options, *extra_options, f"{source}/", f"{target}/", stdin=os.fsencode("\0".join(batch)))
-
-    with ThreadPoolExecutor(PARALLEL_WRITERS) as pool:
-        list(pool.map(copy_batch, (names[index::PARALLEL_WRITERS] for index in range(PARALLEL_WRITERS))))
-    copy_batch(_select_newest_files(source, names), "--checksum")
-    _rsync("-H", "--delete", *exclude_options, f"{source}/", f"{target}/")
-    _add_skipped_archives(source / RELEASES_DIR, target / RELEASES_DIR)
+    folder = uploads_of.shared if uploads_of else TOP
+    if not (files / folder).is_dir():
+        raise BackupRefusedError(f"the site's folder {folder or '.'} is missing from the data to restore")
+    settings = [f"/{folder}/{glob}" for glob in own_settings.list_shared_globs(uploads_of)] if uploads_of else []
+    current = healing.find_readable_copy(brick, root)
+    comparison = Comparison(files, current, Exclusions(*EXCLUDED_PATHS, *settings))
+    unwatched = Exclusions(*EXCLUDED_PATHS, f"/{RELEASES_DIR}")  # the caller holds the lock of the releases
+    with watch_brick(Path(brick.brick), current, root, unwatched) as changes:
+        started_at = time.time()
+        differences = comparison.find_differences([folder])
+        require_free_space({root: differences.growth}, "writing the missing files")
+        yield FilePlan(comparison, changes, brick, root, folder, differences, started_at)
 
 
 def _add_skipped_archives(source: Path, target: Path) -> None:
@@ -59,22 +118,6 @@ def _add_skipped_archives(source: Path, target: Path) -> None:
                 raise BackupError(f"{path} did not arrive on the volume: run the restore again")
 
 
-def _select_newest_files(folder: Path, names: list[str]) -> list[str]:
-    """Return the files whose content is compared, because the site may have rewritten them right after the snapshot.
-
-    rsync skips a file that has the same size and was written in the same second. Fractions of a second are no help,
-    because each brick has its own.
-    """
-    small_files = (name for name in names if (folder / name).stat().st_size <= MAX_COMPARED_FILE_BYTES)
-    return heapq.nlargest(MAX_COMPARED_FILES, small_files, key=lambda name: (folder / name).stat().st_mtime)
-
-
-def restore_uploads(files: Path, root: Path, app: apps.App) -> None:
-    """Make the site's shared directory match the one in ``files``, except for its settings files."""
-    settings_patterns = [f"/{glob}{below}" for glob in own_settings.list_shared_globs(app) for below in ("", "/**")]
-    restore_directory(files / app.shared, root / app.shared, settings_patterns)
-
-
 def restore_lost_settings(files: Path, root: Path, app: apps.App) -> list[str]:
     """Bring back the missing settings files of a site that has lost its main one, and return their names."""
     if os.path.lexists(root / app.settings):
@@ -82,7 +125,8 @@ def restore_lost_settings(files: Path, root: Path, app: apps.App) -> list[str]:
     names = [str(path.relative_to(files)) for path in own_settings.list_shared_files(files / app.shared, app)]
     missing = [name for name in names if not os.path.lexists(root / name)]
     for name in missing:
-        restore_path(files / name, root / name)
+        require_restorable_path(files / name, root / name)
+        run_rsync("the settings could not be restored", "--relative", f"{files}/./{name}", f"{root}/")
     return missing
 
 
@@ -135,12 +179,17 @@ def require_restorable_path(source: Path, target: Path) -> None:
         )
 
 
-def restore_path(source: Path, target: Path) -> None:
-    """Copy a file or a folder, without deleting anything. Missing parents get the owners of those of ``source``."""
-    require_restorable_path(source, target)
-    depth = next(index for index, parent in enumerate(target.parents) if parent.is_dir())
-    source_base = source.parents[depth]
-    # A damaged or tampered file may have kept its size and time, which are all that rsync compares by default.
-    _rsync(
-        "--checksum", "--relative", f"{source_base}/./{source.relative_to(source_base)}", f"{target.parents[depth]}/"
-    )
+def plan_path_restore(files: Path, root: Path, path: str, current: Path) -> Differences:
+    """Return what restores a file or a folder without deleting anything. ``current`` is the site's readable copy.
+
+    A damaged or tampered file may have kept its size and time, so all contents are compared. Raises NoSpaceError.
+    """
+    require_restorable_path(files / path, root / path)
+    differences = Comparison(files, current, trusts_times=False).find_differences([path])
+    if conflicts := [name for name in differences.removed_folders if os.path.lexists(files / name)]:
+        raise BackupRefusedError(f"{root / conflicts[0]} is a folder, but a file in the restore point: move it away")
+    differences.removed = [name for name in differences.removed if os.path.lexists(files / name)]
+    differences.removed_folders = []
+    added_bytes = sum(round_to_blocks((files / name).lstat().st_size) for name in differences.created)
+    require_free_space({root: max(added_bytes, differences.growth)}, path)
+    return differences

@@ -7,9 +7,9 @@ touches the site, so logs that cannot be replayed are rejected before anything c
 import time
 from pathlib import Path
 
-from webha_node.backup import binlog, record, repository, scratch_database, transactions
+from webha_node.backup import binlog, extraction, record, repository, scratch_database, transactions
 
-_DUMP_SPACE_FACTOR, _BINLOG_SPACE_FACTOR = 4.0, 3.0  # copies on disk at once: loaded, decoded, dumped again
+_BINLOG_SPACE_FACTOR = 3.0  # copies on disk at once: extracted, decoded, replayed
 _TIME_FORMATS = ("%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M")
 
 
@@ -57,7 +57,7 @@ def fetch_binlogs(
         covering[0],
     ):
         logs = sorted(
-            repository.extract_snapshot(snapshot.id, binlog.BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
+            extraction.extract_snapshot(snapshot.id, binlog.BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
         )
         needed_logs = [log for log in logs if log.name >= backup_record.log]
         if (
@@ -79,7 +79,7 @@ def roll_dump_forward(backup_record: record.BackupRecord, folder: Path, logs: li
     logs cannot be replayed.
     """
     dump, replay_file = folder / record.DUMP_FILE_NAME, folder / "replay.sql"
-    repository.require_free_space(folder, dump.stat().st_size * _DUMP_SPACE_FACTOR)
+    scratch_database.require_space(folder, backup_record.table_bytes or dump.stat().st_size)
     command = (
         # By default mariadb-binlog stops at a GTID that is lower than an earlier one, but a session may choose its own
         # GTID (gtid_seq_no).
@@ -100,6 +100,7 @@ def roll_dump_forward(backup_record: record.BackupRecord, folder: Path, logs: li
         server.load_dump(dump)
         server.load_dump(replay_file)
         server.write_dump(dump)
+    replay_file.unlink()
     return unfiltered.transactions
 
 

@@ -7,11 +7,11 @@ standard error and exits with status 1, or with 3 after a refusal.
 import json
 import sys
 from collections.abc import Callable
-from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
-from webha_node.backup import binlog, coordinator, drill, gate, record, repository, restore
+from webha_node.backup import binlog, coordinator, drill, gate, locks, record, repository, restore
 from webha_node.backup.coordinator import Values
 from webha_node.site.layout import LayoutError
 from webha_node.site.program import lock_releases
@@ -35,7 +35,7 @@ def run_scheduled_backup(values: Values) -> None:
     """Create a restore point, or stand by while another node does."""
     # Create it early, so that all requests running at the snapshot have passed the gate
     files.ensure_readable_directory(gate.GATE_LOCK_FILE.parent)
-    has_brick = (values.staging_area.brick / ".glusterfs").is_dir()  # the volume is read from a local brick
+    has_brick = Path(values.brick, ".glusterfs").is_dir()  # the volume is read from a local brick
     coordinator.run_on_one_node(
         values, ("last", "failed"), lambda: coordinator.create_restore_point(values, ()), is_eligible=has_brick
     )
@@ -63,12 +63,11 @@ def initialize_repository(values: Values, second: str = "") -> None:
         print("made")
     if second:
         repository.add_password(second)
-    with suppress(coordinator.RepositoryBusyError), coordinator.hold_backup_lock(values, 60):
-        record.update_backup_state(
-            values.control_dir,
-            begun=repository.read_environment()["RESTIC_REPOSITORY"],
-            second=record.fingerprint_password(second) if second else None,
-        )
+    locks.update_backup_state(
+        Path(values.root),
+        begun=repository.read_environment()["RESTIC_REPOSITORY"],
+        second=record.fingerprint_password(second) if second else None,
+    )
 
 
 def print_repository_exists(_: Values) -> None:
@@ -91,12 +90,14 @@ def print_restore_points(values: Values) -> None:
 def run_restore(values: Values, **options: Any) -> None:
     """Restore data from a restore point; see :mod:`webha_node.backup.restore`."""
     restore.restore_from_repository(values, protocol.Restore(**options))
-    record.update_backup_state(values.control_dir, begun=repository.read_environment()["RESTIC_REPOSITORY"])
+    target = repository.read_environment()["RESTIC_REPOSITORY"]
+    if record.read_backup_state(values.control_dir).get("begun") != target:
+        locks.update_backup_state(Path(values.root), begun=target)
 
 
 def run_immediate_drill(values: Values) -> None:
     """Test the newest restore point on this node now; see :mod:`webha_node.backup.drill`."""
-    with coordinator.hold_backup_lock(values):
+    with locks.hold_lock(locks.DRILL, Path(values.root)):
         drill.run_restore_drill(values)
 
 

@@ -3,12 +3,12 @@
 import hashlib
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from webha_node.system.files import compute_sha256, write_atomically
+from webha_node.system.files import write_atomically
 
 UNVERIFIED_FILE_NAME = "unverified"  # a flag from a recovery that may lack files to the next backup
 STATE_FILE_NAME, REQUEST_FILE_NAME = "state.json", "asked"  # in the control directory on the volume
@@ -48,6 +48,8 @@ class BackupRecord:
     charset: str = "utf8mb4"  # the database's default, for tables that specify none
     collation: str = "utf8mb4_general_ci"
     owner: int = 0  # the ID of the site's own user and group; 0 if it ran as Apache's user
+    table_bytes: int = 0  # the size of the tables with their indexes; 0 before version 0.6.0
+    file_bytes: int = 0  # the space that the files take; 0 before version 0.6.0
 
 
 def write_record(folder: Path, record: BackupRecord) -> None:
@@ -79,41 +81,6 @@ def count_dump_rows(dump: Path) -> dict[str, int]:
                 table = table_match[1].replace(b"``", b"`").decode("utf-8", "replace")
                 row_counts[table] = 0
     return row_counts
-
-
-def compute_checksums(folder: Path, cached: Mapping[str, tuple[int, int, str]]) -> dict[str, tuple[int, int, str]]:
-    """Return the size, modification time and SHA-256 of every file below ``folder``.
-
-    A file whose size and modification time match its entry in ``cached`` is not read again.
-    """
-    checksums = {}
-    for path in _list_regular_files(folder):
-        name, status = str(path.relative_to(folder)), path.lstat()
-        previous = cached.get(name)
-        unchanged = previous is not None and (previous[0], previous[1]) == (status.st_size, status.st_mtime_ns)
-        checksums[name] = (
-            status.st_size,
-            status.st_mtime_ns,
-            previous[2] if unchanged and previous else compute_sha256(path),
-        )
-    return checksums
-
-
-def _list_regular_files(folder: Path) -> Iterator[Path]:
-    return (path for path in sorted(folder.rglob("*")) if path.is_file() and not path.is_symlink())
-
-
-def format_checksums(checksums: Mapping[str, tuple[int, int, str]]) -> str:
-    """Format checksums as a list that sha256sum(1) can verify.
-
-    Line breaks and backslashes in names are escaped the way sha256sum does it. The "./" prefix keeps a file named "-"
-    from being taken for standard input.
-    """
-    lines = []
-    for name, (_, _, digest) in sorted(checksums.items()):
-        escaped = name.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r")
-        lines.append(("\\" if escaped != name else "") + f"{digest}  ./{escaped}\n")
-    return "".join(lines)
 
 
 def read_backup_state(folder: Path) -> dict[str, Any]:

@@ -2,18 +2,17 @@
 
 restic reads the repository's location and password from its environment. Stale locks are removed with ``restic
 unlock``, which recognises old locks and those of dead processes on the same machine. Our restic commands run under the
-lock on the volume.
+locks on the volume.
 """
 
 import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -22,6 +21,8 @@ from typing import Any
 
 from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT, explain_restic_error
 from webha_node.system.commands import run
+from webha_node.system.long_output import run_by_line
+from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import RefusedError
 from webha_node.system.sites import FIRST_SITE
 
@@ -37,7 +38,7 @@ UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery 
 MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
 _MIN_ID_LENGTH = 8  # hexadecimal digits
 _LOW_PRIORITY_PREFIX = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
-_INTERACTIVE_COMMANDS = ("restore", "snapshots", "cat")
+_INTERACTIVE_COMMANDS = ("restore", "snapshots", "cat", "ls")
 _DEFAULT_TIMEOUT_SECONDS = 24 * 3600.0
 
 
@@ -107,8 +108,14 @@ def read_environment() -> dict[str, str]:
     return {name: "".join(shlex.split(value)) for name, _, value in pairs}
 
 
-def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_limit: int = 0, password: str = "") -> str:
-    """Run restic and return its standard output.
+def run_restic(
+    *args: str,
+    timeout: float = _DEFAULT_TIMEOUT_SECONDS,
+    upload_limit: int = 0,
+    password: str = "",
+    on_line: Callable[[str], None] | None = None,
+) -> str:
+    """Run restic and return its standard output, unless ``on_line`` receives that line by line.
 
     ``upload_limit`` is in KiB per second (0 for none), and ``password`` overrides the configured one. Raises
     BackupError with restic's error message, or with an explanation if the error is a known one.
@@ -122,26 +129,28 @@ def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_lim
     priority_prefix, cpu_limit = (
         ((), {}) if args[0] in _INTERACTIVE_COMMANDS else (_LOW_PRIORITY_PREFIX, {"GOMAXPROCS": "1"})
     )
+    command = (
+        *priority_prefix,
+        "restic",
+        "--cache-dir",
+        str(CACHE_DIR),
+        "--json",
+        *sftp_options,
+        *limit_options,
+        *args,
+    )
+    variables = {
+        **os.environ,
+        # With --json, restic reports progress up to 60 times a second even without a terminal.
+        "RESTIC_PROGRESS_FPS": "0.5" if on_line else "0.01",
+        "GOGC": "30",  # by default, its heap grows to twice the size of the data in it
+        **environment,
+        **cpu_limit,
+        "LC_ALL": "C.UTF-8",
+        "TZ": "UTC",
+    }
     try:
-        result = subprocess.run(
-            (*priority_prefix, "restic", "--cache-dir", str(CACHE_DIR), "--json", *sftp_options, *limit_options, *args),
-            capture_output=True,
-            text=True,
-            timeout=timeout,
-            check=False,
-            stdin=subprocess.DEVNULL,
-            errors="replace",
-            # With --json, restic reports progress up to 60 times a second even without a terminal, and all of it would
-            # be buffered here.
-            env={
-                **os.environ,
-                "RESTIC_PROGRESS_FPS": "0.01",
-                **environment,
-                **cpu_limit,
-                "LC_ALL": "C.UTF-8",
-                "TZ": "UTC",
-            },
-        )
+        result = run_by_line(command, variables, timeout, on_line)
     except subprocess.TimeoutExpired as error:
         raise BackupError(
             f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: "
@@ -156,6 +165,23 @@ def run_restic(*args: str, timeout: float = _DEFAULT_TIMEOUT_SECONDS, upload_lim
             output = run(*shlex.split(environment[SFTP_COMMAND_VARIABLE]), seconds=30).stderr + output
         raise BackupError(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
     return result.stdout
+
+
+def run_with_progress(action: str, *args: str, upload_limit: int = 0) -> dict[str, Any]:
+    """Run ``restic backup`` or ``restore``, and return its summary. A restore reports nothing before restic 0.16."""
+    summary: dict[str, Any] = {}
+
+    def read_message(line: str) -> None:
+        message = json.loads(line) if line.startswith("{") else {}
+        if message.get("message_type") == "summary":
+            summary.update(message)
+        elif message.get("message_type") == "status":
+            meter.total = message.get("total_bytes", 0) / 1e6
+            meter.update(message.get("bytes_done", message.get("bytes_restored", 0)) / 1e6)
+
+    with ProgressMeter(action, 0, "MB") as meter:
+        run_restic(*args, upload_limit=upload_limit, on_line=read_message)
+    return summary
 
 
 def is_initialized() -> bool:
@@ -188,18 +214,14 @@ def add_password(password: str) -> None:
 
 
 def save_snapshot(
-    folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int
+    folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int, *, parent: str = ""
 ) -> dict[str, Any]:
-    """Back up ``folder`` as a new snapshot and return restic's summary of it."""
+    """Back up ``folder`` as a new snapshot and return restic's summary. Files as in ``parent`` are not read."""
     utc_time = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(timestamp))  # restic's format; it runs with TZ=UTC
     tag_options = [word for tag in (*tags, f"at={timestamp:.3f}") for word in ("--tag", tag)]
-    output = run_restic(
-        "backup", "--host", cluster, "--time", utc_time, *tag_options, str(folder), upload_limit=upload_limit
-    )
-    for line in reversed(output.splitlines()):
-        message = json.loads(line)
-        if message.get("message_type") == "summary":
-            return dict(message)
+    options = ("--host", cluster, "--time", utc_time, *tag_options, *(("--parent", parent) if parent else ()))
+    if summary := run_with_progress("saving", "backup", *options, str(folder), upload_limit=upload_limit):
+        return summary
     raise BackupError("restic did not report a snapshot ID after the backup: see journalctl -u webha-backup")
 
 
@@ -285,31 +307,3 @@ def check_integrity(subset: str) -> None:
     Raises BackupError if the repository is damaged.
     """
     run_restic("check", "--no-lock", f"--read-data-subset={subset}")
-
-
-def require_free_space(folder: Path, needed_bytes: float, purpose: str = "the database") -> None:
-    """Raise BackupError if ``folder`` has fewer than ``needed_bytes`` free."""
-    free = shutil.disk_usage(folder).free
-    if free < needed_bytes:
-        raise BackupError(
-            f"{folder} has {free >> 20} MB free, {purpose} needs {int(needed_bytes) >> 20} MB there: free some"
-        )
-
-
-def extract_snapshot(
-    snapshot_id: str, original_path: Path, target: Path, space_factor: float, include: Collection[str] = ()
-) -> Path:
-    """Empty ``target``, extract a snapshot into it, and return where ``original_path`` is in there.
-
-    ``include`` limits the extraction to those paths. Without it, BackupError is raised unless ``space_factor`` times
-    the snapshot's size is free, because the database is on the same disk.
-    """
-    shutil.rmtree(target, ignore_errors=True)
-    target.mkdir(mode=0o700, parents=True)
-    if not include:
-        size = json.loads(run_restic("stats", snapshot_id, "--no-lock", timeout=600).splitlines()[-1])["total_size"]
-        require_free_space(target, int(size * space_factor), f"the restore point {snapshot_id}")
-    # Escape the paths: restic treats them as filepath.Match patterns (internal/filter/filter.go).
-    include_options = [word for path in include for word in ("--include", re.sub(r"[\\\[\]*?]", r"\\\g<0>", path))]
-    run_restic("restore", snapshot_id, "--target", str(target), *include_options)
-    return target / str(original_path).lstrip("/")

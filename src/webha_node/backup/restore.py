@@ -8,22 +8,33 @@ import math
 import os
 import shutil
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from webha_node.backup import file_restore, point_in_time, record, repository, selection, table_restore
+from webha_node.backup import (
+    extraction,
+    file_restore,
+    point_in_time,
+    record,
+    repository,
+    selection,
+    table_restore,
+)
 from webha_node.backup.coordinator import Values, hold_backup_lock, save_current_state
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
-from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
+from webha_node.gluster import healing
 from webha_node.protocol import Restore
 from webha_node.site import apps, layout, own_settings, ownership, replacement, web_server, writable
 from webha_node.site.application import Application
 from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
 from webha_node.sql import database
+from webha_node.system.disk_space import require_free_space
 from webha_node.system.hints import format_task_hint
+from webha_node.trees.copying import copy_to_volume
 from webha_node.web import object_cache
 
 RESTORE_DIR = BACKUP_WORK_DIR / "back"
@@ -139,12 +150,11 @@ def _require_complete_result(values: Values, request: Restore) -> None:
 
 @contextmanager
 def _extract_chosen_point(values: Values, request: Restore) -> Iterator[ExtractedPoint]:
-    try:
+    remove_abandoned_scratch()
+    with use_scratch_dir(RESTORE_DIR):
         yield _extract_first_usable_point(
             request, _list_candidates(values, request.point), partial(_extract_point, values.stage, request)
         )
-    finally:
-        shutil.rmtree(RESTORE_DIR, ignore_errors=True)
 
 
 def _extract_first_usable_point(
@@ -164,7 +174,7 @@ def _extract_first_usable_point(
 
 
 def _extract_point(stage: Path, request: Restore, point: RestorePoint) -> ExtractedPoint:
-    folder = repository.extract_snapshot(point.id, stage, RESTORE_DIR, 1.1, _list_paths_to_extract(request, stage))
+    folder = extraction.extract_snapshot(point.id, stage, RESTORE_DIR, include=_list_paths_to_extract(request, stage))
     if not (folder / record.RECORD_FILE_NAME).is_file():
         raise BackupRefusedError(f"the restore point {point.id} was not made by pyinfra-webha")
     extracted = ExtractedPoint(point, folder, record.read_record(folder))
@@ -187,6 +197,8 @@ def _list_paths_to_extract(request: Restore, stage: Path) -> list[str]:
         part_path = f"{record.FILES_DIR_NAME}/{file_restore.normalize_docroot_path(request.path)}"
     elif request.table or request.part == "database":
         part_path = record.DUMP_FILE_NAME
+    elif request.part == "files":
+        part_path = record.FILES_DIR_NAME
     elif request.part == "settings":
         part_path = record.MACHINE_DIR_NAME
     else:
@@ -227,13 +239,17 @@ def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -
     if kept := ", ".join(file_restore.keep_managed_settings(extracted.files, root, extracted.app)):
         notes.append(f"{kept} was kept, because it has the current database password: deploy.py writes that file")
     settings = own_settings.read_shared_settings(root, extracted.app)
-    file_restore.restore_path(extracted.files / path, root / path)
+    is_folder = (extracted.files / path).is_dir()
+    current = healing.find_readable_copy(values.staging_area.brick, root) if is_folder else root
+    copy_to_volume(file_restore.plan_path_restore(extracted.files, root, path, current), extracted.files, root)
     return notes + _describe_changed_settings(settings, root, extracted.app)
 
 
 def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) -> list[str]:
     table_dump = table_restore.extract_table(extracted.dump, request.table)
     existed = request.table in database.run_sql(f"SHOW TABLES FROM `{values.database}`").splitlines()
+    if not existed:
+        require_free_space({database.get_data_dir(): table_dump.stat().st_size}, f"the table {request.table}")
     _save_if_requested(values, request)
     try:
         table_restore.load_table(table_dump, request.table, values.database)
@@ -251,16 +267,27 @@ def _restore_machine_settings(values: Values, _request: Restore, extracted: Extr
 def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -> list[str]:
     """Replace the database, the uploads or the whole site, which is closed until that has succeeded."""
     root, app = values.staging_area.root, extracted.app
-    saved_point = _save_if_requested(values, request)
     options = {"point": extracted.point.id, **request.selection, "until": request.until, "confirm": values.cluster}
     command = format_task_hint("restore", site=values.site.name, **options)
     had_site, settings = (root / app.shared).exists(), own_settings.read_shared_settings(root, app)
-    with replacement.close_site(root, replacement.Replacement("restore", request.part, command, saved_point)):
+    with ExitStack() as stack:
+        plan, brick = None, values.staging_area.brick
         if request.part == "all":
             file_restore.keep_managed_settings(extracted.files, root, app)
-            file_restore.restore_directory(extracted.files, root)
-        elif request.part == "files":
-            file_restore.restore_uploads(extracted.files, root, app)
+        if request.part != "database":
+            uploads_of = app if request.part == "files" else None
+            plan = stack.enter_context(file_restore.plan_replacement(extracted.files, root, brick, uploads_of))
+        if request.part != "files":
+            table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
+            database.require_table_space(values.database, table_bytes, {Path(brick.brick): plan.growth if plan else 0})
+        marker = replacement.Replacement("restore", request.part, command, _save_if_requested(values, request))
+        if plan:
+            plan.catch_up()
+        stack.callback(writable.delete_discarded_folders, root)
+        stack.enter_context(replacement.close_site(root, marker))
+        if plan:
+            plan.apply()
+        if request.part == "files":
             if lost := ", ".join(file_restore.restore_lost_settings(extracted.files, root, app)):
                 print(f"{lost} had been deleted, and came back too: run deploy.py if the password has changed since")
             importer.forget_imports(root, "files", "private")

@@ -8,9 +8,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.backup.repository import BackupError
-from webha_node.sql.database import DUMP_OPTIONS, LOAD_VARIABLES, pipe_dump_to_client
+from webha_node.sql.database import LOAD_VARIABLES, open_dump, pipe_dump_to_client
+from webha_node.sql.dumping import DUMP_OPTIONS
 from webha_node.system.commands import run
+from webha_node.system.disk_space import require_free_space
 
+EMPTY_SERVER_BYTES = 250_000_000  # its system tables and logs
 _START_TIMEOUT_SECONDS = 120.0
 
 
@@ -33,7 +36,7 @@ class ScratchDatabase:
 
     def load_dump(self, dump: Path) -> None:
         """Load an SQL dump the way the cluster would. Raises BackupError if it fails."""
-        with dump.open("rb") as lines:
+        with open_dump(dump) as lines:
             failure = pipe_dump_to_client(lines, self._client)
         if "ERROR 1197 " in failure:  # exceeds max_binlog_cache_size, which simulates Galera's limit here
             failure = (
@@ -47,6 +50,11 @@ class ScratchDatabase:
         """Dump the whole database to ``path`` in a restore point's format. Raises BackupError if it fails."""
         command = ("mariadb-dump", *self._connection_options, *DUMP_OPTIONS, self._database)
         write_command_output(path, "the scratch database cannot be dumped", *command)
+
+
+def require_space(folder: Path, table_bytes: int) -> None:
+    """Raise NoSpaceError unless a server with tables of this size fits below ``folder``."""
+    require_free_space({folder: table_bytes + EMPTY_SERVER_BYTES}, "the scratch database (a temporary MariaDB server)")
 
 
 def write_command_output(path: Path, error_prefix: str, *command: str) -> None:

@@ -1,35 +1,42 @@
 """Staging of a restore point on the local disk: the database, the volume and the node's configuration.
 
 The volume is read from the local brick, which avoids a network round trip per file that would slow down pages. Gluster
-is queried before and afterwards to confirm that the brick is up to date. Everything is copied once in advance. While
-page requests are paused, only the later changes in the directories that the site writes to are copied.
+is queried before and afterwards to confirm that the brick is up to date. Everything is copied in advance. While page
+requests are paused, only the paths that have changed in the last moments are copied.
 """
 
-import json
-import os
+import fcntl
 import re
 import shutil
-import subprocess
 import time
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-from webha_node.backup import healing, record
-from webha_node.backup.listing import compare_listings, scan_tree
-from webha_node.backup.repository import BackupError, LocalBackupError, require_free_space
-from webha_node.gluster.verification import UNFILLED_MARKER_PATH
+from webha_node.backup import checksums, consistency, record
+from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.gluster import healing
+from webha_node.gluster.brick_changes import PROBE_PREFIX, BrickChanges, watch_brick
+from webha_node.gluster.verification import HEARTBEAT_PREFIX, UNFILLED_MARKER_PATH
 from webha_node.site import apps, journal, layout, ownership, state_folders
-from webha_node.sql.database import build_dump_command
-from webha_node.system import files, sites
+from webha_node.sql import database, dumping
+from webha_node.system import sites
 from webha_node.system.commands import run
+from webha_node.system.disk_space import require_free_space
 from webha_node.system.sql import build_client_command
+from webha_node.trees.comparison import Comparison
+from webha_node.trees.copying import copy_from_brick
+from webha_node.trees.paths import Exclusions
+from webha_node.web.account import find_account
 
 BACKUP_WORK_DIR = Path("/var/lib/webha/backup")
 STAGING_DIR = BACKUP_WORK_DIR / "point"
-CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "known.json"  # checksums of the files in the last restore point
+STAGING_LOCK_FILE = BACKUP_WORK_DIR / "point.lock"  # tells the status what the process that holds it is doing
+CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "checksums.db"  # of the staged files
+FORMER_CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "known.json"  # up to version 0.5.0
 # Paths on the volume that are neither backed up nor touched by a restore: Gluster's internal files, temporary state,
 # and the database dumps of previous releases (which serve a rollback on this cluster only). Further sites have restore
 # points of their own.
@@ -40,11 +47,18 @@ CLUSTER_LOCAL_PATHS = (
     "/.webha-faults",
     f"/{sites.FURTHER_SITES_DIR}",
     f"/{state_folders.STATE_DIR}",
+    f"/{HEARTBEAT_PREFIX}*",
+    f"/{PROBE_PREFIX}*",
     "/lost+found",
     "/.webha-releases/*.sql.gz",
+    "/.webha-releases/.*.sql.gz.part",
     "/.webha-releases/.lock",
 )
 EXCLUDED_PATHS = (*CLUSTER_LOCAL_PATHS, ".webha-files")
+# Releases change only under their lock, and a backup checks that the running one has stayed the same.
+_UNWATCHED_PATHS = Exclusions(*EXCLUDED_PATHS, f"/{layout.RELEASES_DIR}")
+_SCRATCH_DIR_NAMES = ("back", "drill", "copy")  # the last one up to version 0.5.0
+_MAX_CATCH_UP_ROUNDS, _CAUGHT_UP_SECONDS = 5, 0.3
 # Write the binary log position into the dump as a comment. The dump's snapshot provides it, so nothing is locked.
 _BINLOG_POSITION_OPTIONS = ("--master-data=2",)
 _BINLOG_POSITION_PATTERN = re.compile(
@@ -66,9 +80,23 @@ _MACHINE_CONFIG_FILES = (
 )
 
 
-def _get_exclude_patterns(folder: str) -> tuple[str, ...]:
-    """Return the patterns to exclude from a directory that the site writes to ("" is the docroot)."""
-    return (".webha-files",) if folder else EXCLUDED_PATHS
+def remove_abandoned_scratch() -> None:
+    """Remove the data of a killed restore, drill or copy. A running one holds a lock on its folder."""
+    for name in _SCRATCH_DIR_NAMES:
+        with suppress(OSError), use_scratch_dir(BACKUP_WORK_DIR / name, fcntl.LOCK_NB):
+            pass
+
+
+@contextmanager
+def use_scratch_dir(folder: Path, lock_options: int = 0) -> Iterator[None]:
+    """Claim a folder for the block, and remove it afterwards."""
+    folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with folder.with_suffix(".lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX | lock_options)
+        try:
+            yield
+        finally:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def run_query(statement: str) -> str:
@@ -84,15 +112,13 @@ def get_binlog_dir() -> Path:
     return Path(run_query("SELECT @@log_bin_basename").strip()).parent
 
 
-def run_rsync(error_prefix: str, *args: str, stdin: bytes = b"", live: bool = False) -> None:
-    """Copy files with rsync, preserving owners, modes and times.
+@dataclass(frozen=True)
+class Snapshot:
+    """The moment of the staged data, and the reason if its database and files are from different moments."""
 
-    ``live`` tolerates source files that vanish during the copy. On failure, raise BackupError with ``error_prefix`` and
-    the end of rsync's standard error.
-    """
-    result = subprocess.run(("rsync", "-a", "--numeric-ids", *args), input=stdin, capture_output=True, check=False)
-    if result.returncode not in ((0, 24) if live else (0,)):  # 24: source files vanished
-        raise BackupError(f"{error_prefix}: {result.stderr.decode('utf-8', 'replace').strip()[-400:]}")
+    timestamp: float
+    inconsistency: str
+    release_state: tuple[str | None, str]  # see StagingArea.read_release_state
 
 
 @dataclass
@@ -100,85 +126,128 @@ class StagingArea:
     """The local directory in which a restore point is assembled, and the sources of its data.
 
     + root: the site's folder on the volume
-    + brick: the path of this node's brick
-    + volume: the name of the Gluster volume
+    + brick: this node's brick
     + database: the name of the site's database
-    + node: this node's name
-    + stage: the staging directory
-    + left_out: further paths to exclude, as rsync patterns
     """
 
     root: Path
-    brick: Path
-    volume: str
+    brick: healing.LocalBrick
     database: str
-    node: str
-    stage: Path = STAGING_DIR
-    left_out: tuple[str, ...] = ()
-    _dumping: subprocess.Popen[bytes] | None = field(default=None, init=False)
+    _dump: dumping.RunningDump | None = field(default=None, init=False)
+    _dump_cleanup: ExitStack = field(default_factory=ExitStack, init=False)
     _logs: bool = field(default=False, init=False)
-    _seen: dict[str, dict[bytes, bytes]] = field(default_factory=dict, init=False)
+    _snapshot_time: float = field(default=0.0, init=False)
+
+    @property
+    def stage(self) -> Path:
+        return sites.get_site_path(STAGING_DIR, self.root)
+
+    @property
+    def files(self) -> Path:
+        return self.stage / record.FILES_DIR_NAME
+
+    @property
+    def dump_file(self) -> Path:
+        return self.stage / record.DUMP_FILE_NAME
 
     @property
     def _source(self) -> Path:
-        """The site's folder on the brick."""
-        return sites.get_site_root(self.brick, sites.get_site_name(self.root))
+        return self.brick.locate_site(self.root)
 
-    def precopy_volume(self) -> None:
-        """Copy the volume in advance, while the site may still change it.
-
-        Raises BackupError if this node cannot make the backup.
-        """
-        self.stage.mkdir(parents=True, exist_ok=True)
+    @contextmanager
+    def reserve(self, activity: str) -> Iterator[None]:
+        """Keep this node's other backups and copies out of the directory. Afterwards, only the staged files stay."""
+        self.files.mkdir(parents=True, exist_ok=True)
         BACKUP_WORK_DIR.chmod(0o700)
-        self.discard_dump()
-        self._require_staging_space()
+        with sites.get_site_path(STAGING_LOCK_FILE, self.root).open("a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            Path(lock.name).write_text(activity, encoding="utf-8")
+            self._remove_leftovers()
+            try:
+                yield
+            finally:
+                self._discard_dump()
+
+    def _remove_leftovers(self) -> None:
+        """Remove what a killed process or an earlier version has left."""
+        self._discard_dump()
+        sites.get_site_path(FORMER_CHECKSUM_CACHE_FILE, self.root).unlink(missing_ok=True)
+        for pattern in CLUSTER_LOCAL_PATHS:
+            for path in filter(Path.is_file, self.files.glob(pattern.lstrip("/"))):
+                path.unlink()
+        remove_abandoned_scratch()
+
+    def take_snapshot(self, is_active_node: Callable[[], bool]) -> Snapshot:
+        """Stage the files and a dump from one moment. Raises BackupError, ChangeError or OSError."""
+        self._discard_dump()
         self._logs = run_query("SELECT @@log_bin").strip() == "1"
-        self.wait_for_heals()
-        brick_listings = {
-            folder: scan_tree(self._source / folder, _get_exclude_patterns(folder))
-            for folder in self._list_writable_dirs()
-        }
-        tree = self.stage / record.FILES_DIR_NAME
-        tree.mkdir(exist_ok=True)
-        exclude_options = (f"--exclude={pattern}" for pattern in (*EXCLUDED_PATHS, *self.left_out))
-        self._rsync_to_stage("--delete", "--delete-excluded", *exclude_options, f"{self._source}/", f"{tree}/")
-        # A file that was created and deleted during the copy may exist only in the copy.
-        copy_listings = {folder: scan_tree(tree / folder) for folder in brick_listings}
-        self._seen = {
-            folder: dict.fromkeys(copy_listings[folder], b"") | brick_listings[folder] for folder in brick_listings
-        }
+        dump_bytes = database.measure_tables(self.database).rows
 
-    def take_snapshot(self) -> None:
-        """Start the database dump and copy the files changed since the last copy.
-
-        This runs while page requests are paused. It can be repeated after :meth:`discard_dump`.
-        """
-        run_query("SET SESSION wsrep_sync_wait=1; SELECT COUNT(*) FROM information_schema.schemata")
-        dump = self.stage / record.DUMP_FILE_NAME
-        dump.touch(mode=0o600)
-        with dump.open("wb") as file:
-            command = build_dump_command(self.database, *(_BINLOG_POSITION_OPTIONS if self._logs else ()))
-            self._dumping = subprocess.Popen(command, stdout=file, stderr=subprocess.PIPE)
-        for folder, previous_listing in list(self._seen.items()):
-            self._copy_changes(folder, previous_listing)
-        self._wait_for_dump_snapshot(dump)
-
-    def wait_for_dump(self) -> None:
-        """Wait until the dump is complete, and confirm that the brick was up to date. Raises BackupError."""
-        if self._dumping is None:
-            raise BackupError("the backup cannot finish, because no database dump was started")
-        _, stderr = self._dumping.communicate()
-        if self._dumping.returncode != 0:
-            raise BackupError(
-                f"the database {self.database} could not be dumped: {stderr.decode('utf-8', 'replace').strip()}"
+        def stage_one_moment(changes: BrickChanges, is_retry: bool) -> Snapshot:
+            inconsistency = consistency.take_consistent_snapshot(
+                self.root / consistency.CONTROL_DIR_NAME,
+                is_active_node,
+                partial(self._capture_moment, changes, is_retry),
+                partial(self._prepare_pause, changes),
+                find_account(self.root).label,
             )
-        self._dumping = None
-        self.wait_for_heals()
+            if self._dump is None:
+                raise BackupError("the backup cannot finish, because no database dump was started")
+            release_state = self.read_release_state()
+            self._dump.wait(self.stage, dump_bytes)
+            return Snapshot(self._snapshot_time, inconsistency, release_state)
 
-    def finish_staging(self, cluster: str, timestamp: float, inconsistency: str) -> record.BackupRecord:
-        """Wait for the dump, collect the node's configuration, and write and return the metadata."""
-        self.wait_for_dump()
+        self._wait_for_heals()
+        with watch_brick(Path(self.brick.brick), self._source, self.root, _UNWATCHED_PATHS) as changes:
+            self._copy_all_files(dump_bytes)
+            snapshot = dumping.repeat_after_schema_change(partial(stage_one_moment, changes))
+        self._wait_for_heals()
+        return snapshot
+
+    def _copy_all_files(self, dump_bytes: int) -> None:
+        comparison = Comparison(self._source, self.files, Exclusions(*EXCLUDED_PATHS), is_source_live=True)
+        differences = comparison.find_differences()
+        require_free_space({self.stage: differences.growth + dump_bytes}, "a copy of the files and the database")
+        copy_from_brick(differences, self._source, self.files)
+
+    def _copy_changes(self, changes: BrickChanges) -> None:
+        comparison = Comparison(self._source, self.files, _UNWATCHED_PATHS, is_source_live=True)
+        copy_from_brick(comparison.find_differences(changes.take_paths()), self._source, self.files)
+
+    def _prepare_pause(self, changes: BrickChanges) -> None:
+        """Leave as little work as possible for the pause. Even deleting a large dump would take too long there."""
+        self._discard_dump()
+        for _ in range(_MAX_CATCH_UP_ROUNDS if changes.is_tracking else 1):
+            started_at = time.monotonic()
+            self._copy_changes(changes)
+            if time.monotonic() < started_at + _CAUGHT_UP_SECONDS:
+                return
+
+    def _capture_moment(self, changes: BrickChanges, is_retry: bool) -> None:
+        """Start the dump and copy the latest changes. This runs while page requests are paused."""
+        run_query("SET SESSION wsrep_sync_wait=1; SELECT COUNT(*) FROM information_schema.schemata")
+        self.dump_file.touch(mode=0o600)
+        options = _BINLOG_POSITION_OPTIONS if self._logs else ()
+        with self.dump_file.open("wb") as file:
+            dump = dumping.start_dump(self.database, file, *options, is_retry=is_retry)
+            self._dump = self._dump_cleanup.enter_context(dump)
+        self._copy_changes(changes)
+        # The dump takes its snapshot before it writes the first table.
+        while self._dump.process.poll() is None and _FIRST_TABLE_MARKER not in self._read_dump_head():
+            time.sleep(0.005)
+        self._snapshot_time = time.time()
+
+    def _read_dump_head(self) -> bytes:
+        with self.dump_file.open("rb") as file:
+            return file.read(65536)
+
+    def _discard_dump(self) -> None:
+        self._dump_cleanup.close()
+        self._dump = None
+        self.dump_file.unlink(missing_ok=True)
+
+    def write_metadata(self, cluster: str, snapshot: Snapshot) -> record.BackupRecord:
+        """Collect the node's configuration and the checksums, and write and return the restore point's record."""
         machine = self.stage / record.MACHINE_DIR_NAME
         machine.mkdir(exist_ok=True)
         for name, command in _MACHINE_INFO_COMMANDS.items():
@@ -187,50 +256,38 @@ class StagingArea:
             (machine / path.name).unlink(missing_ok=True)
             with suppress(OSError):
                 shutil.copy(path, machine)  # with its mode
-        checksums = record.compute_checksums(self.stage / record.FILES_DIR_NAME, self._read_checksum_cache())
-        files.write_atomically(sites.get_site_path(CHECKSUM_CACHE_FILE, self.root), json.dumps(checksums))
-        (self.stage / record.CHECKSUMS_FILE_NAME).write_text(
-            record.format_checksums(checksums), errors="surrogateescape"
+        totals = checksums.write_checksums(
+            self.files, self.stage / record.CHECKSUMS_FILE_NAME, sites.get_site_path(CHECKSUM_CACHE_FILE, self.root)
         )
-        dump = self.stage / record.DUMP_FILE_NAME
+        dump = self.dump_file
         charset_and_collation = run_query(
             "SELECT default_character_set_name, default_collation_name FROM information_schema.schemata WHERE "
             f"schema_name='{self.database}'"
         ).split()
         backup_record = record.BackupRecord(
-            when=timestamp,
-            node=self.node,
-            why=inconsistency,
+            when=snapshot.timestamp,
+            node=self.brick.name,
+            why=snapshot.inconsistency,
             cluster=cluster,
             database=self.database,
             root=str(self.root),
             app=self._detect_app_name(),
             rows=record.count_dump_rows(dump),
-            files=len(checksums),
-            size=dump.stat().st_size + sum(entry[0] for entry in checksums.values()),
+            files=totals.files,
+            size=dump.stat().st_size + totals.size,
             versions={"mariadb": run_query("SELECT VERSION()").strip()},
-            **self._read_binlog_position(dump),
+            **self._read_binlog_position(),
             charset=charset_and_collation[0],
             collation=charset_and_collation[1],
             owner=ownership.read_own_uid(self.root),
+            table_bytes=database.measure_tables(self.database).with_indexes,
+            file_bytes=totals.disk_bytes,
         )
         record.write_record(self.stage, backup_record)
         return backup_record
 
-    def discard_dump(self) -> None:
-        """Stop a running dump and delete its file.
-
-        The file is deleted now because truncating a large file would take longer than the next pause may last.
-        """
-        if self._dumping is not None:
-            self._dumping.kill()
-            self._dumping.communicate()
-            self._dumping = None
-        (self.stage / record.DUMP_FILE_NAME).unlink(missing_ok=True)
-
-    def wait_for_heals(self) -> None:
-        """Wait until no connected brick has heals pending. Raises BackupError on timeout."""
-        healing.wait_until_healed(self.volume, f"{self.node}:{self.brick}", self._describe_incomplete_brick)
+    def _wait_for_heals(self) -> None:
+        healing.wait_until_healed(self.brick, self._describe_incomplete_brick)
 
     def _describe_incomplete_brick(self) -> str:
         """Return why the brick lacks files although no connected brick has heals pending, or ""."""
@@ -280,68 +337,10 @@ class StagingArea:
         except layout.LayoutError:
             return apps.PHP.name
 
-    def _copy_changes(self, folder: str, previous_listing: Mapping[bytes, bytes]) -> None:
-        """Bring the staged copy of ``folder`` up to date with the changes since ``previous_listing``.
-
-        The pause is too short to compare every file with its copy.
-        """
-        source, target = self._source / folder, self.stage / record.FILES_DIR_NAME / folder
-        current_listing = scan_tree(source, _get_exclude_patterns(folder))
-        removed, changed = compare_listings(previous_listing, current_listing)
-        for path in removed:
-            stale_path = target / os.fsdecode(path)
-            if stale_path.is_dir() and not stale_path.is_symlink():
-                shutil.rmtree(stale_path, ignore_errors=True)
-            else:
-                stale_path.unlink(missing_ok=True)
-        self._seen[folder] = current_listing
-        if changed:
-            options = ("--force", "--ignore-missing-args", "--from0", "--files-from=-")  # a listed file may be gone
-            self._rsync_to_stage(*options, f"{source}/", f"{target}/", stdin=b"\0".join(changed))
-
-    def _rsync_to_stage(self, *args: str, stdin: bytes = b"") -> None:
-        # By default, rsync skips a file that was rewritten with the same size in the same second.
-        options = ("-H", "--modify-window=-1", *args)
-        run_rsync(f"the volume could not be copied to {self.stage}", *options, stdin=stdin, live=True)
-
-    def _wait_for_dump_snapshot(self, dump: Path) -> None:
-        """Wait until the dump has taken its snapshot, which it does before it writes the first table."""
-        process = self._dumping
-        while process is not None and process.poll() is None:
-            with dump.open("rb") as file:
-                if _FIRST_TABLE_MARKER in file.read(65536):
-                    return
-            time.sleep(0.005)
-
-    def _read_binlog_position(self, dump: Path) -> dict[str, Any]:
+    def _read_binlog_position(self) -> dict[str, Any]:
         """Return the dump's position in this node's binary logs, or an empty dict if they are off."""
-        with dump.open("rb") as file:
-            match = _BINLOG_POSITION_PATTERN.search(file.read(65536)) if self._logs else None
+        match = _BINLOG_POSITION_PATTERN.search(self._read_dump_head()) if self._logs else None
         if match is None:
             return {}
         log, position = match[1].decode(), int(match[2])
         return {"log": log, "position": position, "head": record.fingerprint_binlog(get_binlog_dir() / log, position)}
-
-    def _require_staging_space(self) -> None:
-        """Raise LocalBackupError if the disk has no space for a copy of the volume and the database."""
-        du_fields = run("du", "-sxk", str(self.stage), seconds=300).stdout.split()
-        database_bytes = run_query(
-            f"SELECT COALESCE(SUM(data_length), 0) FROM information_schema.tables WHERE table_schema='{self.database}'"
-        )
-        needed_kib = self._measure_brick_kib() + int(float(database_bytes)) // 1024 - int((du_fields or ["0"])[0])
-        try:
-            require_free_space(self.stage, needed_kib * 1.1 * 1024, "a copy of volume and database")
-        except BackupError as error:
-            raise LocalBackupError(str(error)) from error
-
-    def _measure_brick_kib(self) -> int:
-        excluded = ("--exclude=.glusterfs", f"--exclude={self._source}/{sites.FURTHER_SITES_DIR}")
-        du_fields = run("du", "-sxk", *excluded, str(self._source), seconds=600).stdout.split()
-        return int(du_fields[0]) if du_fields else 0
-
-    def _read_checksum_cache(self) -> dict[str, tuple[int, int, str]]:
-        try:
-            cache = json.loads(sites.get_site_path(CHECKSUM_CACHE_FILE, self.root).read_text())
-            return {name: (int(entry[0]), int(entry[1]), str(entry[2])) for name, entry in cache.items()}
-        except (OSError, ValueError, LookupError, TypeError):
-            return {}

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.sql import database
+from webha_node.system.disk_space import require_free_space
 from webha_node.system.sql import build_client_command
 
 _MAX_TABLES_SHOWN = 40
@@ -21,21 +22,24 @@ _SECTION_HEADING_PATTERN = re.compile(
 
 
 def extract_table(dump: Path, table: str) -> Path:
-    """Write a dump of only one table beside ``dump``, and return its path. Raises BackupRefusedError."""
+    """Replace ``dump`` by a dump of only one table, and return its path. Raises BackupRefusedError."""
     table_dump = dump.with_name("table.sql")
     with (
         dump.open("rb") as file,
         mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as text,
         table_dump.open("wb") as out,
     ):
-        for byte_range in find_table_sections(text, table):
+        sections = find_table_sections(text, table)
+        require_free_space({dump.parent: sum(part.stop - part.start for part in sections)}, f"the table {table}")
+        for byte_range in sections:
             with memoryview(text) as view, view[byte_range] as chunk:
                 out.write(chunk)
+    dump.unlink()
     return table_dump
 
 
 def load_table(table_dump: Path, table: str, database_name: str) -> None:
-    with table_dump.open("rb") as lines:
+    with database.open_dump(table_dump) as lines:
         failure = database.load_dump(lines, (*build_client_command(), "--binary-mode", database_name))
     if failure:
         raise BackupError(f"the table {table} could not be restored: {failure}")

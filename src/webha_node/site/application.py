@@ -16,7 +16,7 @@ from typing import Any
 
 from webha_node.site import apps, drush_runner, layout, tools, web_server
 from webha_node.site.model import Site
-from webha_node.sql import database
+from webha_node.sql import database, dumping
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
@@ -75,6 +75,7 @@ class UpdateCommands:
     after_commands: Sequence[str] = ()
     url: str = ""
     wp_cli: str = ""
+    dumps_database: bool = True
 
 
 @dataclass(frozen=True)
@@ -158,7 +159,7 @@ class Application:
 
     def dump_database(self, path: Path) -> None:
         """Write a compressed dump of the site's database to ``path``."""
-        database.dump_database(self.site.database, path)
+        dumping.dump_database(self.site.database, path)
 
     def restore_database(self, path: Path) -> None:
         """Restore the site's database from the dump at ``path``.

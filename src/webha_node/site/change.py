@@ -18,6 +18,7 @@ from webha_node.site import journal, layout
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
+from webha_node.site.release_store import differs_in_static_files_only
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
@@ -72,7 +73,10 @@ def change_release(
         if entry.closed:
             application.set_maintenance_mode(old, True)
             application.wait_for_open_requests()
-        application.dump_database(get_dump_path(root, old))
+        if changes_schema or _may_change_data(root, entry, commands):
+            application.dump_database(get_dump_path(root, old))
+        else:
+            get_dump_path(root, old).unlink(missing_ok=True)  # it is from an earlier time at which that release ran
         entry = _record_phase(root, entry, "switched")
         layout.switch_release(root, new)
         application.reload_web_server()
@@ -90,6 +94,13 @@ def change_release(
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
         return revert_change(application, entry)
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
+
+
+def _may_change_data(root: Path, entry: Journal, commands: UpdateCommands) -> bool:
+    """Return True if a change without database updates needs a dump: plugins migrate their tables when they load."""
+    if not commands.dumps_database:
+        return False
+    return bool(commands.after_commands) or not differs_in_static_files_only(root, entry.old, entry.new)
 
 
 def finish_change(application: Application, entry: Journal) -> Journal:

@@ -4,6 +4,7 @@ import gzip
 import hashlib
 import json
 import os
+import re
 import stat
 import zlib
 from collections.abc import Mapping
@@ -15,6 +16,12 @@ from webha_node.site.layout import LayoutError
 FORMAT = 3  # the storage format of releases that introduced this list
 SUFFIX = ".files.gz"
 UPLOADED_NAME = ".webha-files.gz"  # the list's name at the top of an uploaded difference
+PROGRAM_DIGEST_KEY = "program_digest"  # in a release's metadata
+# JSON, XML, YAML and templates are missing here, because applications act on them.
+_STATIC_FILE = re.compile(
+    r"\.(s?css|m?js|map|html?|txt|md|pdf|png|jpe?g|gif|svg|webp|avif|ico|woff2?|[ot]tf|eot|mp[34]|webm|webmanifest)\Z",
+    re.IGNORECASE,
+)
 
 
 class Entry(NamedTuple):
@@ -29,6 +36,16 @@ class Entry(NamedTuple):
 
 
 FileList = dict[str, Entry]  # by path; a directory precedes its content
+
+
+def compute_program_digest(entries: Mapping[str, Entry]) -> str:
+    """Return a checksum that is the same for releases which differ only in static files, or "" without a list."""
+    program = sorted(
+        (path, entry.content)
+        for path, entry in entries.items()
+        if stat.S_ISLNK(entry.mode) or (stat.S_ISREG(entry.mode) and not _STATIC_FILE.search(path))
+    )
+    return hashlib.sha256(json.dumps(program).encode()).hexdigest() if entries else ""
 
 
 def encode_list(entries: Mapping[str, Entry]) -> bytes:

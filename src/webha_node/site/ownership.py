@@ -1,14 +1,20 @@
 """The owners of a site's files, and the folders that keep other sites away from them."""
 
+import errno
 import os
 import pwd
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
-from webha_node.site.apps import App
+from webha_node.site.apps import PHP, App
 from webha_node.site.layout import RELEASES_DIR
 from webha_node.site.state_folders import STATE_DIR
 from webha_node.system import sites
+from webha_node.system.progress import ProgressMeter
+from webha_node.trees.copying import PARALLEL_WRITERS
+from webha_node.trees.paths import split_into_batches
 from webha_node.web import account
 
 
@@ -40,3 +46,28 @@ def adopt_files(copy: Path, former_uid: int, root: Path, app: App) -> None:
     for folder in (copy, *inner_folders):
         os.chown(folder, *((apache_uid, uid) if folder in fences else (0, 0)))
         folder.chmod(account.FENCE_MODE if folder in fences else 0o755)
+
+
+def hand_over_files(root: Path) -> None:
+    """Give the first site's files that belong to Apache's user or group to the site's own, in one parallel pass."""
+    apache, own = pwd.getpwnam(account.WEB_SERVER_USER), pwd.getpwnam(account.Account(sites.FIRST_SITE).user)
+
+    def hand_over(folder_descriptor: int | None, name: str) -> None:
+        try:
+            status = os.lstat(name, dir_fd=folder_descriptor)
+            if status.st_uid == apache.pw_uid or status.st_gid == apache.pw_gid:
+                uid = own.pw_uid if status.st_uid == apache.pw_uid else -1
+                os.chown(name, uid, own.pw_gid, dir_fd=folder_descriptor, follow_symlinks=False)
+        except OSError as error:
+            if error.errno not in (errno.ENOENT, errno.ESTALE):  # the site has deleted it meanwhile
+                raise
+
+    # The state comes first, because PHP refuses a session that belongs to another user.
+    tops = [root / STATE_DIR, root / PHP.shared, *root.glob("[!.]*")]
+    with ThreadPoolExecutor(PARALLEL_WRITERS) as pool, ProgressMeter("changing owners", 0, "files") as meter:
+        for top in (path for path in tops if path.exists() and not path.is_symlink()):
+            hand_over(None, str(top))
+            # fwalk follows no symlink, even if the site replaces a folder by one meanwhile.
+            for _, folders, names, descriptor in os.fwalk(top):
+                for batch in split_into_batches((*folders, *names), 1000):
+                    meter.advance(len(list(pool.map(partial(hand_over, descriptor), batch))))

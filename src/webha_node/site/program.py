@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
+from webha_node.gluster import healing
 from webha_node.site import (
     change,
     code_repair,
@@ -29,6 +30,7 @@ from webha_node.site import (
     layout,
     local_releases,
     own_settings,
+    ownership,
     release_store,
     replacement,
     web_server,
@@ -41,6 +43,7 @@ from webha_node.site.transfer import exporter, importer
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
+from webha_node.values import load_values
 from webha_node.web import apache, object_cache
 
 LOCK_FILE = ".lock"
@@ -130,15 +133,16 @@ def recover_interrupted_change(application: Application, requested: bool = False
     web_server.record_served_release(application.root)
 
 
-def roll_back_release(application: Application, release: str, restore: bool) -> None:
+def roll_back_release(application: Application, release: str, restore: bool, dumps_database: bool = True) -> None:
     """Return to a release that is still stored; with ``restore``, restore its database as well."""
     recover_interrupted_change(application)
     if layout.get_current_release(application.root) != release:
         writable.create_folders(application.root, release)
+        commands = UpdateCommands(dumps_database=dumps_database)
         entry = (
             change.roll_back_with_database(application, release)
             if restore
-            else change.change_release(application, release, release, print, change.REASON_REQUESTED)
+            else change.change_release(application, release, release, print, change.REASON_REQUESTED, commands=commands)
         )
         print_change_result(application, entry, requested=restore)
     web_server.record_served_release(application.root)
@@ -198,6 +202,10 @@ def print_identical_settings(application: Application, other: str) -> None:
     print("\n".join(own_settings.list_identical_files(application.root, other_root)))
 
 
+def hand_over_files(application: Application) -> None:
+    ownership.hand_over_files(application.root)
+
+
 def check_front_page(application: Application) -> None:
     print(application.describe_page_failure())
 
@@ -208,7 +216,7 @@ def repair_code(application: Application) -> None:
 
 
 def import_database_or_uploads(
-    application: Application, what: str, path: str, checksum: str, files: int | None = None
+    application: Application, what: str, path: str, checksum: str, files: int | None = None, *, unpacked_bytes: int = 0
 ) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
@@ -220,7 +228,9 @@ def import_database_or_uploads(
             reopen_imported_site(application)
             verify_imported_front_page(application)
         else:
-            importer.import_uploads(application.root, Path(path), checksum, files, private=what == "private")
+            importer.import_uploads(
+                application.root, Path(path), checksum, files, private=what == "private", unpacked_bytes=unpacked_bytes
+            )
     finally:
         Path(path).unlink(missing_ok=True)
 
@@ -252,7 +262,8 @@ def verify_imported_front_page(application: Application) -> None:
 def export_site(application: Application) -> None:
     if unfinished := replacement.read_marker(application.root):
         raise ChangeRefusedError(unfinished.describe())
-    print(exporter.create_export_archives(application.root, application.site.database))
+    brick = load_values(healing.LocalBrick, "docroot-keeper")
+    print(exporter.create_export_archives(application.root, application.site.database, brick))
 
 
 def rebuild_caches(application: Application) -> None:
@@ -293,6 +304,7 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.CompareSettings: print_identical_settings,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
+    protocol.HandOverFiles: hand_over_files,
 }
 LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.AddRelease: add_release,

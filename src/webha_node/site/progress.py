@@ -1,4 +1,4 @@
-"""Record how much of a dump or archive has been read, for the control machine to display."""
+"""Record how much of a release's archive has been read, for the control machine to display."""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -6,24 +6,18 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, TypeVar
 
-PROGRESS_SUFFIX = ".percent"
 _WRITE_INTERVAL_SECONDS = 2.0
 _Item = TypeVar("_Item")
 
 
 def track_read_progress(
-    items: Iterable[_Item], source_file: IO[bytes], path: Path, progress_file: Path | None = None
+    items: Iterable[_Item], source_file: IO[bytes], path: Path, progress_file: Path
 ) -> Iterator[_Item]:
     """Yield ``items`` unchanged, while recording what percentage of their source file has been read.
 
-    ``source_file`` is the open file at ``path``. The percentage is written to ``progress_file``, by default a file next
-    to ``path``.
+    ``source_file`` is the open file at ``path``. The percentage is written to ``progress_file``.
     """
-    size, next_write, progress_file = (
-        path.stat().st_size,
-        0.0,
-        progress_file or path.with_name(path.name + PROGRESS_SUFFIX),
-    )
+    size, next_write = path.stat().st_size, 0.0
     try:
         for item in items:
             if time.monotonic() > next_write:

@@ -3,28 +3,21 @@
 import os
 import re
 import shutil
-import tarfile
-from collections.abc import Iterable, Iterator
-from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import lru_cache, partial
-from io import BytesIO
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from stat import S_ISREG
 from tempfile import TemporaryDirectory
-from typing import IO, Any
+from typing import Any
 
-from webha_node.site import file_list, hard_links, htaccess, layout, local_releases, native_tar, progress
+from webha_node.site import file_list, hard_links, htaccess, layout, local_releases, native_tar
 from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
-from webha_node.system.files import create_files_as
+from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
+from webha_node.trees.copying import PARALLEL_WRITERS
 
-# Creating a file on the volume takes a dozen round trips, so several are written at once
-# (docs/decisions/0005-docroot.md).
-WRITER_THREADS = 8
 COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
-_MAX_BUFFERED_FILES = 50 * WRITER_THREADS  # files held in memory at a time; those above the next limit are streamed
-_MAX_BUFFERED_FILE_BYTES = 1 << 18
 
 
 def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any], base: str = "") -> None:
@@ -81,6 +74,7 @@ def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata:
     if is_local:
         digest = local_releases.publish_to_volume(root, release, known, base)
         metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
+    metadata = metadata | {file_list.PROGRAM_DIGEST_KEY: read_program_digest(root, release)}
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     layout.write_release_metadata(
         root, release, metadata | {htaccess.METADATA_KEY: htaccess.find_ignored_directives(served_dir, app)}
@@ -89,10 +83,10 @@ def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata:
 
 def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
     if on_volume or not native_tar.can_read_archive(archive):
-        unpack_archive(archive, partial_dir, on_volume=on_volume)
+        unpack_archive(archive, partial_dir)
         return
     for path, target in native_tar.unpack_archive(archive, partial_dir):
-        _require_symlink_inside(partial_dir, path, target)
+        require_symlink_inside(partial_dir, path, target)
     partial_dir.chmod(0o755)
 
 
@@ -107,7 +101,7 @@ def _unpack_difference(root: Path, archive: Path, partial_dir: Path, base: str) 
             path: donor.entries[path] for path, entry in entries.items() if S_ISREG(entry.mode) and not entry.content
         }
         sources = [Path(uploaded), *local_releases.list_archives(root, base)]
-        _create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
+        create_symlinks(partial_dir, hard_links.build_tree(entries, partial_dir, donor, sources))
     return entries
 
 
@@ -128,129 +122,22 @@ def _move_bundled_shared_files_aside(partial_dir: Path) -> None:
         (partial_dir / BUNDLED_SHARED_DIR).chmod(0o700)  # holds the settings of the site's previous host
 
 
+def read_program_digest(root: Path, release: str) -> str:
+    """Return the checksum of a release without its static files. Only code on the nodes' disks has one."""
+    return file_list.compute_program_digest(file_list.read_list(local_releases.get_list_path(root, release)))
+
+
+def differs_in_static_files_only(root: Path, release: str, other: str) -> bool:
+    digest = read_program_digest(root, release)
+    return bool(digest) and digest == read_program_digest(root, other)
+
+
 def is_release_on_volume(root: Path, release: str) -> bool:
     """Return True if the volume has the complete release, or its archive for a local-disk release."""
     has_metadata = (root / RELEASES_DIR / f"{release}.json").exists()
     return has_metadata and (
         not release.endswith(layout.LOCAL_SUFFIX) or local_releases.get_archive_path(root, release).exists()
     )
-
-
-def unpack_archive(
-    archive: Path, into: Path, owner: str | None = None, links: bool = True, on_volume: bool = True
-) -> None:
-    """Unpack the contents of the archive's top-level directory into ``into``.
-
-    The files belong to ``owner``, by default root, and nobody else can write to them. Symlinks must point inside the
-    archive, and are refused altogether unless ``links`` is set. Files are written in parallel only with ``on_volume``,
-    because on a local disk the threads would wait for each other. Raises LayoutError.
-    """
-    pending_writes: set[Future[None]] = set()
-    symlinks: list[tuple[Path, str]] = []
-    # Cached, because each mkdir of an existing directory is a round trip to all bricks.
-    ensure_directory = lru_cache(maxsize=64)(partial(_create_directory, owner=owner))
-    if owner is not None:
-        shutil.chown(into, owner, owner)
-    with (
-        archive.open("rb") as archive_file,
-        tarfile.open(fileobj=archive_file) as tar,
-        ThreadPoolExecutor(WRITER_THREADS) as writers,
-    ):
-        for relative_path, member in progress.track_read_progress(_iterate_safe_members(tar), archive_file, archive):
-            path = into / relative_path
-            if member.isdir():
-                ensure_directory(path)
-            elif member.issym():
-                symlinks.append((path, member.linkname))
-            else:
-                ensure_directory(path.parent)
-                pending_writes |= _extract_file(tar, member, path, owner, writers if on_volume else None)
-            if len(pending_writes) >= _MAX_BUFFERED_FILES:
-                finished_writes, pending_writes = wait(pending_writes, return_when=FIRST_COMPLETED)
-                _wait_for_futures(finished_writes)
-        _wait_for_futures(pending_writes)
-    if symlinks and not links:
-        raise LayoutError(
-            f"the archive has symbolic links ({symlinks[0][0].relative_to(into)}): "
-            "uploads may have files and folders only"
-        )
-    _create_symlinks(into, symlinks)
-
-
-def _create_directory(path: Path, owner: str | None) -> None:
-    with create_files_as(owner):
-        path.mkdir(mode=0o755, parents=True, exist_ok=True)
-
-
-def _extract_file(
-    tar: tarfile.TarFile, member: tarfile.TarInfo, path: Path, owner: str | None, writers: ThreadPoolExecutor | None
-) -> set[Future[None]]:
-    """Write an archive member to ``path``, or queue the write; return the queued future, if any."""
-    file = tar.extractfile(member) or BytesIO()
-    mode = 0o755 if member.mode & 0o100 else 0o644
-    if member.size > _MAX_BUFFERED_FILE_BYTES:
-        _write_file(path, file, mode, owner)
-    elif writers is None:
-        _write_file(path, file.read(), mode, owner)
-    else:
-        return {writers.submit(_write_file, path, file.read(), mode, owner)}
-    return set()
-
-
-def _create_symlinks(into: Path, symlinks: Iterable[tuple[Path, str]]) -> None:
-    """Create the symlinks, and check that each stays inside ``into``, even through other symlinks.
-
-    Call this after all files are written, so that no file is written through a symlink.
-    """
-    for path, target in symlinks:
-        _require_symlink_inside(into, path, target)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.symlink_to(target)
-    for path, target in symlinks:
-        _require_symlink_inside(into, path, target)
-
-
-def _require_symlink_inside(into: Path, path: Path, target: str) -> None:
-    """Raise LayoutError if the symlink at ``path`` points outside ``into``."""
-    real_root, normalized_target = into.resolve(), os.path.normpath(path.parent.relative_to(into) / target)
-    if (
-        normalized_target.startswith(("..", "/"))
-        or not path.parent.resolve().is_relative_to(real_root)
-        or not path.resolve().is_relative_to(real_root)
-    ):
-        raise LayoutError(f"the link {path.relative_to(into)} of the archive leads out of it, to {target}")
-
-
-def _iterate_safe_members(tar: tarfile.TarFile) -> Iterator[tuple[PurePosixPath, tarfile.TarInfo]]:
-    """Yield each archive member with its path below the archive's top-level directory.
-
-    Raises LayoutError for a path that leads outside it, and for a special file or hard link.
-    """
-    for member in tar:
-        tar.members.clear()  # type: ignore[attr-defined]  # tarfile caches every member that it has read
-        relative_path = PurePosixPath(member.name.partition("/")[2])
-        if ".." in relative_path.parts or relative_path.is_absolute():
-            raise LayoutError(f"the entry {member.name} of the archive reaches out of its folder")
-        if not (member.isdir() or member.isfile() or member.issym()):
-            raise LayoutError(f"the entry {member.name} of the archive is neither a file, a folder nor a link")
-        if relative_path.parts:
-            yield relative_path, member
-
-
-def _wait_for_futures(futures: Iterable[Future[None]]) -> None:
-    for future in futures:
-        future.result()
-
-
-def _write_file(path: Path, content: bytes | IO[bytes], mode: int, owner: str | None) -> None:
-    with (
-        create_files_as(owner),
-        os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as file,
-    ):
-        if isinstance(content, bytes):
-            file.write(content)
-        else:
-            shutil.copyfileobj(content, file, 1 << 20)
 
 
 def copy_current_extensions(root: Path, release_dir: Path, archive: str = "") -> None:
@@ -290,9 +177,8 @@ def remove_release(root: Path, release: str) -> None:
     if release.endswith(layout.LOCAL_SUFFIX):
         local_releases.remove_local_copies(root, [release])
         return
-    with ThreadPoolExecutor(WRITER_THREADS) as removers:
-        folders = [Path(directory) for directory, _, _ in os.walk(release_dir)]
-        _wait_for_futures([removers.submit(_remove_files_in_directory, directory) for directory in folders])
+    with ThreadPoolExecutor(PARALLEL_WRITERS) as removers:
+        list(removers.map(_remove_files_in_directory, [Path(directory) for directory, _, _ in os.walk(release_dir)]))
     shutil.rmtree(release_dir, ignore_errors=True)
 
 

@@ -12,6 +12,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import quote, unquote
+from uuid import uuid4
 
 from webha_node.site import layout
 from webha_node.site.apps import App
@@ -26,6 +27,7 @@ SERVED_KINDS, BACKED_UP_KINDS = ("public", "cache"), ("public", "private")
 BACKED_UP_DIR = ".webha-writable"  # in the application's shared directory
 # In a release: one directory for each symlink. It holds what the symlink has replaced, if anything.
 RECORDS_DIR = f"{BUNDLED_SHARED_DIR}/.writable"
+_DISCARDED_DIR = f"{STATE_DIR}/discarded"
 _ORIGINAL = "original"
 
 
@@ -66,10 +68,19 @@ def create_folders(root: Path, release: str) -> None:
 
 
 def remove_cache_folders(root: Path, app: App) -> None:
-    """Remove the folders of the kind ``cache``, after the site's data was replaced. :func:`create_folders` follows."""
+    """Move the folders of the kind ``cache`` away, after the site's data was replaced.
+
+    :func:`create_folders` follows, and :func:`delete_discarded_folders` once visitors no longer wait.
+    """
     for folder, kind in read_folders(root).items():
-        if kind == "cache":
-            shutil.rmtree(root / get_volume_path(app, folder, kind), ignore_errors=True)
+        path = root / get_volume_path(app, folder, kind)
+        if kind == "cache" and path.is_dir():
+            (root / _DISCARDED_DIR).mkdir(mode=0o700, exist_ok=True)
+            path.rename(root / _DISCARDED_DIR / uuid4().hex)
+
+
+def delete_discarded_folders(root: Path) -> None:
+    shutil.rmtree(root / _DISCARDED_DIR, ignore_errors=True)
 
 
 def link_folders(root: Path, release: str) -> None:

@@ -2,60 +2,54 @@
 
 import os
 import re
-import shutil
-import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 
 from webha_node import protocol
-from webha_node.backup import consistency, record
-from webha_node.backup.file_restore import restore_uploads
-from webha_node.backup.staging import BACKUP_WORK_DIR, StagingArea
+from webha_node.backup.file_restore import plan_replacement
+from webha_node.backup.staging import StagingArea
+from webha_node.gluster.healing import LocalBrick
 from webha_node.site import apps, journal, layout, ownership, replacement, web_server, writable
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.model import Site
 from webha_node.site.transfer import importer
+from webha_node.sql import database
 from webha_node.sql.database import DatabaseError
 from webha_node.system.refusal import ChangeError
-from webha_node.web.account import find_account
-
-SNAPSHOT_DIR = BACKUP_WORK_DIR / "copy"
 
 
-@contextmanager
-def take_snapshot(site: Site, node: str, brick: Path, volume: str) -> Iterator[Path]:
-    """Yield a folder with the site's files and its compressed dump, taken as for a restore point."""
-    shutil.rmtree(SNAPSHOT_DIR, ignore_errors=True)
-    area = StagingArea(Path(site.root), brick, volume, site.database, node, SNAPSHOT_DIR, (f"/{layout.RELEASES_DIR}",))
-    try:
-        area.precopy_volume()
-        label = find_account(site.root).label
-        if why := consistency.take_consistent_snapshot(
-            SNAPSHOT_DIR, lambda: True, area.take_snapshot, area.discard_dump, label
-        ):
+def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyData) -> None:
+    """Stage the source as for a restore point, and replace the target's data by that.
+
+    The staged files get the target's owner and host name. The next backup or copy finds and undoes those differences.
+    """
+    area = StagingArea(Path(source.root), brick, source.database)
+    with area.reserve(f"copying to {target.name}"):
+        if why := area.take_snapshot(lambda: True).inconsistency:
             print(f"note: the copy's database and files are from slightly different moments: {why}")
-        area.wait_for_dump()
-        subprocess.run(("gzip", "-1", SNAPSHOT_DIR / record.DUMP_FILE_NAME), check=True)
-        yield SNAPSHOT_DIR
-    finally:
-        area.discard_dump()
-        shutil.rmtree(SNAPSHOT_DIR, ignore_errors=True)
+        _replace_data(source, target, area, request)
 
 
-def replace_data(source: Site, target: Site, snapshot: Path, request: protocol.CopyData) -> None:
-    """Give the target the snapshot's data and the copied release. Its pages answer 503 until that has succeeded."""
-    application, root, files = Application(target), Path(target.root), snapshot / record.FILES_DIR_NAME
+def _replace_data(source: Site, target: Site, area: StagingArea, request: protocol.CopyData) -> None:
+    """Give the target the staged data and the copied release. Its pages answer 503 until that has succeeded."""
+    application, root, files = Application(target), Path(target.root), area.files
     app = layout.detect_app(layout.get_release_dir(root, request.new_release))
     ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
     if app.family == apps.WORDPRESS.name:
         rewrite_style_sheets(files / app.shared, source.hosts.split(), target.hosts.split()[0])
-    with replacement.close_site(root, replacement.Replacement("copy", "all", request.command, request.saved_point)):
+    marker = replacement.Replacement("copy", "all", request.command, request.saved_point)
+    with ExitStack() as stack:
+        plan = stack.enter_context(plan_replacement(files, root, area.brick, uploads_of=app))
+        table_bytes = database.measure_tables(source.database).with_indexes
+        database.require_table_space(target.database, table_bytes, {Path(area.brick.brick): plan.growth})
+        plan.catch_up()
+        stack.callback(writable.delete_discarded_folders, root)
+        stack.enter_context(replacement.close_site(root, marker))
         with suppress(DatabaseError):  # the data of a request that takes this long is replaced anyway
             application.wait_for_open_requests()
         importer.begin_import(target.database)
-        restore_uploads(files, root, app)
+        plan.apply()
         _forget_former_state(root, app)
         writable.create_folders(root, request.new_release)
         layout.switch_release(root, request.new_release)
@@ -64,7 +58,7 @@ def replace_data(source: Site, target: Site, snapshot: Path, request: protocol.C
         importer.import_database(
             application,
             target.database,
-            snapshot / f"{record.DUMP_FILE_NAME}.gz",
+            area.dump_file,
             f"copy of {source.name}",
             rewrite_urls if app.family == apps.WORDPRESS.name else None,
         )

@@ -2,11 +2,11 @@
 
 import sys
 import tarfile
-from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node import protocol
 from webha_node.backup.repository import BackupError
+from webha_node.gluster.healing import LocalBrick
 from webha_node.site import change, layout
 from webha_node.site.model import Site, select_site
 from webha_node.site.program import lock_releases
@@ -14,14 +14,7 @@ from webha_node.site_copy import data, release
 from webha_node.system.refusal import ChangeRefusedError, exit_with_error
 from webha_node.values import load_values
 
-
-@dataclass(frozen=True)
-class Values:
-    """This node's name, and its brick of the volume."""
-
-    name: str
-    brick: str
-    volume: str
+Values = LocalBrick
 
 
 def main(values: Values) -> None:
@@ -34,8 +27,7 @@ def main(values: Values) -> None:
             if layout.get_current_release(Path(source.root)) != request.release:
                 raise ChangeRefusedError(f"the site {source.name} has just got another release: run this again")
             if isinstance(request, protocol.CopyData):
-                with data.take_snapshot(source, values.name, Path(values.brick), values.volume) as snapshot:
-                    data.replace_data(source, target, snapshot, request)
+                data.copy_data(source, target, values, request)
             else:
                 print(release.copy_release(source, request.release, target))
     except (*change.CHANGE_ERRORS, BackupError, tarfile.TarError) as error:

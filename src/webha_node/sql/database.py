@@ -1,27 +1,23 @@
-"""Dump the site's database to a file, and load or restore it from one."""
+"""Query the site's database, and load or restore it from a dump."""
 
 import gzip
 import subprocess
 import time
-from collections.abc import Generator, Iterable, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO
+from typing import IO, NamedTuple
 
 from webha_node.sql.dump import DumpError, strip_transaction_starts
+from webha_node.system.disk_space import require_free_space
+from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
-from webha_node.system.sql import SOCKET_PATH, build_client_command
+from webha_node.system.sql import build_client_command
 
+_GZIP_MAGIC = b"\x1f\x8b"
 _STDERR_TAIL_BYTES = 1 << 16
 OPEN_REQUESTS_TIMEOUT_SECONDS = 120.0  # for requests that are already running to finish
-# Dump a consistent snapshot of the whole database. Omit LOCK TABLES, which Galera does not replicate, and the
-# transaction around each table (--no-autocommit is on by default in mariadb-dump 11.8). Allow rows of any length
-# (--max-allowed-packet is 24 MB by default).
-DUMP_OPTIONS = (
-    *("--single-transaction", "--quick", "--skip-add-locks", "--routines", "--triggers", "--events"),
-    *("--skip-no-autocommit", "--max-allowed-packet=1G"),
-)
 MAX_PACKET_BYTES = 1 << 30  # MariaDB's upper limit for max_allowed_packet
 # Server variables that must be set while a dump is loaded.
 LOAD_VARIABLES = {
@@ -41,26 +37,11 @@ class DatabaseError(ChangeError):
     """A failed query, dump or restore, with MariaDB's error message."""
 
 
-def build_dump_command(database: str, *options: str) -> tuple[str, ...]:
-    """Return the mariadb-dump command that prints the whole database."""
-    connection_options = ("--no-defaults", "--protocol=socket", f"--socket={SOCKET_PATH}", "--user=root")
-    return ("mariadb-dump", *connection_options, *DUMP_OPTIONS, *options, database)
+class TableSizes(NamedTuple):
+    """The bytes of a database's tables."""
 
-
-def dump_database(database: str, path: Path) -> None:
-    """Write a consistent, compressed dump of the database to ``path``.
-
-    The file appears atomically, and only root can read it.
-    """
-    partial_path = path.with_name(f".{path.name}.part")
-    partial_path.unlink(missing_ok=True)
-    partial_path.touch(mode=0o600)
-    with partial_path.open("wb") as file:
-        problem = _run_pipeline(build_dump_command(database), ("gzip", "-1"), file)
-    if problem:
-        partial_path.unlink()
-        raise DatabaseError(f"the database {database} could not be dumped: {problem}")
-    partial_path.rename(path)
+    rows: int  # about the size of a dump
+    with_indexes: int
 
 
 def restore_database(database: str, path: Path, account: str = "") -> None:
@@ -79,10 +60,25 @@ def restore_database(database: str, path: Path, account: str = "") -> None:
     if not problem:
         with _lock_account(account):
             drop_all_objects(database)
-            with gzip.open(path) if is_gzipped else path.open("rb") as lines:
+            with open_dump(path) as lines:
                 problem = load_dump(lines, (*build_client_command(), "--binary-mode", database))
     if problem:
         raise DatabaseError(f"{path} could not be restored into the database {database}: {problem}")
+
+
+@contextmanager
+def open_dump(path: Path) -> Generator[Iterator[bytes]]:
+    """Yield the lines of a plain or gzipped dump, and report the progress while they are read."""
+    with path.open("rb") as file, ProgressMeter("loading the database", path.stat().st_size / 1e6, "MB") as meter:
+        is_gzipped = file.peek(len(_GZIP_MAGIC)).startswith(_GZIP_MAGIC)
+        source = gzip.GzipFile(fileobj=file) if is_gzipped else file
+
+        def read_lines() -> Iterator[bytes]:
+            while lines := source.readlines(1 << 18):
+                meter.update(file.tell() / 1e6)
+                yield from lines
+
+        yield read_lines()
 
 
 def load_dump(
@@ -218,22 +214,22 @@ def run_sql(statements: str) -> str:
     return process.stdout
 
 
-def _run_pipeline(source: Sequence[str], target: Sequence[str], file: IO[bytes]) -> str:
-    """Run ``source | target > file``; return an error message, or an empty string on success.
+def measure_tables(database: str) -> TableSizes:
+    """Return MariaDB's estimate of the database's size."""
+    sizes = run_sql(
+        "SELECT COALESCE(SUM(data_length), 0), COALESCE(SUM(data_length + index_length), 0) "
+        f"FROM information_schema.tables WHERE table_schema='{database}'"
+    )
+    return TableSizes(*map(int, sizes.split()))
 
-    Neither program blocks if the other one exits.
-    """
-    producer = subprocess.Popen(source, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    consumer = subprocess.Popen(target, stdin=producer.stdout, stdout=file, stderr=subprocess.PIPE)
-    if producer.stdout is not None:
-        producer.stdout.close()  # otherwise the producer would never notice that the consumer has exited
-    _, consumer_errors = consumer.communicate()
-    if consumer.returncode != 0:
-        with suppress(OSError):
-            producer.kill()
-    producer_errors = producer.stderr.read() if producer.stderr is not None else b""
-    producer_status = producer.wait()
-    if consumer.returncode == 0 and producer_status == 0:
-        return ""
-    message = (consumer_errors if consumer.returncode != 0 else producer_errors).decode("utf-8", "replace").strip()
-    return message or f"{source[0]} ended with {producer_status}, {target[0]} with {consumer.returncode}"
+
+def get_data_dir() -> Path:
+    return Path(run_sql("SELECT @@datadir").strip())
+
+
+def require_table_space(database: str, table_bytes: int, other_needs: Mapping[Path, int]) -> None:
+    """Raise NoSpaceError unless tables of this size can replace the database's, in addition to ``other_needs``."""
+    growth = table_bytes - measure_tables(database).with_indexes
+    if run_sql("SELECT @@log_bin").strip() == "1":
+        growth += table_bytes
+    require_free_space({get_data_dir(): growth, **other_needs}, "the new data")

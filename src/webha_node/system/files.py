@@ -8,7 +8,7 @@ import hashlib
 import os
 import pwd
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 _LIBC = ctypes.CDLL(None)
@@ -58,12 +58,17 @@ def create_files_as(owner: str | None) -> Iterator[None]:
     This avoids a chown, which on the Gluster volume costs half as much as creating the file.
     """
     account = pwd.getpwnam(owner) if owner else None
-    if account:
-        _LIBC.setfsgid(account.pw_gid)
-        _LIBC.setfsuid(account.pw_uid)
+    with use_file_ids(account.pw_uid, account.pw_gid) if account else nullcontext():
+        yield
+
+
+@contextmanager
+def use_file_ids(uid: int, gid: int) -> Iterator[None]:
+    """Let this thread access and create files as another user and group inside the block."""
+    _LIBC.setfsgid(gid)
+    _LIBC.setfsuid(uid)
     try:
         yield
     finally:
-        if account:
-            _LIBC.setfsuid(os.geteuid())
-            _LIBC.setfsgid(os.getegid())
+        _LIBC.setfsuid(os.geteuid())
+        _LIBC.setfsgid(os.getegid())

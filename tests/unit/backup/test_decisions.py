@@ -175,3 +175,12 @@ def test_missing_late_or_failed_binlog_backups_are_reported_only_if_binlogs_are_
     problems = find_backup_problems(key_by_node(*(replace(HEALTHY, logs=logs),) * 3), "/b", NOW, 30, minutes)
     assert len(problems) == (message is not None)
     assert message is None or message in problems[0]
+
+
+def test_status_names_the_node_on_which_a_restore_would_not_fit():
+    state = replace(HEALTHY, last=replace(LAST_BACKUP, staged_bytes=10**9, scratch_bytes=5 * 10**9))
+    tight = replace(state, usable_bytes=5_500_000_000)
+    (problem,) = find_backup_problems(key_by_node(state, replace(tight, is_staged=True), tight), "/b", NOW, 26)
+    assert problem.startswith(
+        "c: a restore would not fit, because it needs 6000 MB in /var/lib/webha/backup: free 500 MB"
+    )

@@ -21,7 +21,7 @@ from tests.unit.stubs import ROOT
 from webha.formats import normalized_tar
 from webha.site.transfer import dumps
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
-from webha_node.site import release_store
+from webha_node.site import unpacking
 
 FEW, MANY = 100, 500
 MAX_BYTES_PER_ITEM = 150  # memory that may be kept per file or row
@@ -53,7 +53,7 @@ def repack(folder: Path, path: Path) -> None:
 def unpack(folder: Path, path: Path) -> None:
     destination = folder / f"{path.name}.unpacked"
     destination.mkdir()
-    release_store.unpack_archive(path, destination, links=False)
+    unpacking.unpack_archive(path, destination, links=False)
 
 
 def write_dump(folder: Path, count: int) -> Path:
@@ -95,5 +95,5 @@ def test_memory_use_of_archive_and_dump_readers_barely_grows_with_the_number_of_
 
 if __name__ == "__main__":
     # Each file that waits for a writer takes 3 KB, and their number depends on the scheduler.
-    release_store._MAX_BUFFERED_FILES = 5
+    unpacking._MAX_BUFFERED_FILES = 5
     print(*(measure_least_peak(sys.argv[1], Path(sys.argv[2]), count) for count in (FEW, MANY)))

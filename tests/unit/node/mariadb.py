@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from webha_node.backup import scratch_database
-from webha_node.sql import database
 from webha_node.system import sql
 
 PRESENT = pytest.mark.skipif(
@@ -32,5 +31,4 @@ def server():
         ) as scratch_server,
     ):
         monkeypatch.setattr(sql, "SOCKET_PATH", f"{directory}/mysql.sock")
-        monkeypatch.setattr(database, "SOCKET_PATH", f"{directory}/mysql.sock")
         yield scratch_server

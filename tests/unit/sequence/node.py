@@ -47,7 +47,9 @@ def configure_node(volume: Path, target: Repository) -> dict[str, Site]:
     backup = backup_program.Values(
         **brick, **live.storage, cluster=CLUSTER, vip=ADDRESS, limit=0, log_days=7, keep=keep
     )
-    values.NODE_CONFIG_PATH.write_text(json.dumps({"site": asdict(live), "copy": brick, "backup": asdict(backup)}))
+    values.NODE_CONFIG_PATH.write_text(
+        json.dumps({"site": asdict(live), "copy": brick, "docroot-keeper": brick, "backup": asdict(backup)})
+    )
     (sites.CONFIG_DIR / STAGING / DESCRIPTION_FILE).write_text(json.dumps({"site": asdict(staging)}))
     repository.ENVIRONMENT_FILE.write_text(f"RESTIC_REPOSITORY={target.folder}\nRESTIC_PASSWORD={target.password}\n")
     return {LIVE: live, STAGING: staging}

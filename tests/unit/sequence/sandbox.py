@@ -5,7 +5,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,11 +13,13 @@ from types import SimpleNamespace
 import pytest
 
 from webha_node import entry, values
-from webha_node.backup import consistency, coordinator, file_restore, healing, scratch_database, staging
+from webha_node.backup import consistency, coordinator, locks, scratch_database, staging
+from webha_node.gluster import healing
+from webha_node.site import program as site_program
 from webha_node.site.transfer import exporter
 from webha_node.site_copy import program as copy_program
-from webha_node.sql import database
 from webha_node.system import sql, vip
+from webha_node.trees import copying
 from webha_node.web import apache, fpm, object_cache, proxy
 from webha_node.web.account import Account
 
@@ -37,8 +39,7 @@ def open_workspace() -> Iterator[Path]:
         pytest.MonkeyPatch.context() as monkeypatch,
     ):
         workspace = Path(directory)
-        for module in (sql, database):
-            monkeypatch.setattr(module, "SOCKET_PATH", f"{workspace}/mysql.sock")
+        monkeypatch.setattr(sql, "SOCKET_PATH", f"{workspace}/mysql.sock")
         shortcuts.reuse_empty_data_directory(monkeypatch, workspace / "empty-database")
         shortcuts.skip_restic_locks(monkeypatch)
         shortcuts.reuse_snapshot_listings(monkeypatch)
@@ -68,7 +69,7 @@ def redirect_paths(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
 
     # These paths are a literal and a default argument.
     monkeypatch.setattr(exporter, "tempfile", SimpleNamespace(mkdtemp=make_export_folder))
-    for module in (entry, copy_program):
+    for module in (entry, copy_program, site_program):
         monkeypatch.setattr(module, "load_values", partial(values.load_values, path=values.NODE_CONFIG_PATH))
 
 
@@ -76,11 +77,10 @@ def stub_cluster(monkeypatch: pytest.MonkeyPatch, volume: Path) -> None:
     """Replace Gluster, the virtual IP, the web server and the sites' Unix accounts."""
     monkeypatch.setattr(Path, "is_mount", lambda path: path == volume)
     monkeypatch.setattr(vip, "is_vip_local", lambda _address: True)
-    monkeypatch.setattr(coordinator, "MOUNT_CACHE_SECONDS", 0)
+    monkeypatch.setattr(locks, "MOUNT_CACHE_SECONDS", 0)
     monkeypatch.setattr(coordinator, "ACTIVE_NODE_DELAY_SECONDS", 0)
-    monkeypatch.setattr(coordinator, "desync_galera_node", nullcontext)
     monkeypatch.setattr(consistency, "_snapshot_with_local_pause", lambda take_snapshot, _label: take_snapshot())
-    monkeypatch.setattr(file_restore, "PARALLEL_WRITERS", 2)
+    monkeypatch.setattr(copying, "PARALLEL_WRITERS", 2)
     monkeypatch.setattr(staging, "_MACHINE_INFO_COMMANDS", {})
     monkeypatch.setattr(staging, "_MACHINE_CONFIG_FILES", ())
     monkeypatch.setattr(Account, "user", "root")
@@ -95,4 +95,4 @@ def stub_cluster(monkeypatch: pytest.MonkeyPatch, volume: Path) -> None:
         (proxy, "hold_pages"),
         (os, "sync"),
     ):
-        monkeypatch.setattr(module, name, lambda *_arguments: None)
+        monkeypatch.setattr(module, name, lambda *_arguments, **_options: None)

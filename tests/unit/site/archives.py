@@ -42,11 +42,11 @@ def prefix_names(folder, files):
 
 def unpack_and_read(path: Path) -> dict[str, str]:
     """Unpack an archive with the nodes' own code, and return each file's text by its name."""
-    from webha_node.site import release_store  # noqa: PLC0415 (node-side code)
+    from webha_node.site import unpacking  # noqa: PLC0415 (node-side code)
 
     target_dir = path.with_name(f"{path.name}.unpacked")
     target_dir.mkdir()
-    release_store.unpack_archive(path, target_dir)
+    unpacking.unpack_archive(path, target_dir)
     return {
         str(file.relative_to(target_dir)): file.read_text() for file in sorted(target_dir.rglob("*")) if file.is_file()
     }

@@ -127,6 +127,8 @@ def test_switching_to_a_site_release_is_done_skipped_or_refused_based_on_what_ea
         (replace(ACTIVE, schema=True), None, False, "refuse", "repeat with --data confirm="),
         (replace(ACTIVE, schema=True), None, True, "restore", f"goes back with the release {OLD}"),
         (replace(ACTIVE, schema=True, dumped=()), None, True, "refuse", "was not saved"),
+        (replace(ACTIVE, before=None, dumped=(), same_program=(NEW, OLD)), OLD, False, "change", "only static files"),
+        (replace(ACTIVE, before=None, dumped=()), OLD, True, "refuse", "one release at a time"),
         (replace(ACTIVE, before=None), None, True, "refuse", "no release before this one"),
         (replace(ACTIVE, before=None, returned=True), None, False, "nothing", "after going back to it"),
         (replace(ACTIVE, before=None), OLD, False, "refuse", "repeat with --data confirm="),

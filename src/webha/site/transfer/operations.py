@@ -3,7 +3,6 @@
 Each operation runs once, on the active node, where the site's writes happen.
 """
 
-import base64
 import shlex
 import time
 from collections.abc import Iterable, Mapping
@@ -16,32 +15,35 @@ from pyinfra.context import host
 from webha.galera.datadir import DATADIR
 from webha.ground import shell
 from webha.ground.cache_dir import CACHE_DIR
-from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
+from webha.machine.operations import SCRATCH_DIR, Commands, require_free_space
 from webha.run.fact_cache import operation
+from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.run.summary import add_final_note, add_program_output
 from webha.site.facts import SiteReleases
 from webha.site.operations import read_site_state
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
 from webha.site.state import ReleaseState
+from webha.site.transfer import large_files
 from webha.site.transfer.inputs import ImportFile
-from webha.site.transfer.report import collect_table_warnings, show_import_progress
+from webha.site.transfer.report import collect_table_warnings
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
 from webha_node import protocol
 from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
+from webha_node.site.unpacking import MAX_BUFFER_BYTES
 
 # Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
 # dies is detected earlier.
 TRANSFER_TIMEOUT_SECONDS = 24 * 3600
-_DOWNLOAD_CHUNK_BYTES = 8 << 20
 
 
 @operation()
 def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: Site) -> Commands:
     """Import a database dump or an archive of uploads into the site. Run this on one node only.
 
-    Does nothing if the same file was imported before. An interrupted database import starts again from the beginning.
+    Does nothing if the same file was imported before. An interrupted import of uploads continues, while that of a
+    database starts again from the beginning.
     Refuses if the site has no code yet, and refuses a dump if the database already has tables.
 
     + what: ``database`` for a dump, ``files`` for uploads, or ``private`` for Drupal's private files
@@ -69,22 +71,25 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
 
     uploads = path if isinstance(path, UploadsArchive) else None
     request = protocol.ImportFile(
-        what=what, path=remote_path, checksum=path.checksum, files=uploads.file_count if uploads else None
+        what=what,
+        path=remote_path,
+        checksum=path.checksum,
+        files=uploads.file_count if uploads else None,
+        unpacked_bytes=uploads.unpacked_bytes if uploads else 0,
     )
 
     def send_and_import() -> None:
         with uploads.prepare_for_transfer(CACHE_DIR) if uploads else nullcontext(path.path) as file_to_send:
-            size = file_to_send.stat().st_size
-            all_nodes.run(
-                active_node,
-                require_free_space({SCRATCH_DIR: size, where.root: uploads.unpacked_bytes if uploads else 0}, what),
-                60,
-            )
+            is_sent = large_files.is_already_sent(all_nodes, active_node, file_to_send, remote_path)
+            needs = {SCRATCH_DIR: 0 if is_sent else file_to_send.stat().st_size}
+            if uploads:  # the node checks the volume, which may already have some of them
+                needs[SCRATCH_DIR] += min(uploads.unpacked_bytes, MAX_BUFFER_BYTES)
+            all_nodes.run(active_node, require_free_space(needs, what), 60)
             if path.unpacked:  # a node whose disk is full leaves the cluster
                 all_nodes.run_on_all(volumes, require_free_space({DATADIR: path.unpacked}, what), 60)
-            with show_import_progress(all_nodes, active_node, remote_path, size):
-                all_nodes.run(active_node, build_upload_command(file_to_send, remote_path), TRANSFER_TIMEOUT_SECONDS)
-                output = all_nodes.call_program(active_node, request)
+            if not is_sent:
+                large_files.send_file(all_nodes, active_node, file_to_send, remote_path)
+            output = call_with_progress(all_nodes, active_node, request)
         warnings = (
             describe_filename_problems(uploads.held)
             if uploads
@@ -127,16 +132,15 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def export_and_download() -> None:
-        remote_path = all_nodes.call_program(active_node, protocol.ExportSite()).strip().splitlines()[-1]
+        remote_path = call_with_progress(all_nodes, active_node, protocol.ExportSite()).strip().splitlines()[-1]
         if not remote_path.startswith(f"{SCRATCH_DIR}/{EXPORT_DIR_PREFIX}"):
             raise PyinfraError(
                 f"the export on {active_node} returned {remote_path!r} instead of the path of its archives: run this "
                 "again"
             )
         try:
-            folder.mkdir(mode=0o700, parents=True)
-            for filename in (CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE):
-                _download_file(active_node, f"{remote_path}/{filename}", folder / filename, all_nodes)
+            archives = [f"{remote_path}/{filename}" for filename in (CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE)]
+            large_files.download_files(all_nodes, active_node, archives, folder)
         finally:
             all_nodes.run(active_node, shell.build_command("rm", "-rf", "--", remote_path), 60)
         add_final_note(f"the site is in {folder}/: {CODE_ARCHIVE}, {DATABASE_ARCHIVE}, {UPLOADS_ARCHIVE}")
@@ -186,22 +190,3 @@ def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
     if len(active_nodes) != 1:
         raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
     return active_nodes[0]
-
-
-def _download_file(name: str, remote_path: str, path: Path, all_nodes: NodeRunner) -> None:
-    """Download a file of any size from a node, and make it readable only by the current user.
-
-    The data is sent over standard output, because pyinfra's own download needs an SFTP subsystem.
-    """
-    path.touch(mode=0o600)
-    size = int(all_nodes.run(name, shell.build_command("stat", "-c", "%s", remote_path), 60))
-    with path.open("wb") as file:
-        while file.tell() < size:
-            read_command = f'tail -c +{file.tell() + 1} "$1" | head -c {_DOWNLOAD_CHUNK_BYTES} | base64 -w 76'
-            chunk = base64.b64decode(all_nodes.run(name, shell.build_script(read_command, remote_path), 600))
-            if not chunk:
-                raise PyinfraError(
-                    f"{name}: {remote_path} has {size} bytes, but only {file.tell()} arrived in the download: run "
-                    "this again"
-                )
-            file.write(chunk)

@@ -1,42 +1,68 @@
 """Export the site's code, database and uploads as three archives that only root can read."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from webha_node.gluster import healing
 from webha_node.site import apps, layout, own_settings, writable
-from webha_node.site.transfer.importer import UPLOADS_STAGING_DIR, detect_current_app, list_uploads
-from webha_node.sql import database
+from webha_node.site.transfer.importer import detect_current_app
+from webha_node.site.transfer.upload_staging import UPLOADS_STAGING_DIR
+from webha_node.sql import dumping
+from webha_node.system.commands import ENGLISH_LOCALE_ENV
+from webha_node.system.disk_space import require_free_space
+from webha_node.system.long_output import run_by_line
+from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
+from webha_node.trees.paths import Exclusions, walk_files
 
 CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE = "code.tar.gz", "database.sql.gz", "files.tar.gz"
 EXPORT_DIR_PREFIX = "webha-export."
 _TAR_PATTERN_OPTIONS = ("--anchored", "--no-wildcards-match-slash")  # patterns match whole paths
+_TAR_TIMEOUT_SECONDS = 24 * 3600
+_CODE_BYTES = 300_000_000  # enough for a large project, before and after its compression
+_LIVE_SITE_MESSAGE = re.compile(
+    r": (file changed as we read it|File removed before we read it|File shrank by .*"
+    r"|Cannot (stat|open): No such file or directory"
+    r"|Exiting with failure status due to previous errors)$"
+)
 
 
-def create_export_archives(root: Path, database_name: str) -> Path:
+def create_export_archives(root: Path, database_name: str, brick: healing.LocalBrick | None = None) -> Path:
     """Write the archives of the code, database and uploads, and return their directory.
 
     Managed settings files contain secrets and are left out; a deploy creates them again. The dump is a consistent
-    snapshot, so a file uploaded just after it is exported without its database row. Raises ChangeError.
+    snapshot, so a file uploaded just after it is exported without its database row. The uploads are read from
+    ``brick`` if that is up to date. Raises ChangeError.
     """
     folder = Path(tempfile.mkdtemp(prefix=EXPORT_DIR_PREFIX, dir="/var/tmp"))
     try:
-        database.dump_database(database_name, folder / DATABASE_ARCHIVE)
-        _pack_entries(
-            folder / UPLOADS_ARCHIVE,
-            root / detect_current_app(root).uploads,
-            "files",
-            [upload.name for upload in list_uploads(root)],
-        )
+        app, current = detect_current_app(root), healing.find_readable_copy(brick, root) if brick else root
+        upload_count, needed_bytes = _measure_files(current, app)
+        needed_bytes += dumping.estimate_compressed_dump(database_name) + _CODE_BYTES
+        require_free_space({folder.parent: needed_bytes}, "the export")
+        dumping.dump_database(database_name, folder / DATABASE_ARCHIVE)
+        _pack_uploads(folder / UPLOADS_ARCHIVE, current / app.uploads, app, upload_count)
+        if brick and current != root and healing.find_readable_copy(brick, root) != current:  # it has missed writes
+            _pack_uploads(folder / UPLOADS_ARCHIVE, root / app.uploads, app, upload_count)
         _pack_code(root, folder / CODE_ARCHIVE)
     except BaseException:
         shutil.rmtree(folder)
         raise
     return folder
+
+
+def _measure_files(root: Path, app: apps.App) -> tuple[int, int]:
+    """Return the number of uploads to export, and the size of all exported files in the shared directory."""
+    count = size = 0
+    for path, status in walk_files(root, Exclusions(*(f"/{app.uploads}/{name}" for name in app.made)), app.shared):
+        count += path.startswith(f"{app.uploads}/")
+        size += status.st_size
+    return count, size
 
 
 def _pack_code(root: Path, path: Path) -> None:
@@ -61,6 +87,7 @@ def _pack_code(root: Path, path: Path) -> None:
         "-C",
         str(release_dir.parent),
         *release_paths,
+        is_live=not str(release).endswith(layout.LOCAL_SUFFIX),
     )
     if release is not None and (
         owner_names := [entry for entry in _list_exportable_names(root, app) if not (root / entry).is_symlink()]
@@ -105,11 +132,17 @@ def _is_foreign_settings_file(settings: Path) -> bool:
     return settings.is_file() and not own_settings.is_managed_file(settings)
 
 
-def _pack_entries(path: Path, folder: Path, prefix: str, names: list[str]) -> None:
-    members = [f"{folder.name}/{name}" for name in names] or ["-T", "/dev/null"]
-    _run_tar(
-        "-c", "-z", "-f", str(path), *_build_tar_rename_option(folder.name, prefix), "-C", str(folder.parent), *members
-    )
+def _pack_uploads(path: Path, folder: Path, app: apps.App, count: int) -> None:
+    """Pack the uploads, except those that the application regenerates."""
+    names = sorted(entry.name for entry in folder.iterdir() if entry.name not in app.made)
+    with tempfile.NamedTemporaryFile(dir=path.parent) as members, ProgressMeter("packing", count, "files") as meter:
+        members.writelines(os.fsencode(f"{folder.name}/{name}\0") for name in names)
+        members.flush()
+        _run_tar(
+            *("-c", "-v", "-I", "gzip -1", "-f", str(path), "--hard-dereference"),
+            *(*_build_tar_rename_option(folder.name, "files"), "-C", str(folder.parent), "--null", "-T", members.name),
+            on_line=lambda name: meter.advance(0 if name.endswith("/\n") else 1),
+        )
 
 
 def _build_tar_rename_option(folder: str, new_name: str) -> tuple[str, ...]:
@@ -117,14 +150,13 @@ def _build_tar_rename_option(folder: str, new_name: str) -> tuple[str, ...]:
     return (f"--transform=flags=r;s,^{folder}\\(/\\|$\\),{new_name}\\1,",)
 
 
-def _run_tar(*arguments: str) -> None:
+def _run_tar(*arguments: str, is_live: bool = True, on_line: Callable[[str], None] | None = None) -> None:
     """Run tar, and raise ChangeError if it fails.
 
-    Exit status 1 with "file changed as we read it" is normal on a live site and is not a failure. The archive then has
-    the file as it was read.
+    On a live site, files change and vanish meanwhile. The archive then has a file as it was read, or not at all.
     """
-    process = subprocess.run(
-        ("tar", *_TAR_PATTERN_OPTIONS, *arguments), capture_output=True, check=False, text=True, errors="replace"
-    )
-    if process.returncode > 1 or (process.returncode == 1 and "file changed as we read it" not in process.stderr):
-        raise ChangeError(f"tar failed: {process.stderr.strip()}")
+    command = ("tar", *_TAR_PATTERN_OPTIONS, *arguments)
+    process = run_by_line(command, {**os.environ, **ENGLISH_LOCALE_ENV}, _TAR_TIMEOUT_SECONDS, on_line)
+    errors = [line for line in process.stderr.splitlines() if not (is_live and _LIVE_SITE_MESSAGE.search(line))]
+    if process.returncode < 0 or (process.returncode and (errors or not process.stderr)):
+        raise ChangeError(f"tar failed: {' '.join(errors[:5]) or process.returncode}")

@@ -5,24 +5,22 @@ nothing is imported twice. A marker table exists while the database is being imp
 database is emptied and the import starts again.
 """
 
-import gzip
 import json
-import os
 import re
-import shutil
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
-from webha_node.site import apps, layout, progress, release_store
+from webha_node.site import apps, layout
 from webha_node.site.application import Application
 from webha_node.site.own_settings import has_managed_header
-from webha_node.site.transfer import table_prefix
+from webha_node.site.transfer import table_prefix, upload_staging
 from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
 from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
+from webha_node.system.disk_space import require_free_space
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web import object_cache
@@ -50,7 +48,6 @@ HINTS_BY_ERROR = dict.fromkeys(import_checks.ACCESS_DENIED_ERRORS, import_checks
 _DEFAULT_HINT = "If another program than mysqldump made the dump, make it with that"
 INSTALL_MARKER_TABLE = "webha_installing"  # marker table that exists while the installer is running
 IMPORT_MARKER_TABLE = "webha_importing"  # marker table that exists until the import is complete
-UPLOADS_STAGING_DIR = ".webha-files"  # staging directory next to the uploads, used during an import
 PRIVATE_DIR = "private"  # beside the uploads; Apache never serves it
 SETTINGS_INCLUDE = """
 // Added by pyinfra-webha (tasks/import_site.py): this cluster's database and addresses.
@@ -94,7 +91,7 @@ def begin_import(database_name: str) -> None:
 def import_database(
     application: Application, database_name: str, path: Path, checksum: str, adapt: Callable[[], None] | None = None
 ) -> None:
-    """Import a gzipped dump into the empty database, run pending updates, and print a summary.
+    """Import a plain or gzipped dump into the empty database, run pending updates, and print a summary.
 
     The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
     database, and its views, triggers and routines later run with that account's privileges. ``adapt`` may change the
@@ -140,7 +137,13 @@ def import_database(
 
 
 def import_uploads(
-    root: Path, archive: Path, checksum: str, files: int | None = None, *, private: bool = False
+    root: Path,
+    archive: Path,
+    checksum: str,
+    files: int | None = None,
+    *,
+    private: bool = False,
+    unpacked_bytes: int = 0,
 ) -> None:
     """Unpack an archive of uploads, owned by the web server, without overwriting existing files.
 
@@ -148,59 +151,27 @@ def import_uploads(
     ChangeError is raised. Raises LayoutError if a member of the archive points outside its directory.
     """
     uploads_dir, owner = root / detect_current_app(root).uploads, find_account(root).user
-    staging_dir = uploads_dir.with_name(UPLOADS_STAGING_DIR)
+    if not (uploads_dir.parent / upload_staging.get_staging_name(checksum)).is_dir():
+        require_free_space({root: unpacked_bytes}, "the import")  # the archive may be on the disk of a brick
     if private:
         uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
         uploads_dir.mkdir(mode=0o750, exist_ok=True)
         # The first release may have brought some of them, owned by root.
         subprocess.run(["chown", "-RP", f"{owner}:", uploads_dir], check=True)
-    shutil.rmtree(staging_dir, ignore_errors=True)
-    staging_dir.mkdir()
-    try:
-        release_store.unpack_archive(archive, staging_dir, owner, links=False)
-        unpacked_count = sum(len(names) for _, _, names in os.walk(staging_dir))
-        if files is not None and unpacked_count != files:
-            raise ChangeError(
-                f"only {unpacked_count} of {files} uploads arrived on the volume, so none was imported: run this again"
-            )
-        skipped_count = _move_missing_files(staging_dir, uploads_dir)
-    finally:
-        shutil.rmtree(staging_dir, ignore_errors=True)
-    print(
-        f"{unpacked_count - skipped_count} uploads were imported"
-        + (f", {skipped_count} already existed and were not changed" if skipped_count else "")
-    )
+    print(upload_staging.import_archive(archive, checksum, uploads_dir, owner, files))
     if private:
         print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
     record_import(root, "private" if private else "files", checksum)
 
 
-def _move_missing_files(source_dir: Path, target_dir: Path) -> int:
-    """Move the entries that the target directory lacks, and return the number that already existed.
-
-    A missing directory is moved as a whole.
-    """
-    skipped_count = 0
-    for path in sorted(source_dir.iterdir()):
-        target = target_dir / path.name
-        if not os.path.lexists(target):
-            path.rename(target)
-        elif path.is_dir() and target.is_dir() and not target.is_symlink():
-            skipped_count += _move_missing_files(path, target)
-        else:
-            skipped_count += 1
-    return skipped_count
-
-
 def _load_foreign_dump(database_name: str, path: Path, login: Login) -> list[str]:
     """Rewrite and load the dump, and return messages about the values that MariaDB altered."""
-    with tempfile.TemporaryFile() as warnings, path.open("rb") as compressed_file, gzip.open(compressed_file) as lines:
+    with tempfile.TemporaryFile() as warnings, database.open_dump(path) as lines:
         rewritten_lines = system_versioning.rewrite_row_end_timestamps(
             rewrite_dump(lines, make_collation_mapper()), system_versioning.query_max_timestamp()
         )
-        tracked_lines = progress.track_read_progress(rewritten_lines, compressed_file, path)
         command = (*login.words, "--show-warnings", f"--init-command={SESSION_INIT_SQL}", database_name)
-        problem = database.load_dump(tracked_lines, command, login.environment, warnings)
+        problem = database.load_dump(rewritten_lines, command, login.environment, warnings)
         if problem:
             error_match = re.match(r"ERROR (\d+) ", problem)
             hint = f". {HINTS_BY_ERROR.get(error_match[1], _DEFAULT_HINT)}" if error_match else ""
@@ -235,14 +206,6 @@ def _count_tables(database_name: str, table: str = "") -> int:
             f"SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='{database_name}'{table_filter}"
         )
     )
-
-
-def list_uploads(root: Path) -> Iterator[Path]:
-    """Yield the top-level entries of the uploads directory, except those the application regenerates."""
-    app = detect_current_app(root)
-    for path in sorted((root / app.uploads).iterdir()):
-        if path.name not in app.made:
-            yield path
 
 
 def detect_current_app(root: Path) -> apps.App:

@@ -149,7 +149,7 @@ def test_backup_snapshot_is_discarded_and_retried_if_it_takes_longer_than_php_ma
         == ""
     )
     assert len(times) == 2
-    assert undone == [1]
+    assert undone == [0, 1]  # before each attempt
 
 
 def test_backup_snapshot_is_not_reported_as_consistent_if_the_node_that_paused_php_lost_the_vip(

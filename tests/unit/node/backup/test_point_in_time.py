@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from webha_node.backup import binlog, point_in_time, record, repository, restore, transactions
+from webha_node.backup import binlog, extraction, point_in_time, record, repository, restore, transactions
 from webha_node.backup.record import BackupRecord
 from webha_node.backup.repository import BackupError, RestorePoint
 
@@ -149,7 +149,7 @@ def fetch_binlog_names(monkeypatch, tmp_path, saved, until, backup_record):
             write_binlog(directory / name, created=created)
         return directory
 
-    monkeypatch.setattr(repository, "extract_snapshot", extract_snapshot)
+    monkeypatch.setattr(extraction, "extract_snapshot", extract_snapshot)
     point = RestorePoint("p", "2026-11-29T10:00:00Z", "ha")
     return [path.name for path in point_in_time.fetch_binlogs(point, backup_record, until, tmp_path / "logs")]
 

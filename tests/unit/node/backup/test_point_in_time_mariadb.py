@@ -16,7 +16,7 @@ __all__ = ["server"]
 
 @PRESENT
 def test_point_in_time_recovery_reads_compressed_binlogs_and_out_of_order_gtids(server, monkeypatch):
-    monkeypatch.setattr(repository, "require_free_space", lambda *_: None)
+    monkeypatch.setattr(point_in_time.scratch_database, "require_space", lambda *_: None)
     server.run_query(
         "SET GLOBAL log_bin_compress=ON; SET GLOBAL log_bin_compress_min_len=10; CREATE DATABASE other; "
         "CREATE TABLE t (i INT)"

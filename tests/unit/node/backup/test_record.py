@@ -1,5 +1,6 @@
 """A restore point's metadata (row counts, checksums), and selecting a point, a table or a path to restore."""
 
+import os
 import subprocess
 
 import pytest
@@ -7,6 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from webha_node.backup import file_restore, record, selection, table_restore
+from webha_node.backup.checksums import write_checksums
 from webha_node.backup.repository import BackupError, RestorePoint
 
 HEAD = b"-- MariaDB dump 10.19\n/*!40101 SET NAMES utf8mb4 */;\n\n"
@@ -84,9 +86,8 @@ def test_backup_checksum_list_passes_sha256sum_for_any_file_name(tmp_path_factor
     folder = tmp_path_factory.mktemp("tree")
     for name in names:
         (folder / name).write_text(f"of {name}")
-    checksums = record.compute_checksums(folder, {})
     sums = folder.parent / f"{folder.name}.sha256"
-    sums.write_text(record.format_checksums(checksums), errors="surrogateescape")
+    totals = write_checksums(folder, sums, sums.with_suffix(".db"))
     result = subprocess.run(
         ["sha256sum", "--quiet", "--strict", "-c", str(sums)],
         cwd=folder,
@@ -96,15 +97,19 @@ def test_backup_checksum_list_passes_sha256sum_for_any_file_name(tmp_path_factor
         env={"LC_ALL": "C.UTF-8", "PATH": "/usr/bin:/bin"},
     )
     assert (result.returncode, result.stderr) == (0, "")
-    assert len(checksums) == len(names)
+    assert totals.files == len(names)
 
 
 def test_backup_reuses_the_checksum_of_a_file_with_unchanged_size_and_mtime(tmp_path):
-    (tmp_path / "a").write_text("x")
-    checksums = record.compute_checksums(tmp_path, {})
-    size, mtime, _ = checksums["a"]
-    assert record.compute_checksums(tmp_path, {"a": (size, mtime, "known")})["a"][2] == "known"
-    assert record.compute_checksums(tmp_path, {"a": (size, mtime + 1, "known")})["a"] == checksums["a"]
+    (folder := tmp_path / "files").mkdir()
+    (tmp_path / "cache").write_text("damaged by a power cut")
+    lists = []
+    for text, mtime in (("x", 1), ("y", 1), ("y", 2)):
+        (folder / "a").write_text(text)
+        os.utime(folder / "a", ns=(mtime, mtime))
+        write_checksums(folder, tmp_path / "list", tmp_path / "cache")
+        lists.append((tmp_path / "list").read_text())
+    assert lists[0] == lists[1] != lists[2]
 
 
 def test_backup_state_entries_persist_until_cleared_and_the_time_of_a_backup_request_is_read_from_its_file(tmp_path):

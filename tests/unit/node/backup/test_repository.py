@@ -2,16 +2,19 @@
 
 import json
 import os
+import sys
 import time
-from types import SimpleNamespace
+from contextlib import nullcontext
+from subprocess import PIPE, Popen
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from webha_node.backup import coordinator, record, repository
+from webha_node.backup import coordinator, locks, record, repository
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError, LocalBackupError, explain_restic_error
+from webha_node.system.disk_space import NoSpaceError
 
 from ...stubs import fake_program
 
@@ -146,7 +149,7 @@ def test_scheduled_backup_is_skipped_only_if_an_ordinary_backup_was_made_recentl
     cluster, monkeypatch, last, is_created
 ):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 5 * 86400.0)
-    coordinator.prepare_control_dir(cluster)
+    locks.prepare_control_dir(cluster.staging_area.root)
     record.update_backup_state(cluster.control_dir, last=last | {"when": time.time() - last["when"]})
     created = []
     coordinator.run_on_one_node(cluster, ("last",), lambda: created.append(1))
@@ -155,7 +158,7 @@ def test_scheduled_backup_is_skipped_only_if_an_ordinary_backup_was_made_recentl
 
 def test_freshly_booted_node_does_not_repeat_a_backup_made_while_it_was_off(cluster, monkeypatch):
     monkeypatch.setattr(coordinator, "get_uptime_seconds", lambda: 60.0)
-    coordinator.prepare_control_dir(cluster)
+    locks.prepare_control_dir(cluster.staging_area.root)
     record.update_backup_state(cluster.control_dir, last={"when": time.time() - 4 * 3600})
     created = []
     coordinator.run_on_one_node(cluster, ("last",), lambda: created.append(1))
@@ -167,14 +170,14 @@ def test_backup_coordinator_reads_the_system_uptime():
 
 
 def test_backup_that_just_failed_is_not_retried_by_the_next_node(cluster):
-    coordinator.prepare_control_dir(cluster)
+    locks.prepare_control_dir(cluster.staging_area.root)
     record.update_backup_state(cluster.control_dir, failed={"at": time.time()})
     coordinator.run_on_one_node(cluster, ("last", "failed"), lambda: pytest.fail("tried"))
 
 
 @pytest.mark.parametrize(("node", "tries"), [("b", True), ("a", False)])
 def test_backup_that_failed_for_a_node_local_reason_is_retried_only_by_another_node(cluster, node, tries):
-    coordinator.prepare_control_dir(cluster)
+    locks.prepare_control_dir(cluster.staging_area.root)
     record.update_backup_state(
         cluster.control_dir, failed={"at": time.time(), "node": node, "why": "no room", "own": True}
     )
@@ -186,17 +189,18 @@ def test_backup_that_failed_for_a_node_local_reason_is_retried_only_by_another_n
 def test_backup_state_records_whether_a_failure_was_local_to_the_node(cluster, monkeypatch):
     monkeypatch.setattr(coordinator.repository, "is_initialized", lambda: True)
     monkeypatch.setattr(coordinator.repository, "remove_stale_locks", lambda: None)
-    monkeypatch.setattr(cluster.staging_area, "discard_dump", lambda: None)
-    coordinator.prepare_control_dir(cluster)
+    monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
+    locks.prepare_control_dir(cluster.staging_area.root)
     for error, is_local in (
         (LocalBackupError("MariaDB does not answer"), True),
+        (NoSpaceError("the disk is full"), True),
         (BackupError("the target is full"), False),
     ):
 
-        def fail(error=error):
+        def fail(_is_active_node, error=error):
             raise error
 
-        monkeypatch.setattr(cluster.staging_area, "precopy_volume", fail)
+        monkeypatch.setattr(cluster.staging_area, "take_snapshot", fail)
         with pytest.raises(BackupError, match=str(error)):
             coordinator.create_restore_point(cluster, ())
         assert record.read_backup_state(cluster.control_dir)["failed"]["own"] is is_local
@@ -208,21 +212,18 @@ def test_backup_is_refused_if_the_volume_is_not_mounted(cluster, monkeypatch):
         coordinator.run_on_one_node(cluster, ("last",), lambda: None)
 
 
-def test_backup_desyncs_galera_only_if_two_other_members_remain_and_always_resyncs(monkeypatch):
-    queries, answers = [], iter(("3\n", "", "", "2"))
-
-    def run_query(query, seconds):  # noqa: ARG001 (the real function's name for it)
-        queries.append(query)
-        return SimpleNamespace(stdout=next(answers))
-
-    monkeypatch.setattr(coordinator.sql, "run_query", run_query)
-    with pytest.raises(ZeroDivisionError), coordinator.desync_galera_node():
-        1 / 0  # noqa: B018
-    assert queries[1:] == ["SET GLOBAL wsrep_desync=ON", "SET GLOBAL wsrep_desync=OFF"]
-    queries.clear()
-    with coordinator.desync_galera_node():
-        pass
-    assert len(queries) == 1
+def test_drill_delays_only_the_removal_of_old_restore_points(cluster, monkeypatch):
+    root, removals = cluster.staging_area.root, []
+    monkeypatch.setattr(coordinator.retention, "prune_snapshots", lambda *_: removals.append(1))
+    locks.prepare_control_dir(root)
+    script = "import fcntl, sys; fcntl.lockf(file := open(sys.argv[1], 'a'), fcntl.LOCK_EX); print(); sys.stdin.read()"
+    with Popen((sys.executable, "-uc", script, locks.DRILL.locate(root)), stdin=PIPE, stdout=PIPE) as drill:
+        drill.stdout.readline()
+        with locks.hold_lock(locks.BACKUP, root, 0), locks.hold_lock(locks.BINLOGS, root, 0):
+            coordinator._remove_expired_points(cluster)
+        assert removals == []
+    coordinator._remove_expired_points(cluster)
+    assert removals == [1]
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from webha_node.backup import repository, retention, selection
+from webha_node.backup import extraction, repository, retention, selection
 
 from ...stubs import fake_program
 
@@ -39,7 +39,7 @@ def test_restic_restore_treats_glob_characters_in_file_names_literally(tmp_path)
     for name in (*NAMES, *GLOB_MATCHES):
         (folder / name).touch()
     repository.save_snapshot(folder, "ha", ("webha",), 1.5e9, 0)
-    extracted = repository.extract_snapshot("latest", folder, target, 1.0, [str(folder / name) for name in NAMES])
+    extracted = extraction.extract_snapshot("latest", folder, target, 1.0, [str(folder / name) for name in NAMES])
     assert extracted == target / str(folder).lstrip("/")
     assert {path.name for path in extracted.iterdir()} == set(NAMES)
 

@@ -3,15 +3,16 @@
 import os
 import shutil
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
-from webha_node.backup import record, staging
-from webha_node.backup.file_restore import restore_directory, restore_path, restore_uploads
-from webha_node.backup.listing import scan_tree
-from webha_node.backup.repository import BackupError
-from webha_node.backup.staging import StagingArea, run_rsync
-from webha_node.site.apps import DRUPAL
+from webha_node.backup import file_restore
+from webha_node.gluster.healing import LocalBrick
+from webha_node.site.apps import DRUPAL, App
+from webha_node.system.disk_space import NoSpaceError
+from webha_node.trees.comparison import Comparison
+from webha_node.trees.copying import CopyError, copy_from_brick, copy_to_volume, run_rsync
 
 needs_rsync = pytest.mark.skipif(shutil.which("rsync") is None, reason="needs rsync")
 
@@ -27,6 +28,19 @@ def read_files(folder: Path) -> dict[str, str]:
     return {str(path.relative_to(folder)): path.read_text() for path in folder.rglob("*") if path.is_file()}
 
 
+def restore_directory(files: Path, root: Path, uploads_of: App | None = None) -> None:
+    """Restore as a node without a brick does."""
+    with (
+        patch.object(file_restore.gate, "close_gate", return_value=None),
+        file_restore.plan_replacement(files, root, LocalBrick("web1", f"{root}.none", "www"), uploads_of) as plan,
+    ):
+        plan.apply()
+
+
+def restore_path(files: Path, root: Path, path: str) -> None:
+    copy_to_volume(file_restore.plan_path_restore(files, root, path, root), files, root)
+
+
 def test_rsync_vanished_files_error_is_ignored_when_backing_up_the_live_volume_but_fails_a_restore(
     tmp_path, monkeypatch
 ):
@@ -34,25 +48,19 @@ def test_rsync_vanished_files_error_is_ignored_when_backing_up_the_live_volume_b
     (tmp_path / "rsync").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     run_rsync("the volume could not be copied", "a/", "b/", live=True)
-    with pytest.raises(BackupError, match="the files could not be restored: vanished"):
+    with pytest.raises(CopyError, match="the files could not be restored: vanished"):
         run_rsync("the files could not be restored", "a/", "b/")
 
 
 @needs_rsync
-def test_snapshot_has_a_file_rewritten_within_a_second_and_tolerates_a_file_that_vanishes(tmp_path, monkeypatch):
+def test_snapshot_has_a_file_rewritten_within_a_second_and_tolerates_a_file_that_vanishes(tmp_path):
     uploads = write_files(tmp_path / "brick/sites", {"counter": "2", "temporary": ""})
-    staged = write_files(tmp_path / "stage" / record.FILES_DIR_NAME / "sites", {"counter": "1"})
+    staged = write_files(tmp_path / "stage", {"counter": "1"})
     os.utime(staged / "counter", (1000.1, 1000.1))
     os.utime(uploads / "counter", (1000.9, 1000.9))
-
-    def scan_and_delete(*arguments):
-        listing = scan_tree(*arguments)
-        (uploads / "temporary").unlink()
-        return listing
-
-    monkeypatch.setattr(staging, "scan_tree", scan_and_delete)
-    area = StagingArea(Path("/var/www/html/drupal"), tmp_path / "brick", "fs_ha", "drupal", "web1", tmp_path / "stage")
-    area._copy_changes("sites", {})
+    differences = Comparison(uploads, staged, is_source_live=True).find_differences()
+    (uploads / "temporary").unlink()
+    copy_from_brick(differences, uploads, staged)
     assert read_files(staged) == {"counter": "2"}
 
 
@@ -68,7 +76,7 @@ def test_restore_replaces_a_folder_by_a_file_of_the_same_name(tmp_path):
 def test_restore_of_a_path_replaces_a_changed_file_with_the_same_size_and_time(tmp_path, path):
     source, target = write_files(tmp_path / "a", {"files/x": "good"}), write_files(tmp_path / "b", {"files/x": "evil"})
     shutil.copystat(source / "files/x", target / "files/x")
-    restore_path(source / path, target / path)
+    restore_path(source, target, path)
     assert read_files(target) == {"files/x": "good"}
 
 
@@ -77,5 +85,22 @@ def test_copy_of_a_site_keeps_the_targets_settings_files(tmp_path):
     names = ("default/settings.local.php", "default/local.settings.php", "default/settings/live.php", ".env")
     source = write_files(tmp_path / "a/sites", dict.fromkeys((*names, "default/files/a.txt"), "production"))
     target = write_files(tmp_path / "b/sites", dict.fromkeys(names, "staging"))
-    restore_uploads(source.parent, target.parent, DRUPAL)
+    restore_directory(source.parent, target.parent, DRUPAL)
     assert read_files(target) == dict.fromkeys(names, "staging") | {"default/files/a.txt": "production"}
+
+
+@needs_rsync
+def test_restore_replaces_a_file_that_was_rewritten_with_the_same_size_in_the_second_of_the_backup(tmp_path):
+    source, target = write_files(tmp_path / "a", {"stock": "10"}), write_files(tmp_path / "b", {"stock": "11"})
+    os.utime(source / "stock", (1000.1, 1000.1))
+    os.utime(target / "stock", (1000.9, 1000.9))
+    restore_directory(source, target)
+    assert read_files(target) == {"stock": "10"}
+
+
+def test_restore_that_does_not_fit_is_refused_before_a_file_is_deleted(tmp_path):
+    source, target = write_files(tmp_path / "a", {"film": ""}), write_files(tmp_path / "b", {"live": "data"})
+    os.truncate(source / "film", shutil.disk_usage(tmp_path).total)
+    with pytest.raises(NoSpaceError, match="MB free, but"):
+        restore_directory(source, target)
+    assert read_files(target) == {"live": "data"}

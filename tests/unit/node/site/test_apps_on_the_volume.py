@@ -53,7 +53,7 @@ def test_wordpress_settings_and_uploads_are_shared_by_all_site_releases(root, lo
     assert (root / "wp-config.php").read_text() == "ours"
     assert (root / "wp-content/uploads/2026/a.png").exists()
     assert json.loads((root / layout.RELEASE_MARKER_FILE).read_text())["version"] == NEW
-    assert [path.name for path in importer.list_uploads(root)] == ["2026"]
+    assert [path.name for path in (root / importer.detect_current_app(root).uploads).iterdir()] == ["2026"]
 
 
 OWNER_FILES = (

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import application, change, journal, layout, release_store
+from webha_node.site import application, change, file_list, journal, layout, local_releases, release_store
 from webha_node.system.refusal import ChangeError
 
 from .volume import NEW, OLD, FakeSite, PowerLoss, create_volume, write_archive
@@ -222,3 +222,29 @@ def test_interrupted_move_of_site_code_into_a_release_folder_is_detected_and_fin
     assert change.revert_change(FakeSite(root), entry).phase == "returned"
     assert_release_is_active(root, OLD)
     assert not layout.has_flat_layout(root)
+
+
+@pytest.mark.parametrize(
+    ("changed_file", "options", "updates", "is_dumped"),
+    [
+        ("robots.txt", {}, 0, False),
+        ("themes/a/Logo.PNG", {}, 0, False),
+        ("plugins/shop/shop.php", {}, 0, True),
+        ("config/sync/system.site.yml", {}, 0, True),
+        ("robots.txt", {"after_commands": ["drush cim"]}, 0, True),
+        ("plugins/shop/shop.php", {"dumps_database": False}, 0, False),
+        ("robots.txt", {"dumps_database": False}, 1, True),
+    ],
+)
+def test_update_skips_the_dump_only_if_it_cannot_change_data_or_the_owner_says_so(
+    root, changed_file, options, updates, is_dumped
+):
+    for release in (OLD, NEW):
+        entries = {"index.php": file_list.Entry(0o100644, "same"), changed_file: file_list.Entry(0o100644, release)}
+        local_releases.get_list_path(root, release).write_bytes(file_list.encode_list(entries))
+    (dump := change.get_dump_path(root, OLD)).write_text("from an earlier update")
+    change.change_release(
+        FakeSite(root, updates=updates), NEW, OLD, print, commands=application.UpdateCommands(**options)
+    )
+    assert_release_is_active(root, NEW)
+    assert (dump.read_text() if dump.exists() else None) == ("old" if is_dumped else None)

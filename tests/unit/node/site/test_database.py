@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from webha_node.sql import database
+from webha_node.sql import database, dumping
 
 from ...stubs import fake_program
 
@@ -21,18 +21,20 @@ def programs(tmp_path, monkeypatch):
 
 
 def test_database_dump_to_a_full_disk_fails_and_leaves_no_partial_file(programs, tmp_path):
+    fake_program(programs, "mariadb", "echo 0 0")
     fake_program(programs, "mariadb-dump", LARGE_OUTPUT_COMMAND)
     fake_program(programs, "gzip", "echo 'No space left on device' >&2; exit 1")
     with pytest.raises(database.DatabaseError, match="No space left"):
-        database.dump_database("drupal", tmp_path / "d.sql.gz")
+        dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     assert not list(tmp_path.glob("*.sql.gz*"))
     assert not list(tmp_path.glob(".d.sql.gz*"))
 
 
 def test_database_dump_fails_if_mariadb_dump_exits_with_an_error_after_partial_output(programs, tmp_path):
+    fake_program(programs, "mariadb", "echo 0 0")
     fake_program(programs, "mariadb-dump", f"{LARGE_OUTPUT_COMMAND}; echo 'lost connection' >&2; exit 3")
     with pytest.raises(database.DatabaseError, match="lost connection"):
-        database.dump_database("drupal", tmp_path / "d.sql.gz")
+        dumping.dump_database("drupal", tmp_path / "d.sql.gz")
 
 
 def test_site_database_account_is_unlocked_after_a_failed_restore(monkeypatch, tmp_path):

@@ -6,7 +6,7 @@ import pytest
 
 from webha_node.backup import table_restore
 from webha_node.backup.repository import BackupError
-from webha_node.sql import database
+from webha_node.sql import database, dumping
 from webha_node.sql.dump import strip_transaction_starts
 
 from ..mariadb import LARGEST, PRESENT, server
@@ -61,6 +61,7 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     table_restore.load_table(table_restore.extract_table(plain, "large"), "large", "drupal")
     assert count_rows(server) == ROWS
     server.run_query("DROP TABLE large")
+    plain.write_bytes(MARIADB_11_DUMP)
     server.load_dump(plain)  # as the restore drill does
     assert count_rows(server) == ROWS
 
@@ -85,7 +86,7 @@ def test_trial_restore_of_a_backup_fails_if_a_statement_exceeds_galeras_write_se
 def test_database_restore_succeeds_for_a_row_whose_escaped_text_exceeds_max_allowed_packet(server, tmp_path):
     server.run_query(f"SET GLOBAL max_allowed_packet={1 << 20}")
     server.run_query("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
-    database.dump_database("drupal", tmp_path / "d.sql.gz")
+    dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.run_query("SELECT LENGTH(v) FROM quotes").strip() == "600000"
     assert server.run_query("SELECT @@GLOBAL.max_allowed_packet").strip() == str(1 << 20)
@@ -103,7 +104,7 @@ def test_database_restore_error_shows_the_sql_error_without_the_long_statement(t
 @PRESENT
 def test_database_restore_recreates_a_non_deterministic_stored_function(server, tmp_path):
     server.run_query("CREATE FUNCTION dice() RETURNS INT RETURN 4")
-    database.dump_database("drupal", tmp_path / "d.sql.gz")
+    dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     server.run_query("SET GLOBAL log_bin_trust_function_creators=0")
     database.restore_database("drupal", tmp_path / "d.sql.gz")
     assert server.run_query("SELECT dice(), @@GLOBAL.log_bin_trust_function_creators").split() == ["4", "0"]
@@ -116,7 +117,7 @@ def test_restoring_a_single_table_or_view_restores_no_other_database_objects(ser
         "CREATE TABLE a (i INT); CREATE TABLE z (i INT); INSERT INTO a VALUES (1); "
         "CREATE VIEW b AS SELECT i + 1 AS j FROM a; CREATE SEQUENCE s; CREATE PROCEDURE p() SELECT 1"
     )
-    database.dump_database("drupal", tmp_path / "d.sql.gz")
+    dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     plain = tmp_path / "d.sql"
     plain.write_bytes(gzip.decompress((tmp_path / "d.sql.gz").read_bytes()))
     server.run_query("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
@@ -157,7 +158,7 @@ def test_dump_loading_strips_transaction_starts_except_inside_stored_procedures(
 def test_database_restore_drops_objects_created_after_the_dump(server, tmp_path):
     database.drop_all_objects("drupal")
     server.run_query("CREATE TABLE kept (i INT)")
-    database.dump_database("drupal", tmp_path / "d.sql.gz")
+    dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     server.run_query(
         "CREATE TABLE `a``b` (i INT) WITH SYSTEM VERSIONING; CREATE SEQUENCE s; CREATE VIEW v AS SELECT 1; CREATE "
         "FUNCTION f() RETURNS INT RETURN 1; CREATE PROCEDURE p() SELECT 1; "

@@ -11,10 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from webha_node.site import change, drush_runner, layout, release_store
+from webha_node.site import change, drush_runner, layout, unpacking
 from webha_node.site.apps import DRUPAL
 from webha_node.site.transfer import exporter, importer
 from webha_node.sql import database
+from webha_node.sql.database import TableSizes
 
 from ...stubs import fake_program
 from .volume import OLD, FakeSite, create_volume
@@ -39,7 +40,8 @@ def root(tmp_path, monkeypatch):
     fake_program(programs, "mariadb-dump", "echo 'CREATE TABLE x;'")
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     monkeypatch.setattr(shutil, "chown", lambda *_, **__: None)
-    monkeypatch.setattr(release_store, "create_files_as", lambda _: nullcontext())
+    monkeypatch.setattr("webha_node.sql.database.measure_tables", lambda _: TableSizes(0, 0))
+    monkeypatch.setattr(unpacking, "create_files_as", lambda _: nullcontext())
     return root
 
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import layout, release_store
+from webha_node.site import layout, release_store, unpacking
 from webha_node.site.layout import LayoutError
 
 from .volume import CODE, NEW, OLD, PowerLoss, create_volume, write_archive, write_tree
@@ -51,11 +51,10 @@ def test_partly_unpacked_site_release_is_unpacked_again(root, tmp_path):
 
 
 def test_site_release_that_does_not_fit_on_the_gluster_volume_leaves_no_partial_files(root, tmp_path, monkeypatch):
-    def fail_with_full_disk(path, *_):
-        path.touch()
+    def fail_with_full_disk(*_):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(release_store, "_write_file", fail_with_full_disk)
+    monkeypatch.setattr(unpacking.shutil, "copyfileobj", fail_with_full_disk)
     with pytest.raises(LayoutError, match=r"could not be unpacked in .*: No space left on device"):
         release_store.add_release(root, write_archive(tmp_path / "new.tar.gz", NEW), NEW, {})
     assert not [path for path in (root / layout.RELEASES_DIR).iterdir() if NEW in path.name]
@@ -128,7 +127,7 @@ def test_drupal_modules_copied_into_a_new_site_release_lose_world_write_and_setu
 
 
 def test_site_archive_files_too_large_to_buffer_in_memory_are_unpacked_intact(root, tmp_path, monkeypatch):
-    monkeypatch.setattr(release_store, "_MAX_BUFFERED_FILE_BYTES", 4)
+    monkeypatch.setattr(unpacking, "_MAX_BUFFERED_FILE_BYTES", 4)
     release_dir = add_release(root, tmp_path)
     assert (release_dir / "core/lib/Drupal.php").read_text() == f"{NEW} core/lib/Drupal.php"
 

@@ -13,7 +13,7 @@ from webha_node.site.model import Site
 from webha_node.site_copy.data import rewrite_style_sheets
 from webha_node.site_copy.release import copy_release
 
-from ..backup.test_staging import needs_rsync, read_files, write_files
+from ..backup.test_staging import needs_rsync, read_files, restore_directory, restore_path, write_files
 
 CODE = {"index.php": "<?php", WORDPRESS.sign: "<?php", "wp-config-sample.php": "sample"}
 MANAGED = "<?php\n// Written by pyinfra-webha\n"
@@ -72,10 +72,10 @@ def test_restore_keeps_the_current_password_and_only_a_full_one_reverts_the_owne
     new = {name: text.replace("old", "newer") for name, text in old.items()}
     point = write_files(tmp_path / "point/.webha-site", old).parent
     shared = write_files(tmp_path / "root/.webha-site", new)
-    file_restore.restore_uploads(point, shared.parent, WORDPRESS)
+    restore_directory(point, shared.parent, WORDPRESS)
     assert read_files(shared) == new | {"uploads/settings.php": "old"}
     file_restore.keep_managed_settings(point, shared.parent, WORDPRESS)
-    file_restore.restore_directory(point, shared.parent)
+    restore_directory(point, shared.parent)
     assert read_files(shared) == old | {"wp-config.php": new["wp-config.php"]}
 
 
@@ -85,7 +85,7 @@ def test_upload_is_restored_by_its_url_path_and_its_deleted_folder_gets_its_form
     root = write_files(tmp_path / "root", {".webha-site/uploads/b.png": "other"})
     path = file_restore.locate_on_volume("/wp-content/uploads/2026/a.png", root, WORDPRESS)
     (point / path).parent.chmod(0o770)
-    file_restore.restore_path(point / path, root / path)
+    restore_path(point, root, path)
     assert (root / path).read_text() == "image"
     assert (root / path).parent.stat().st_mode & 0o777 == 0o770
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from webha_node.site import application, journal, layout, program, web_server
+from webha_node.sql.database import TableSizes
 from webha_node.system.refusal import ChangeError
 from webha_node.web import apache
 
@@ -48,6 +49,7 @@ def node(tmp_path, monkeypatch):
     fake_program(programs, "mariadb", MARIADB.format(notes=notes))
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", tmp_path / "run" / "site.release")
+    monkeypatch.setattr("webha_node.sql.database.measure_tables", lambda _: TableSizes(0, 0))
     monkeypatch.setattr(apache, "APACHE_PID_FILE", tmp_path / "apache2.pid")
     monkeypatch.setattr(application.Application, "wait_for_front_page", lambda *_: None)
     return root

@@ -19,7 +19,7 @@ from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.release_decisions import decide_import
 from webha.site.source.archive import ReleaseError, compute_file_checksum, verify_archive
 from webha.site.source.composer import pack_project
-from webha.site.transfer import inputs, operations
+from webha.site.transfer import inputs, large_files, operations
 
 MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
 EMPTY = replace(SITE, tables=0)
@@ -76,6 +76,8 @@ class FakeNodes:
         if "exec /usr/bin/python3" in text:
             self.requests.append((name, json.loads(get_stdin(command))))
             return self.output
+        if "sha256sum <" in text:
+            return ""
         if "base64 -w" in text:
             return self.chunks.pop(0) if self.chunks else ""
         if "timeout 60 mariadb" in text:
@@ -156,7 +158,7 @@ def test_incomplete_download_of_an_export_archive_is_an_error(monkeypatch, tmp_p
     nodes = FakeNodes(monkeypatch, f"{SCRATCH_DIR}/webha-export.x1\n")
     nodes.sizes = [4]
     with pytest.raises(PyinfraError, match=r"nodoha: /x/code\.tar\.gz has 4 bytes, but only 0 arrived"):
-        operations._download_file("nodoha", "/x/code.tar.gz", tmp_path / "out", remote.NodeRunner())
+        large_files.download_files(remote.NodeRunner(), "nodoha", ["/x/code.tar.gz"], tmp_path / "out")
 
 
 def test_site_export_cleanup_deletes_nothing_if_the_node_names_etc_as_its_temporary_folder(monkeypatch, tmp_path):

@@ -11,14 +11,14 @@ from tests.unit.site.test_operations import LOCATION
 from tests.unit.stubs import NAMES
 from webha.machine.operations import SCRATCH_DIR
 from webha.site.source.archive import ReleaseError, compute_file_checksum
-from webha.site.transfer import operations
+from webha.site.transfer import large_files, operations
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
 from webha_node.site import program
 from webha_node.web import account
 
 from .test_operations import FakeNodes, run_operation
 
-BUILD_UPLOAD_COMMAND = operations.build_upload_command
+BUILD_UPLOAD_COMMAND = large_files.build_upload_command
 FILES = {"2026-10/bild ä.png": "an image", "b.txt": "text", ".htaccess": "# closed"}
 
 
@@ -151,7 +151,7 @@ def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_no
     monkeypatch.setattr(operations, "CACHE_DIR", tmp_path / "cache")
     arriving = tmp_path / "arriving.tar"
     monkeypatch.setattr(
-        operations,
+        large_files,
         "build_upload_command",
         lambda path, remote: shutil.copy(path, arriving) and BUILD_UPLOAD_COMMAND(path, remote),
     )

@@ -1,12 +1,15 @@
 """Decide from Gluster's heal output whether the local brick is complete enough to back up."""
 
+import time
+from contextlib import nullcontext
 from subprocess import CompletedProcess
 
 import pytest
 
-from webha_node.backup import healing
-from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.gluster import healing
 from webha_node.gluster.heal_info import BrickHealCounts
+from webha_node.gluster.healing import HealError, LocalBrick, LocalBrickError
+from webha_node.gluster.verification import HEARTBEAT_PREFIX, format_heal_report
 
 HEAL_SUMMARY = """Brick nodoha:/gluster
 Status: Connected
@@ -96,25 +99,43 @@ def test_backup_fails_if_gluster_heals_do_not_finish_or_the_local_brick_is_disco
     monkeypatch.setattr(healing.time, "monotonic", lambda: next(clock))
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)
     monkeypatch.setattr(healing, "run_heal_command", lambda _, *args: CompletedProcess((), 0, outputs[args[-1]], ""))
-    healing.wait_until_healed("v", A, lambda: "")
-    with pytest.raises(LocalBackupError, match="nodoha3:/gluster is not connected"):
-        healing.wait_until_healed("v", C, lambda: "")
+    healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
+    with pytest.raises(LocalBrickError, match="nodoha3:/gluster is not connected"):
+        healing.wait_until_healed(LocalBrick(*C.split(":"), "v"))
     with pytest.raises(
-        BackupError, match=r"1580 on nodoha:/gluster, 1572 on nodoha2:/gluster\): this brick may be out of date"
+        HealError, match=r"1580 on nodoha:/gluster, 1572 on nodoha2:/gluster\): this brick may be out of date"
     ):
-        healing.wait_until_healed("v", B, lambda: "")
-    with pytest.raises(BackupError, match="not on this node's brick"):
-        healing.wait_until_healed("v", A, lambda: "/gluster/sites is on the volume, but not on this node's brick")
+        healing.wait_until_healed(LocalBrick(*B.split(":"), "v"))
+    with pytest.raises(HealError, match="not on this node's brick"):
+        healing.wait_until_healed(
+            LocalBrick(*A.split(":"), "v"), lambda: "/gluster/sites is on the volume, but not on this node's brick"
+        )
     outputs["heal-count"] = HEAL_COUNTS_ALL_CONNECTED
-    with pytest.raises(BackupError, match="cannot tell whether files need healing"):
-        healing.wait_until_healed("v", A, lambda: "")
+    with pytest.raises(HealError, match="cannot tell whether files need healing"):
+        healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
     outputs["summary"] = HEAL_SUMMARY.replace("Transport endpoint is not connected", "Connected").replace(": -", ": 0")
-    with pytest.raises(BackupError, match="3 on nodoha:/gluster, 0 on nodoha2:/gluster"):
-        healing.wait_until_healed("v", A, lambda: "")
+    with pytest.raises(HealError, match="3 on nodoha:/gluster, 0 on nodoha2:/gluster"):
+        healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
     outputs["summary"] = outputs["summary"].replace("pending: 3", "pending: 0").replace("healing: 0", "healing: 3", 1)
-    with pytest.raises(BackupError, match="3 on nodoha:/gluster"):  # being healed right now
-        healing.wait_until_healed("v", A, lambda: "")
+    with pytest.raises(HealError, match="3 on nodoha:/gluster"):  # being healed right now
+        healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
     outputs["summary"] = outputs["summary"].replace(": 3", ": 0")
-    healing.wait_until_healed("v", A, lambda: "")
+    healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
     outputs["heal-count"] = ""
-    healing.wait_until_healed("v", A, lambda: "")
+    healing.wait_until_healed(LocalBrick(*A.split(":"), "v"))
+
+
+@pytest.mark.parametrize(
+    ("lacking", "age", "error"), [("nodoha3", -1, None), ("nodoha3", 30, HealError), ("nodoha", -1, LocalBrickError)]
+)
+def test_complete_brick_is_backed_up_while_another_heals_once_a_new_report_confirms_it(
+    tmp_path, monkeypatch, lacking, age, error
+):
+    counts = HEAL_COUNTS_ALL_CONNECTED.replace("1580", "158000").replace("/gluster", str(tmp_path))
+    monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, counts, ""))
+    report = format_heal_report(time.time() - age * 60, {"nodoha": 0, lacking: 158000})
+    (tmp_path / f"{HEARTBEAT_PREFIX}nodoha2").write_text(f"0\n{report}\n")
+    brick = LocalBrick("nodoha", str(tmp_path), "v")
+    assert brick.is_catching_up() == (lacking == "nodoha")
+    with pytest.raises(error, match="need healing") if error else nullcontext():
+        healing.wait_until_healed(brick, timeout=0)

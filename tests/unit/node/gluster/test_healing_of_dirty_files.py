@@ -4,8 +4,8 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from webha_node.backup import healing
-from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.gluster import healing
+from webha_node.gluster.healing import HealError, LocalBrick, LocalBrickError
 
 BRICK = """Brick {}:/gluster
 Status: Connected
@@ -26,13 +26,13 @@ def test_backup_waits_for_pending_heals_that_gluster_heal_count_does_not_show(mo
     monkeypatch.setattr(healing.time, "sleep", lambda _: None)
     monkeypatch.setattr(healing, "run_heal_command", lambda _, *args: CompletedProcess((), 0, outputs[args[-1]], ""))
     if pending:
-        with pytest.raises(BackupError, match="files of the volume need healing"):
-            healing.wait_until_healed("v", "a:/gluster", lambda: "")
+        with pytest.raises(HealError, match="files of the volume need healing"):
+            healing.wait_until_healed(LocalBrick("a", "/gluster", "v"))
     else:
-        healing.wait_until_healed("v", "a:/gluster", lambda: "")
+        healing.wait_until_healed(LocalBrick("a", "/gluster", "v"))
 
 
 def test_node_without_a_brick_refuses_to_create_a_restore_point(monkeypatch):
     monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, HEAL_COUNTS, ""))
-    with pytest.raises(LocalBackupError, match="d:/gluster is not a brick of v"):
-        healing.wait_until_healed("v", "d:/gluster", lambda: "")
+    with pytest.raises(LocalBrickError, match="d:/gluster is not a brick of v"):
+        healing.wait_until_healed(LocalBrick("d", "/gluster", "v"))

@@ -1,0 +1,114 @@
+"""Unpack imported uploads beside the site's own, and move them there once all have arrived.
+
+The staging folder is named after the archive's checksum, so an interrupted import of the same archive continues.
+"""
+
+import errno
+import hashlib
+import os
+import shutil
+from collections.abc import Sequence
+from functools import lru_cache
+from pathlib import Path
+
+from webha_node.site.layout import LayoutError
+from webha_node.site.unpacking import unpack_archive
+from webha_node.system.progress import ProgressMeter
+from webha_node.system.refusal import ChangeError
+from webha_node.trees.copying import run_in_separate_folders
+from webha_node.trees.paths import TOP, join_path, read_status, scan_folder
+
+UPLOADS_STAGING_DIR = ".webha-files"  # next to the uploads
+
+
+def get_staging_name(checksum: str) -> str:
+    return f"{UPLOADS_STAGING_DIR}/{hashlib.sha256(checksum.encode()).hexdigest()[:16]}"
+
+
+class _PresentFiles:
+    """The archive's files that need not be written: the site has that name, or an earlier attempt has written it."""
+
+    def __init__(self, uploads_dir: Path, staging_dir: Path) -> None:
+        self._uploads_dir, self._staging_dir = uploads_dir, staging_dir
+        self._is_resumed = staging_dir.is_dir()
+        # One listing of a folder is far quicker than a lookup of each name.
+        self._list_names = lru_cache(maxsize=1024)(_list_names)
+        self.existing_count = self.resumed_count = 0
+
+    def is_present(self, path: str, size: int) -> bool:
+        folder, _, name = path.rpartition("/")
+        if self._is_resumed and name in self._list_names(self._staging_dir, folder):
+            status = read_status(self._staging_dir, path)
+            is_complete = status is not None and status.st_size == size
+            self.resumed_count += is_complete
+            return is_complete
+        exists = name in self._list_names(self._uploads_dir, folder)
+        self.existing_count += exists
+        return exists
+
+
+def _list_names(tree: Path, folder: str) -> set[str]:
+    return {entry.name for entry in scan_folder(tree, folder)}
+
+
+def import_archive(archive: Path, checksum: str, uploads_dir: Path, owner: str, file_count: int | None) -> str:
+    """Add the files that ``uploads_dir`` lacks, and return a summary. Raises ChangeError, LayoutError or OSError."""
+    staging_dir = uploads_dir.parent / get_staging_name(checksum)
+    present = _PresentFiles(uploads_dir, staging_dir)
+    if not staging_dir.is_dir():
+        shutil.rmtree(staging_dir.parent, ignore_errors=True)
+        staging_dir.mkdir(parents=True)
+        staging_dir.parent.chmod(0o755)
+    try:
+        unpack_archive(
+            archive, staging_dir, owner, links=False, file_count=file_count or 0, is_present=present.is_present
+        )
+        count = present.existing_count + sum(len(names) for _, _, names in os.walk(staging_dir))
+        _require_all_files(count, file_count)
+        skipped_count = present.existing_count + _move_missing_files(staging_dir, uploads_dir)
+    except (ChangeError, LayoutError, OSError) as error:
+        if not isinstance(error, OSError) or error.errno in (errno.ENOSPC, errno.EDQUOT):
+            shutil.rmtree(staging_dir.parent, ignore_errors=True)
+        raise
+    shutil.rmtree(staging_dir.parent, ignore_errors=True)
+    summary = f"{count - skipped_count} uploads were imported"
+    if present.resumed_count:
+        summary += f" ({present.resumed_count} of them by the interrupted run)"
+    if skipped_count:
+        summary += f", {skipped_count} already existed and were not changed"
+    return summary
+
+
+def _require_all_files(count: int, expected: int | None) -> None:
+    if expected is not None and count != expected:
+        raise ChangeError(
+            f"only {count} of {expected} uploads arrived on the volume, so none was imported: run this again"
+        )
+
+
+def _move_missing_files(source_dir: Path, target_dir: Path) -> int:
+    """Move the entries that the target directory lacks, and return the number that already existed.
+
+    A missing directory is moved as a whole.
+    """
+    paths, skipped, folders = [], [], [TOP]
+    while folders:
+        folder = folders.pop()
+        for entry in scan_folder(source_dir, folder):
+            path = join_path(folder, entry.name)
+            is_merged = entry.is_dir() and (target_dir / path).is_dir() and not (target_dir / path).is_symlink()
+            if is_merged:
+                folders.append(path)
+            else:
+                paths.append(path)
+
+    def move_batch(batch: Sequence[str]) -> None:
+        for path in batch:
+            if os.path.lexists(target_dir / path):
+                skipped.append(path)
+            else:
+                (source_dir / path).rename(target_dir / path)
+
+    with ProgressMeter("moving into place", len(paths), "files and folders") as meter:
+        run_in_separate_folders(move_batch, paths, meter)
+    return len(skipped)

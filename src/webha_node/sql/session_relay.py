@@ -1,0 +1,61 @@
+"""Run a statement at the start of a client's session, for mariadb-dump, which has no --init-command.
+
+The client connects to a socket of ours, without TLS. A packet of MariaDB's protocol starts with three bytes of length
+and a sequence number, and the client's first packet with the number 0 is its first command after the login.
+"""
+
+import socket
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from select import select
+from tempfile import TemporaryDirectory
+
+_HEADER_BYTES = 4
+_COM_QUERY, _OK_PACKET = b"\x03", b"\x00"
+
+
+@contextmanager
+def open_relay(server_socket: str, statement: str) -> Iterator[str]:
+    """Yield the path of a socket for one connection, which only this user can reach."""
+    with TemporaryDirectory(prefix="webha-relay.") as folder, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(path := f"{folder}/socket")
+        listener.listen()
+        threading.Thread(target=_relay_connection, args=(listener, server_socket, statement), daemon=True).start()
+        try:
+            yield path
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+
+
+def _relay_connection(listener: socket.socket, server_socket: str, statement: str) -> None:
+    """Pass on the data until either side closes. The client reports any failure, as a lost connection."""
+    with suppress(OSError), listener.accept()[0] as client, socket.socket(socket.AF_UNIX) as server:
+        server.connect(server_socket)
+        is_prepared = False
+        while True:
+            if server in select((client, server), (), ())[0]:
+                if not (data := server.recv(1 << 20)):
+                    return
+                client.sendall(data)
+                continue
+            packet = _read_packet(client)
+            if not is_prepared and packet[_HEADER_BYTES - 1] == 0:
+                _run_statement(server, statement)
+                is_prepared = True
+            server.sendall(packet)
+
+
+def _run_statement(server: socket.socket, statement: str) -> None:
+    command = _COM_QUERY + statement.encode()
+    server.sendall(len(command).to_bytes(_HEADER_BYTES, "little") + command)
+    if not _read_packet(server)[_HEADER_BYTES:].startswith(_OK_PACKET):
+        raise ConnectionError(f"MariaDB refuses {statement}")
+
+
+def _read_packet(connection: socket.socket) -> bytes:
+    header = connection.recv(_HEADER_BYTES, socket.MSG_WAITALL)
+    if len(header) < _HEADER_BYTES:
+        raise ConnectionError("the connection was closed")
+    length = int.from_bytes(header[:-1], "little")
+    return header + (connection.recv(length, socket.MSG_WAITALL) if length else b"")

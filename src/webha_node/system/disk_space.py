@@ -1,0 +1,45 @@
+"""Check that a command's data fits on the node's disks."""
+
+import shutil
+from collections import Counter
+from collections.abc import Mapping
+from pathlib import Path
+
+from webha_node.system.refusal import ChangeRefusedError
+
+BLOCK_BYTES = 4096
+_RESERVED_SHARE, _MAX_RESERVED_BYTES = 0.02, 2_000_000_000
+
+
+class NoSpaceError(ChangeRefusedError):
+    """The error of a command whose data would fill a disk."""
+
+
+def round_to_blocks(size: int) -> int:
+    """Return the space that a file of this size takes."""
+    return -(-size // BLOCK_BYTES) * BLOCK_BYTES
+
+
+def compute_reserve(disk_bytes: int) -> int:
+    """Return the bytes of a disk that stay free for the site's own writes."""
+    return min(int(disk_bytes * _RESERVED_SHARE), _MAX_RESERVED_BYTES)
+
+
+def require_free_space(bytes_by_folder: Mapping[Path, int], purpose: str) -> None:
+    """Raise NoSpaceError unless the folders, which need not exist yet, have space. Those on one disk add up."""
+    folders: dict[int, Path] = {}
+    needed = Counter[int]()
+    for folder, size in bytes_by_folder.items():
+        if size > 0:
+            existing = next(path for path in (folder, *folder.parents) if path.exists())
+            device = existing.stat().st_dev
+            folders.setdefault(device, existing)
+            needed[device] += size
+    for device, folder in folders.items():
+        usage = shutil.disk_usage(folder)
+        total = needed[device] + compute_reserve(usage.total)
+        if usage.free < total:
+            raise NoSpaceError(
+                f"{folder} has {usage.free / 1e6:.0f} MB free, but {purpose} needs {total / 1e6:.0f} MB there: "
+                "free some space, or enlarge the disk (docs/large-sites.md)"
+            )

@@ -1,0 +1,1 @@
+"""Compare large trees of files, and copy only what differs."""

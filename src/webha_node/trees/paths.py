@@ -1,0 +1,96 @@
+"""Paths inside a tree. They are relative strings, because Path objects are too slow for a million files."""
+
+import os
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+
+sys.setrecursionlimit(max(sys.getrecursionlimit(), 5000))  # the walks are recursive, and a path may have 2,000 folders
+
+TOP = ""  # the path of the tree itself
+
+
+class Exclusions:
+    """Paths that are left out, with everything below them.
+
+    As in rsync, a pattern that starts with a slash matches from the top of the tree, and ``*`` matches within a name.
+    """
+
+    def __init__(self, *patterns: str) -> None:
+        expressions = [
+            ("" if pattern.startswith("/") else "(?:.*/)?") + re.escape(pattern.lstrip("/")).replace(r"\*", "[^/]*")
+            for pattern in patterns
+        ]
+        self._pattern = re.compile(rf"(?:{'|'.join(expressions) or '(?!)'})(?:/|\Z)", re.DOTALL)
+
+    def __contains__(self, path: str) -> bool:
+        return self._pattern.match(path) is not None
+
+
+NO_EXCLUSIONS = Exclusions()
+
+
+def join_path(folder: str, name: str) -> str:
+    return f"{folder}/{name}" if folder else name
+
+
+def get_parent(path: str) -> str:
+    return path.rpartition("/")[0]
+
+
+def read_status(tree: Path, path: str) -> os.stat_result | None:
+    """Return the result of lstat(2), or None if the path does not exist."""
+    try:
+        return os.lstat(f"{tree}/{path}")
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+
+
+def scan_folder(tree: Path, folder: str) -> Iterator["os.DirEntry[str]"]:
+    """Yield a folder's entries, or none if it has been removed."""
+    try:
+        with os.scandir(f"{tree}/{folder}") as entries:
+            yield from entries
+    except (FileNotFoundError, NotADirectoryError):
+        return
+
+
+def walk_files(
+    tree: Path, excluded: Exclusions = NO_EXCLUSIONS, folder: str = TOP
+) -> Iterator[tuple[str, os.stat_result]]:
+    """Yield the path and status of each regular file, sorted by name within each folder."""
+    entries = sorted(
+        (entry.name, entry.is_dir(follow_symlinks=False))
+        for entry in scan_folder(tree, folder)
+        if entry.is_file(follow_symlinks=False) or entry.is_dir(follow_symlinks=False)
+    )
+    for name, is_folder in entries:
+        path = join_path(folder, name)
+        if path in excluded:
+            continue
+        if is_folder:
+            yield from walk_files(tree, excluded, path)
+        elif status := read_status(tree, path):
+            yield path, status
+
+
+def spread_over_folders(paths: Sequence[str], batch_size: int) -> list[list[str]]:
+    """Split paths into batches, in an order in which neighbouring batches are in different folders.
+
+    Gluster's writers wait for each other within a folder. The batches of a large folder are spread over the whole list.
+    """
+    batches = split_into_batches(sorted(paths, key=get_parent), batch_size)
+    totals, seen = Counter(get_parent(batch[0]) for batch in batches), Counter[str]()
+    positions = []
+    for index, batch in enumerate(batches):
+        folder = get_parent(batch[0])
+        positions.append((seen[folder] + index / len(batches)) / totals[folder])
+        seen[folder] += 1
+    return [batch for _, batch in sorted(zip(positions, batches, strict=True))]
+
+
+def split_into_batches(paths: Iterable[str], batch_size: int) -> list[list[str]]:
+    all_paths = list(paths)
+    return [all_paths[start : start + batch_size] for start in range(0, len(all_paths), batch_size)]

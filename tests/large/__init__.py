@@ -1,0 +1,1 @@
+"""The benchmark of large sites: ``script/bench large``."""
