@@ -10,7 +10,7 @@ from webha.backup import operations
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
-from webha.run import context
+from webha.run import context, deploy_lock
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -19,8 +19,10 @@ if context.is_cluster_node():
     machine.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
 
     for settings in context.iterate_sites(context.get_site_option()):
+        name = f"{settings.site.name_step('Drill')}: try the newest restore point"
+        deploy_lock.release_lock_before(name)  # a drill may take hours, and must not delay a restore
         operations.run_restore_drill(
-            name=f"{settings.site.name_step('Drill')}: try the newest restore point",
+            name=name,
             target=data.backup_target,
             nodes=[member.name for member in nodes],
             where=settings.site,

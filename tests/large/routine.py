@@ -61,7 +61,7 @@ def back_up_by_hand(site: Site, node: str) -> Figures:
 
 
 @contextmanager
-def _keep_truncating(site: Site) -> Iterator[None]:
+def keep_truncating(site: Site) -> Iterator[None]:
     ended = threading.Event()
 
     def truncate() -> None:
@@ -82,7 +82,7 @@ def measure_backups(site: Site) -> Figures:
     for _ in range(3):
         by_hand.append(back_up_by_hand(site, first["node"]))
         again.append(back_up(site))
-    with _keep_truncating(site):
+    with keep_truncating(site):
         truncated = back_up(site)
     return {"first": first, "again": again, "by_hand": by_hand[1:], "truncated": truncated}
 

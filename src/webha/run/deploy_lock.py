@@ -75,6 +75,12 @@ def add_lock_hooks(before_operations: Callable[[], None], before_release: Callab
         deploy_lock.before_operations, deploy_lock.before_release = before_operations, before_release
 
 
+def release_lock_before(operation_name: str) -> None:
+    """Release the lock before an operation that changes nothing, unless the run has further tasks."""
+    if (deploy_lock := _get_deploy_lock()) is not None:
+        deploy_lock.unlocked_operations += (operation_name,)
+
+
 def remove_journal_on_success() -> None:
     """Remove the journal along with the lock from every node if this run ends successfully."""
     if (deploy_lock := _get_deploy_lock()) is not None:
@@ -97,6 +103,7 @@ class DeployLock(BaseStateCallback):
         self.should_acquire = True
         self.should_remove_journal = False
         self.tasks: list[str] = []
+        self.unlocked_operations: tuple[str, ...] = ()
         self.existing_locks: dict[str, Lock] = {}  # by node: the lock that this run may replace there
         self.replaced_locks: tuple[decisions.LockCopies, ...] = ()
         self.run: LockHolder | None = None  # set while this run holds the lock
@@ -162,13 +169,20 @@ class DeployLock(BaseStateCallback):
 
     def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
         """Acquire the lock before the first operation; before later ones, verify that it is still held."""
-        if self.run is None and self.should_acquire:
+        if self._is_unlocked(state, op_hash):
+            self.release(state, "done")
+        elif self.run is None and self.should_acquire:
             self._acquire({node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts})
         elif self.run is not None and time.monotonic() - self.last_check_time >= self.recheck_seconds:
             self._verify_still_held(self.run)
         if self.run is not None:
             hook, self.before_operations = self.before_operations, lambda: None
             hook()
+
+    def _is_unlocked(self, state: State, op_hash: str) -> bool:
+        if not self.unlocked_operations or len(self.tasks) > 1:
+            return False
+        return any(name.endswith(self.unlocked_operations) for name in state.get_op_meta(op_hash).names)
 
     def operation_host_start(self, state: State, host: Host, op_hash: str) -> None:  # type: ignore[override]
         """Record that an operation started on ``host``; pyinfra also calls this for uninvolved hosts."""
@@ -225,12 +239,12 @@ class DeployLock(BaseStateCallback):
         self.last_check_time = time.monotonic()
         self.recheck_seconds = max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * (self.last_check_time - start_time))
 
-    def release(self, state: State) -> None:
+    def release(self, state: State, result: str = "") -> None:
         """Release the lock on all nodes in parallel, and write this run's changes to their journals."""
         if self.run is None:
             return
         with _ignore_signals():
-            result = self.result or changes.determine_run_result(state, self.started_operations)
+            result = self.result or result or changes.determine_run_result(state, self.started_operations)
             changed, unfinished = (
                 changes.find_changed_operations(state, self.started_operations),
                 changes.find_unfinished_operations(state, self.started_operations),

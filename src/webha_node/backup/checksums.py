@@ -15,9 +15,9 @@ from webha_node.trees.paths import walk_files
 class FileTotals(NamedTuple):
     """The number of files, the sum of their sizes, and the space that they take."""
 
-    files: int
-    size: int
-    disk_bytes: int
+    files: int = 0
+    size: int = 0
+    disk_bytes: int = 0
 
 
 def write_checksums(folder: Path, list_file: Path, cache_file: Path) -> FileTotals:

@@ -10,6 +10,7 @@ import re
 import shutil
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -119,6 +120,7 @@ class Snapshot:
     timestamp: float
     inconsistency: str
     release_state: tuple[str | None, str]  # see StagingArea.read_release_state
+    totals: checksums.FileTotals
 
 
 @dataclass
@@ -155,18 +157,22 @@ class StagingArea:
         return self.brick.locate_site(self.root)
 
     @contextmanager
-    def reserve(self, activity: str) -> Iterator[None]:
+    def reserve(self, activity: str, lock_options: int = 0) -> Iterator[None]:
         """Keep this node's other backups and copies out of the directory. Afterwards, only the staged files stay."""
         self.files.mkdir(parents=True, exist_ok=True)
         BACKUP_WORK_DIR.chmod(0o700)
         with sites.get_site_path(STAGING_LOCK_FILE, self.root).open("a") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            fcntl.flock(lock, fcntl.LOCK_EX | lock_options)
             Path(lock.name).write_text(activity, encoding="utf-8")
             self._remove_leftovers()
             try:
                 yield
             finally:
                 self._discard_dump()
+
+    def clean_up_if_idle(self) -> None:
+        with suppress(OSError), self.reserve("cleaning up", fcntl.LOCK_NB):
+            pass
 
     def _remove_leftovers(self) -> None:
         """Remove what a killed process or an earlier version has left."""
@@ -177,7 +183,7 @@ class StagingArea:
                 path.unlink()
         remove_abandoned_scratch()
 
-    def take_snapshot(self, is_active_node: Callable[[], bool]) -> Snapshot:
+    def take_snapshot(self, is_active_node: Callable[[], bool], *, with_checksums: bool = True) -> Snapshot:
         """Stage the files and a dump from one moment. Raises BackupError, ChangeError or OSError."""
         self._discard_dump()
         self._logs = run_query("SELECT @@log_bin").strip() == "1"
@@ -194,8 +200,13 @@ class StagingArea:
             if self._dump is None:
                 raise BackupError("the backup cannot finish, because no database dump was started")
             release_state = self.read_release_state()
-            self._dump.wait(self.stage, dump_bytes)
-            return Snapshot(self._snapshot_time, inconsistency, release_state)
+            with ThreadPoolExecutor(1) as pool:
+                totals = pool.submit(self._write_checksums if with_checksums else checksums.FileTotals)
+                try:
+                    self._dump.wait(self.stage, dump_bytes)
+                finally:
+                    self._dump_cleanup.close()
+            return Snapshot(self._snapshot_time, inconsistency, release_state, totals.result())
 
         self._wait_for_heals()
         with watch_brick(Path(self.brick.brick), self._source, self.root, _UNWATCHED_PATHS) as changes:
@@ -237,6 +248,11 @@ class StagingArea:
             time.sleep(0.005)
         self._snapshot_time = time.time()
 
+    def _write_checksums(self) -> checksums.FileTotals:
+        return checksums.write_checksums(
+            self.files, self.stage / record.CHECKSUMS_FILE_NAME, sites.get_site_path(CHECKSUM_CACHE_FILE, self.root)
+        )
+
     def _read_dump_head(self) -> bytes:
         with self.dump_file.open("rb") as file:
             return file.read(65536)
@@ -247,7 +263,7 @@ class StagingArea:
         self.dump_file.unlink(missing_ok=True)
 
     def write_metadata(self, cluster: str, snapshot: Snapshot) -> record.BackupRecord:
-        """Collect the node's configuration and the checksums, and write and return the restore point's record."""
+        """Collect the node's configuration, and write and return the restore point's record."""
         machine = self.stage / record.MACHINE_DIR_NAME
         machine.mkdir(exist_ok=True)
         for name, command in _MACHINE_INFO_COMMANDS.items():
@@ -256,10 +272,7 @@ class StagingArea:
             (machine / path.name).unlink(missing_ok=True)
             with suppress(OSError):
                 shutil.copy(path, machine)  # with its mode
-        totals = checksums.write_checksums(
-            self.files, self.stage / record.CHECKSUMS_FILE_NAME, sites.get_site_path(CHECKSUM_CACHE_FILE, self.root)
-        )
-        dump = self.dump_file
+        dump, totals = self.dump_file, snapshot.totals
         charset_and_collation = run_query(
             "SELECT default_character_set_name, default_collation_name FROM information_schema.schemata WHERE "
             f"schema_name='{self.database}'"

@@ -26,7 +26,7 @@ def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.C
     """
     area = StagingArea(Path(source.root), brick, source.database)
     with area.reserve(f"copying to {target.name}"):
-        if why := area.take_snapshot(lambda: True).inconsistency:
+        if why := area.take_snapshot(lambda: True, with_checksums=False).inconsistency:
             print(f"note: the copy's database and files are from slightly different moments: {why}")
         _replace_data(source, target, area, request)
 

@@ -96,9 +96,10 @@ class Comparison:
             self._compare_files(path, source, target, differences)
 
     def _compare_children(self, folder: str, is_in_source: bool, is_in_target: bool, differences: Differences) -> None:
-        source_names = {entry.name for entry in scan_folder(self.source, folder)} if is_in_source else set()
-        target_names = {entry.name for entry in scan_folder(self.target, folder)} if is_in_target else set()
-        for name in sorted(source_names | target_names):
+        source_names = _list_inodes(self.source, folder) if is_in_source else {}
+        target_names = _list_inodes(self.target, folder) if is_in_target else {}
+        inodes = target_names | source_names
+        for name in sorted(inodes, key=inodes.__getitem__):  # in the order of the disk
             path = join_path(folder, name)
             if path not in self.excluded:
                 source = read_status(self.source, path) if name in source_names else None
@@ -137,6 +138,10 @@ class Comparison:
             return filecmp.cmp(f"{self.source}/{path}", f"{self.target}/{path}", shallow=False)
         except FileNotFoundError:  # the site has just deleted it
             return False
+
+
+def _list_inodes(tree: Path, folder: str) -> dict[str, int]:
+    return {entry.name: entry.inode() for entry in scan_folder(tree, folder)}
 
 
 def _is_folder(status: os.stat_result | None) -> bool:
