@@ -124,7 +124,7 @@ def _update_apache_capture(output: str) -> str:
 def _update_gluster_capture(output: str) -> str:
     """Give the captured volume the timeouts of a new cluster."""
     profile = Settings.failovers[NEW_CLUSTER_SETTINGS["failover"]]
-    for option, value in profile["gluster_options"].items():
+    for option, value in (profile["gluster_options"] | Settings.gluster_options).items():
         output = re.sub(rf"(<name>{option}</name>\s*<value>)[^<]*", rf"\g<1>{value}", output)
     return output
 

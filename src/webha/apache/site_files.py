@@ -47,9 +47,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         twig_cache=add_label(TWIG_CACHE, label),
         gates=[add_label(path, label) for path in _GATES],
     )
-    session_cleanup = render.render(
-        "apache/session-cleanup.conf.j2", vip=site.vip, run_as=" ".join(site.account.run_as)
-    )
+    session_cleanup = render.render("apache/site-sessions.conf.j2", vip=site.vip, run_as=" ".join(site.account.run_as))
     return [
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, tier, sizes),

@@ -48,7 +48,7 @@ class RestorePoints(Probe[BackupState]):
         state = (
             f"{enter_volume}; [ ! -e {CONTROL_DIR_NAME}/{STATE_FILE_NAME} ] || cat {CONTROL_DIR_NAME}/{STATE_FILE_NAME}"
         )
-        installed = f"[ -e {UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)} ]"
+        installed = f"( {_build_scratch_script(root)} ); [ -e {UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)} ]"
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
             return probe.build_script(
                 {
@@ -57,7 +57,6 @@ class RestorePoints(Probe[BackupState]):
                     "full": "true",
                     "writable": "true",
                     "installed": installed,
-                    "scratch": _build_scratch_script(root),
                 }
             )
         return probe.build_script(
@@ -67,7 +66,6 @@ class RestorePoints(Probe[BackupState]):
                 "full": f"[ ! -d {quoted_target} ] || timeout 5 df -P {quoted_target} | awk 'NR > 1 {{ print $5 }}'",
                 "writable": f"timeout 5 test -w {quoted_target}",
                 "installed": installed,
-                "scratch": _build_scratch_script(root),
             }
         )
 
@@ -86,7 +84,7 @@ class RestorePoints(Probe[BackupState]):
             logs={name: _build_dataclass(BinlogBackup, entry) for name, entry in stored_state.get("logs", {}).items()},
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
-            **_parse_scratch(answers["scratch"].lines if "scratch" in answers else ()),
+            **_parse_scratch(answers["installed"].lines),
         )
 
 

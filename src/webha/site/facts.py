@@ -223,6 +223,7 @@ class SiteReleases(Probe[ReleaseState]):
 
     def command(self, root: str, vip: str) -> str:
         enter_volume, local_dir = build_enter_script(root), layout.get_local_dir(root)
+        digests = f"timeout 10 grep -soH '{_PROGRAM_DIGEST_PATTERN}' {RELEASES_DIR}/*.json || :"
         return probe.build_script(
             {
                 "mounted": build_mount_check(root),
@@ -230,13 +231,12 @@ class SiteReleases(Probe[ReleaseState]):
                     f"{enter_volume}; [ ! -e {CURRENT_LINK} ] && [ ! -L {CURRENT_LINK} ] || readlink {CURRENT_LINK}"
                 ),
                 "top": f"{enter_volume}; [ ! -f index.php ] || [ -L index.php ] || echo flat",
-                "placed": f"{enter_volume}; [ ! -d {RELEASES_DIR} ] || timeout 10 ls -1t {RELEASES_DIR}",
+                "placed": f"{enter_volume}; {digests}; [ ! -d {RELEASES_DIR} ] || timeout 10 ls -1t {RELEASES_DIR}",
                 "journal": f"{enter_volume}; [ ! -e {RELEASES_DIR}/{FILE_NAME} ] || cat {RELEASES_DIR}/{FILE_NAME}",
                 "holds": f"ip -4 -o address show | grep -qF ' {vip}/'",
                 "told": f"cat {get_site_path(SERVED_RELEASE_FILE, root)} 2>/dev/null || :",
                 "imported": f"{enter_volume}; [ ! -e {IMPORT_RECORD_FILE} ] || cat {IMPORT_RECORD_FILE}",
                 "here": f"[ ! -d {local_dir} ] || ls -1 {local_dir}",
-                "digests": f"{enter_volume}; grep -soH '{_PROGRAM_DIGEST_PATTERN}' {RELEASES_DIR}/*.json || :",
             }
         )
 
@@ -247,9 +247,7 @@ class SiteReleases(Probe[ReleaseState]):
         # Without this prefix, the name is the second path component for both volume and local releases.
         link = re.sub(rf"^{re.escape(str(layout.LOCAL_RELEASES_DIR))}[^/]*", "", answers["running"].text.strip())
         running = link.split("/")[1] if link else None
-        digests = dict(
-            re.findall(r'/(\S+)\.json:.*"(\w+)$', answers["digests"].text, re.MULTILINE) if "digests" in answers else ()
-        )
+        digests = dict(re.findall(r'/(\S+)\.json:.*"(\w+)$', answers["placed"].text, re.MULTILINE))
         return ReleaseState(
             mounted=answers["mounted"].ok,
             flat=answers["top"].text.strip() == "flat",

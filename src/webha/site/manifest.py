@@ -17,6 +17,7 @@ from webha_node.site.local_releases import PROGRESS_FILE
 from webha_node.site.model import DESCRIPTION_FILE
 from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
 from webha_node.site.web_server import SERVED_RELEASE_FILE
+from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
 
 CRON_SERVICE, CRON_TIMER = "webha-cron.service", "webha-cron.timer"
@@ -60,7 +61,11 @@ SCRIPTS = Component(
 # As long as the mount's service runs, it copies releases to the node's disk. They are therefore removed together.
 MOUNT_WITH_LOCAL_RELEASES = replace(
     DOCROOT_MOUNT,
-    files=(*DOCROOT_MOUNT.files, *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE))),
+    files=(
+        *DOCROOT_MOUNT.files,
+        *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
+        *map(str, (COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE)),
+    ),
     stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
 )
 

@@ -82,7 +82,7 @@ class FilePlan:
 
 @contextmanager
 def plan_replacement(
-    files: Path, root: Path, brick: healing.LocalBrick, uploads_of: apps.App | None = None
+    files: Path, root: Path, brick: healing.LocalBrick, uploads_of: apps.App | None = None, file_count: int = 0
 ) -> Iterator[FilePlan]:
     """Compare the site's folder ``root`` with its replacement ``files``, and track the site's later changes.
 
@@ -98,7 +98,7 @@ def plan_replacement(
     unwatched = Exclusions(*EXCLUDED_PATHS, f"/{RELEASES_DIR}")  # the caller holds the lock of the releases
     with watch_brick(Path(brick.brick), current, root, unwatched) as changes:
         started_at = time.time()
-        differences = comparison.find_differences([folder])
+        differences = comparison.find_differences([folder], file_count)
         require_free_space({root: differences.growth}, "writing the missing files")
         yield FilePlan(comparison, changes, brick, root, folder, differences, started_at)
 

@@ -36,6 +36,7 @@ BEFORE_RESTORE_TAG = "before-restore"  # marks the backup of a site that is pres
 BEFORE_COPY_TAG = "before-copy"  # marks the backup of a working site that a copy then overwrites
 UNVERIFIED_TAG = "unverified"  # marks the first restore point after a recovery that may lack files
 MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
+_SMALL_FILE_BYTES = 4096
 _MIN_ID_LENGTH = 8  # hexadecimal digits
 _LOW_PRIORITY_PREFIX = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
 _INTERACTIVE_COMMANDS = ("restore", "snapshots", "cat", "ls")
@@ -167,6 +168,16 @@ def run_restic(
     return result.stdout
 
 
+def _read_progress(status: Mapping[str, Any]) -> tuple[float, str, float]:
+    """Return the total, the unit and the part done. That is in files once only many small ones are left."""
+    total_bytes, total_files = status.get("total_bytes", 0), status.get("total_files", 0)
+    done_bytes = status.get("bytes_done", status.get("bytes_restored", 0))
+    done_files = status.get("files_done", status.get("files_restored", 0))
+    if total_bytes - done_bytes < (total_files - done_files) * _SMALL_FILE_BYTES:
+        return total_files, "files", done_files
+    return total_bytes / 1e6, "MB", done_bytes / 1e6
+
+
 def run_with_progress(action: str, *args: str, upload_limit: int = 0) -> dict[str, Any]:
     """Run ``restic backup`` or ``restore``, and return its summary. A restore reports nothing before restic 0.16."""
     summary: dict[str, Any] = {}
@@ -176,8 +187,8 @@ def run_with_progress(action: str, *args: str, upload_limit: int = 0) -> dict[st
         if message.get("message_type") == "summary":
             summary.update(message)
         elif message.get("message_type") == "status":
-            meter.total = message.get("total_bytes", 0) / 1e6
-            meter.update(message.get("bytes_done", message.get("bytes_restored", 0)) / 1e6)
+            meter.total, meter.unit, done = _read_progress(message)
+            meter.update(done)
 
     with ProgressMeter(action, 0, "MB") as meter:
         run_restic(*args, upload_limit=upload_limit, on_line=read_message)

@@ -247,6 +247,7 @@ def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -
 
 def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) -> list[str]:
     table_dump = table_restore.extract_table(extracted.dump, request.table)
+    extracted.dump.unlink()  # makes room for the backup of the current state
     existed = request.table in database.run_sql(f"SHOW TABLES FROM `{values.database}`").splitlines()
     if not existed:
         require_free_space({database.get_data_dir(): table_dump.stat().st_size}, f"the table {request.table}")
@@ -275,8 +276,8 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -
         if request.part == "all":
             file_restore.keep_managed_settings(extracted.files, root, app)
         if request.part != "database":
-            uploads_of = app if request.part == "files" else None
-            plan = stack.enter_context(file_restore.plan_replacement(extracted.files, root, brick, uploads_of))
+            uploads_of, count = app if request.part == "files" else None, extracted.backup_record.files
+            plan = stack.enter_context(file_restore.plan_replacement(extracted.files, root, brick, uploads_of, count))
         if request.part != "files":
             table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
             database.require_table_space(values.database, table_bytes, {Path(brick.brick): plan.growth if plan else 0})

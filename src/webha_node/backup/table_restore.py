@@ -22,7 +22,7 @@ _SECTION_HEADING_PATTERN = re.compile(
 
 
 def extract_table(dump: Path, table: str) -> Path:
-    """Replace ``dump`` by a dump of only one table, and return its path. Raises BackupRefusedError."""
+    """Write a dump of only one table beside ``dump``, and return its path. Raises BackupRefusedError."""
     table_dump = dump.with_name("table.sql")
     with (
         dump.open("rb") as file,
@@ -34,7 +34,6 @@ def extract_table(dump: Path, table: str) -> Path:
         for byte_range in sections:
             with memoryview(text) as view, view[byte_range] as chunk:
                 out.write(chunk)
-    dump.unlink()
     return table_dump
 
 

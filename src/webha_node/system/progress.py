@@ -32,7 +32,7 @@ class ProgressMeter:
 
     def __init__(self, action: str, total: float, unit: str) -> None:
         self.total = total
-        self._action, self._unit, self._done, self._skipped = action, unit, 0.0, 0.0
+        self._action, self.unit, self._done, self._skipped = action, unit, 0.0, 0.0
         self._started_at = self._written_at = time.monotonic()
         self._path = SERVICE_PROGRESS_FILE if "INVOCATION_ID" in os.environ else COMMAND_PROGRESS_FILE
 
@@ -59,4 +59,4 @@ class ProgressMeter:
             per_second = (done - self._skipped) / (now - self._started_at)
             with suppress(OSError):  # the work does not depend on its display
                 self._path.touch(0o600)
-                self._path.write_text(format_progress(self._action, done, self.total, self._unit, per_second))
+                self._path.write_text(format_progress(self._action, done, self.total, self.unit, per_second))

@@ -9,6 +9,7 @@ from functools import cache
 from pathlib import Path
 
 from webha_node.system.disk_space import round_to_blocks
+from webha_node.system.progress import ProgressMeter
 from webha_node.trees.paths import NO_EXCLUSIONS, TOP, Exclusions, get_parent, join_path, read_status, scan_folder
 
 _BRICK_TIME_TOLERANCE_SECONDS = 2  # each brick dates a write by its own clock
@@ -35,7 +36,7 @@ class Differences:
         ]
 
 
-@dataclass(frozen=True)
+@dataclass
 class Comparison:
     """Two trees on this node. Files with the same size and the same time, to the nanosecond, count as equal.
 
@@ -50,13 +51,15 @@ class Comparison:
     trusts_times: bool = True  # False: compare the content of all files
     # Tells from a file's path and its status in the target that an earlier comparison of its content still holds.
     is_known_equal: Callable[[str, os.stat_result], bool] = lambda _path, _status: False
+    _meter: ProgressMeter = field(init=False)
 
-    def find_differences(self, paths: Iterable[str] = (TOP,)) -> Differences:
-        """Compare ``paths`` and everything below them. Raises OSError."""
+    def find_differences(self, paths: Iterable[str] = (TOP,), expected_files: int = 0) -> Differences:
+        """Compare ``paths`` and everything below them. ``expected_files`` is for the progress. Raises OSError."""
         differences = Differences()
-        for path in self._find_starting_points(set(paths)):
-            if path not in self.excluded:
-                self._compare(path, read_status(self.source, path), read_status(self.target, path), differences)
+        with ProgressMeter("comparing", expected_files, "files") as self._meter:
+            for path in self._find_starting_points(set(paths)):
+                if path not in self.excluded:
+                    self._compare(path, read_status(self.source, path), read_status(self.target, path), differences)
         return differences
 
     def _find_starting_points(self, paths: set[str]) -> list[str]:
@@ -109,6 +112,7 @@ class Comparison:
     def _compare_files(
         self, path: str, source: os.stat_result, target: os.stat_result | None, differences: Differences
     ) -> None:
+        self._meter.advance(1)
         is_regular = stat.S_ISREG(source.st_mode)
         if target and self._has_same_content(path, source, target):
             has_other_time = is_regular and abs(source.st_mtime - target.st_mtime) > _BRICK_TIME_TOLERANCE_SECONDS

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 from pyinfra.api.command import FunctionCommand
 
-from webha.gluster import identity, replacement
+from webha.gluster import heal_progress, identity, replacement
 from webha.gluster.pending_heals import _COUNT_PENDING_HEALS_SCRIPT, PendingHeals
 from webha.gluster.state import PoolMember
 from webha.ground import probe
@@ -170,10 +170,21 @@ def run_wait_for_heal(**pending_heals):
     )
 
 
-def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown():
+def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown(runner):
     assert run_wait_for_heal().idle
-    assert "all files to heal" in run_wait_for_heal(nodoha={B: 3}).text
-    assert "all files to heal" in run_wait_for_heal(nodoha3=None).text
+    for pending in ({"nodoha": {B: 3}}, {"nodoha3": None}):
+        runner.reset_mock()
+        (command,) = run_wait_for_heal(**pending).commands
+        command.function()
+        assert "all files to heal" in runner.run.call_args.args[1].get_raw_value()
+
+
+def test_progress_of_a_heal_is_estimated_from_a_sample_of_each_brick(runner, monkeypatch):
+    monkeypatch.setattr(heal_progress, "time", Mock(monotonic=Mock(side_effect=[0, 60])))
+    runner.run_on_all.side_effect = [{"full": "1000\n", "new": count, "no brick": ""} for count in ("0\n", "100\n")]
+    progress = heal_progress.HealProgress(runner, ("full", "new", "no brick"), "/gluster")
+    assert progress.describe() == "healing (estimated): 0 of 64,000 files"
+    assert progress.describe() == "healing (estimated): 6,400 of 64,000 files, about 9 minutes left"
 
 
 def test_pending_gluster_heals_are_reported_except_those_waiting_for_the_node_being_replaced():

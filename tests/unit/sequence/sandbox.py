@@ -68,7 +68,7 @@ def redirect_paths(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
         return tempfile.mkdtemp(prefix=prefix, dir=folder / "var/tmp")
 
     # These paths are a literal and a default argument.
-    monkeypatch.setattr(exporter, "tempfile", SimpleNamespace(mkdtemp=make_export_folder))
+    monkeypatch.setattr(exporter, "tempfile", SimpleNamespace(**vars(tempfile) | {"mkdtemp": make_export_folder}))
     for module in (entry, copy_program, site_program):
         monkeypatch.setattr(module, "load_values", partial(values.load_values, path=values.NODE_CONFIG_PATH))
 

@@ -61,7 +61,6 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     table_restore.load_table(table_restore.extract_table(plain, "large"), "large", "drupal")
     assert count_rows(server) == ROWS
     server.run_query("DROP TABLE large")
-    plain.write_bytes(MARIADB_11_DUMP)
     server.load_dump(plain)  # as the restore drill does
     assert count_rows(server) == ROWS
 
