@@ -33,6 +33,7 @@ from tests.lab.nodes import (
     wait_until,
 )
 from tests.lab.restorepoints import status
+from webha_node.site.state_folders import REPLACEMENT_MARKER
 
 BALLAST = f"{DOCROOT}/sites/default/files/ballast"
 SLOW_LIMIT = 200  # KiB a second: a point of the ballast takes a minute
@@ -202,7 +203,7 @@ def cut_power_during_restore() -> dict[str, Any]:
         on("nodoha", f"rm -rf {BALLAST}/* {DOCROOT}/core; mariadb drupal -e 'DROP TABLE users'")
         run = pool.submit(pyinfra, *arguments)
         end = time.monotonic() + 120
-        while on(node, "pgrep -c rsync || :") in ("", "0"):
+        while not on(node, f"cat {DOCROOT}/{REPLACEMENT_MARKER}", check=False):
             if time.monotonic() > end:
                 raise SystemExit("nothing was seen to come back")
         lab("cut", node)

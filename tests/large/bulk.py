@@ -74,7 +74,9 @@ def measure_bulk_commands(count: int) -> Figures:
     results["export"] = measure_export(LARGE, checksum)
     run_webha("backup")
     results["replace"] = measure_healing(checksum)
-    cluster.boot_bare_nodes()
+    lab("reset", timeout=NO_TIMEOUT)  # this keeps the repository
+    everywhere("systemctl stop mariadb")
+    cluster.limit_memory()
     results["restore on bare nodes"] = measure_writing(LARGE, checksum, "restore")
     for name in ("copy", "copy again"):
         results[name] = measure_writing(EMPTY, checksum, "copy", LARGE.name, EMPTY.name, *CONFIRM)

@@ -25,6 +25,8 @@ from webha_node.backup.consistency import list_final_messages
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
+from webha_node.site.replacement import parse_marker
+from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.system.hints import format_task_hint
 
 
@@ -74,10 +76,11 @@ def copy_site(
     command = format_task_hint("copy_site", origin=origin.name, to=target.name, confirm=confirm)
 
     def copy_on_nodes() -> None:
+        earlier = _read_saved_point(all_nodes, active_node, target) if state and state.replacement else ""
         release = _copy_release(all_nodes, volumes, request)
         if release.endswith(LOCAL_SUFFIX):
             all_nodes.call_program_on_all(volumes, protocol.FetchRelease(release))
-        point = _save_target(all_nodes, active_node, target, is_staging) if save_first and not is_empty else ""
+        point = _save_target(all_nodes, active_node, target, is_staging, earlier) if save_first and not is_empty else ""
         data_request = protocol.CopyData(
             request.source, request.release, release, commands.url, commands.wp_cli, command, point
         )
@@ -106,7 +109,15 @@ def _copy_release(all_nodes: NodeRunner, volumes: Mapping[str, ReleaseState], re
     return release
 
 
-def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool) -> str:
+def _read_saved_point(all_nodes: NodeRunner, node: str, target: Site) -> str:
+    """Return the point that undoes an unfinished copy. After Ctrl-C, its node may finish it while this run waits."""
+    marker = parse_marker(
+        all_nodes.run(node, shell.build_command("cat", f"{target.root}/{REPLACEMENT_MARKER}")).strip()
+    )
+    return marker.saved_point if marker else ""
+
+
+def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool, earlier_point: str) -> str:
     """Save the site that a copy overwrites, and return the restore point, or an empty string."""
     try:
         point = "".join(list_final_messages(call_with_progress(all_nodes, node, protocol.SaveBeforeCopy())))
@@ -115,7 +126,7 @@ def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bo
             raise
         add_final_note(f"{target.name} could not be saved first: {error}")
         return ""
-    if point:
+    if point := earlier_point or point:
         add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
         add_undo_note("the copy", "restore", target.name, {"point": point})
     return point

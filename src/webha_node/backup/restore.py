@@ -102,6 +102,9 @@ def restore_from_repository(values: Values, request: Restore) -> None:
     """
     validate_request(request)
     root, subject = values.staging_area.root, describe_selection(request)
+    # After Ctrl-C, a node finishes its restore while this one waits. The state to return to is still the one before.
+    earlier = replacement.read_marker(root)
+    earlier_point = earlier.saved_point if earlier and earlier.part == request.part else ""
     with hold_backup_lock(values), lock_releases(root):
         _require_complete_result(values, request)
         if request.path:
@@ -111,7 +114,7 @@ def restore_from_repository(values: Values, request: Restore) -> None:
         repository.remove_stale_locks()
         with _extract_chosen_point(values, request) as extracted:
             ownership.adopt_files(extracted.files, extracted.backup_record.owner, root, extracted.app)
-            notes = _choose_method(request)(values, request, extracted)
+            notes = _choose_method(request, earlier_point)(values, request, extracted)
     point = extracted.point
     print(f"restored {subject} from the point {point.id} of {point.utc_time}{extracted.replay_note}")
     if extracted.backup_record.why:
@@ -206,16 +209,18 @@ def _list_paths_to_extract(request: Restore, stage: Path) -> list[str]:
     return [str(stage / name) for name in (record.RECORD_FILE_NAME, part_path)]
 
 
-def _choose_method(request: Restore) -> Callable[[Values, Restore, ExtractedPoint], list[str]]:
+def _choose_method(request: Restore, earlier_point: str) -> Callable[[Values, Restore, ExtractedPoint], list[str]]:
     """Return the function that puts the extracted data into place. It returns notes for the user."""
     if request.path:
         return _restore_path
     if request.table:
         return _restore_table
-    return _restore_machine_settings if request.part == "settings" else _restore_part
+    return (
+        _restore_machine_settings if request.part == "settings" else partial(_restore_part, earlier_point=earlier_point)
+    )
 
 
-def _save_if_requested(values: Values, request: Restore) -> str:
+def _save_if_requested(values: Values, request: Restore, earlier_point: str = "") -> str:
     """Save the current state, and return the restore point that undoes this restore, or an empty string."""
     if not request.save_first:
         return ""
@@ -226,7 +231,7 @@ def _save_if_requested(values: Values, request: Restore) -> str:
             f"nothing was restored, because the current state could not be saved first: {error}. "
             "To go on without saving it, add --data before=False"
         ) from error
-    if point_id:
+    if point_id := earlier_point or point_id:
         print(f"{SAVED_PREFIX}{point_id}", flush=True)
     return point_id
 
@@ -265,7 +270,7 @@ def _restore_machine_settings(values: Values, _request: Restore, extracted: Extr
     return [f"the configuration of {extracted.backup_record.node} is in {RESTORED_SETTINGS_DIR} on {values.name}"]
 
 
-def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -> list[str]:
+def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, earlier_point: str) -> list[str]:
     """Replace the database, the uploads or the whole site, which is closed until that has succeeded."""
     root, app = values.staging_area.root, extracted.app
     options = {"point": extracted.point.id, **request.selection, "until": request.until, "confirm": values.cluster}
@@ -281,7 +286,9 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint) -
         if request.part != "files":
             table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
             database.require_table_space(values.database, table_bytes, {Path(brick.brick): plan.growth if plan else 0})
-        marker = replacement.Replacement("restore", request.part, command, _save_if_requested(values, request))
+        marker = replacement.Replacement(
+            "restore", request.part, command, _save_if_requested(values, request, earlier_point)
+        )
         if plan:
             plan.catch_up()
         stack.callback(writable.delete_discarded_folders, root)

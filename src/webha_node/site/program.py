@@ -10,6 +10,7 @@ the failure afterwards.
 
 import fcntl
 import json
+import os
 import sys
 import tarfile
 import time
@@ -144,6 +145,8 @@ def roll_back_release(application: Application, release: str, restore: bool, dum
             if restore
             else change.change_release(application, release, release, print, change.REASON_REQUESTED, commands=commands)
         )
+        # Releases are pruned in the order of this time, so the rejected one goes first.
+        os.utime(application.root / layout.RELEASES_DIR / f"{release}.json")
         print_change_result(application, entry, requested=restore)
     web_server.record_served_release(application.root)
 
