@@ -143,7 +143,7 @@ def _find_target_problems(state: BackupState, target: str) -> Iterator[str]:
 
 
 def _describe_missing_space(state: BackupState) -> str:
-    """Say so if a restore of the last point would not fit on the node, which may be the active one by then."""
+    """Describe the disk space that the node lacks for a restore of the last point, or return an empty string."""
     if state.last is None or state.usable_bytes is None or not state.last.scratch_bytes:
         return ""
     needed = state.last.scratch_bytes + (0 if state.is_staged else state.last.staged_bytes)
