@@ -1,6 +1,6 @@
 """Shut a slow node out of the cluster, so that writes no longer wait for it.
 
-The node need not answer. With fencing, it is also restarted. tasks/back.py lets it in again.
+The node need not answer. With fencing, it is also restarted. webha back lets it in again.
 See docs/troubleshooting.md.
 
 Options:
@@ -14,6 +14,7 @@ from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context, summary
 from webha.upkeep import decisions, eviction
+from webha_node.system.hints import TaskHint
 
 if context.is_cluster_node():
     names = [member.name for member in context.load_inventory_nodes()]
@@ -34,4 +35,4 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        summary.set_summary_rows(next=f"when {node} is fast again, run tasks/back.py --data node={node}")
+        summary.set_summary_rows(next=f"when {node} is fast again, run {TaskHint('back', node=node)}")

@@ -26,6 +26,7 @@ from webha.site.settings_files import render_update_script
 from webha.site.transfer import dumps, inputs, operations
 from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_archive
+from webha_node.system.hints import OptionHint
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -38,7 +39,8 @@ if context.is_cluster_node():
 
     if private_path and data.site.app.name != "drupal":
         raise PyinfraError(
-            f"only Drupal has private files, but the setting app is {data.site.app.name!r}: leave out --data private"
+            f"only Drupal has private files, but the setting app is {data.site.app.name!r}: leave out "
+            f"{OptionHint('private', 'ARCHIVE')}"
         )
 
     preflight.require_same_application(data)

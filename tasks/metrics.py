@@ -13,6 +13,7 @@ from webha.metrics.manifest import EXPORTER_ACCOUNT
 from webha.metrics.units import build_exporter_unit
 from webha.programs import rights
 from webha.run import context, summary
+from webha_node.system.hints import TaskHint
 
 if context.is_cluster_node():
     nodes = deployment.start_step("metrics")
@@ -46,5 +47,5 @@ if context.is_cluster_node():
         if data.firewall and not data.metrics_sources:
             summary.add_final_note(
                 "metrics_sources is empty: no Prometheus reaches the exporters. Set it to your Prometheus' address, "
-                "then run tasks/firewall.py"
+                f"then run {TaskHint('firewall')}"
             )

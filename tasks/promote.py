@@ -1,6 +1,6 @@
 """Update a site to the release that another site runs, without copying any data.
 
-It is an update like tasks/site.py: the site's database updates and commands run, and a failure is rolled back.
+It is an update like webha update: the site's database updates and commands run, and a failure is rolled back.
 
 Options:
     --data origin=FROM    the site whose release is tested (required)

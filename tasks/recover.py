@@ -34,6 +34,7 @@ from webha.recover.preflight import check_survivor
 from webha.run import context, summary
 from webha.secrets import keys, rotation
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
+from webha_node.system.hints import TaskHint
 
 context.exclude_unreachable_nodes()
 
@@ -110,7 +111,7 @@ if context.is_cluster_node():
 
     summary.set_summary_rows(
         at_risk=f"{host.name} runs alone, without redundancy. {' and '.join(lost)} must stay off.",
-        next="save secrets/, set up new machines, then: pyinfra inventory.py tasks/nodes.py",
+        next=f"save secrets/, set up new machines, then: {TaskHint('nodes').line}",
     )
 
     if data.backup_target and data.accept_missing_files:

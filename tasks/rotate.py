@@ -18,6 +18,7 @@ from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.run import context, summary
 from webha.secrets import rotation
+from webha_node.system.hints import TaskHint
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -41,7 +42,7 @@ if context.is_cluster_node():
         if part != "database" and data.https == "acme":
             summary.add_final_note(
                 "The certificate that visitors get is not part of this rotation. To replace it, run "
-                "pyinfra inventory.py tasks/rotate.py --data part=acme"
+                f"{TaskHint('rotate', part='acme').line}"
             )
 
         for stage in context.call_or_abort(rotation.prepare_stages, part, nodes, data):

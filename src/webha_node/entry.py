@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from importlib import import_module
 
 from webha_node import PROGRAMS, digest
+from webha_node.system import hints
 from webha_node.values import ValuesError, load_values
 
 EXIT_CONFIG_ERROR = 78  # sysexits.h: EX_CONFIG
@@ -27,15 +28,20 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         if wants_digest:
             return _print_digest(program, units[0])
-        module = import_module(PROGRAMS[program])
-        values = load_values(module.Values, program)
-        for unit_name in units:
-            _try_record_digest(program, unit_name)
-        module.main(values)
+        with hints.use_style(hints.PASSED_STYLE or hints.HintStyle()):
+            _run_program(program, units)
     except ValuesError as error:
         print(error, file=sys.stderr)
         return EXIT_CONFIG_ERROR
     return 0
+
+
+def _run_program(program: str, units: Sequence[str]) -> None:
+    module = import_module(PROGRAMS[program])
+    values = load_values(module.Values, program)
+    for unit_name in units:
+        _try_record_digest(program, unit_name)
+    module.main(values)
 
 
 def _print_digest(program: str, unit: str) -> int:

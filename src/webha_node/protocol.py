@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from typing import Any, ClassVar, TypeVar, dataclass_transform
 
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeRefusedError
 
 
@@ -46,7 +47,8 @@ def decode_request(text: str, kinds: Iterable[type[AnyRequest]]) -> AnyRequest:
         return {kind.verb: kind for kind in kinds}[verb](**arguments)
     except (KeyError, TypeError) as error:
         raise RequestError(
-            f"the installed node.pyz is from another version, and rejects the request {verb!r}: run deploy.py"
+            f"the installed node.pyz is from another version, and rejects the request {verb!r}: run "
+            f"{TaskHint('deploy')}"
         ) from error
 
 

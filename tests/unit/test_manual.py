@@ -11,7 +11,8 @@ from tests import manual
 # webha parses its arguments but starts neither pyinfra nor ssh. git, tar, cp and mv are real.
 SHELL = f"""
 START_WEBHA='import os, webha.__main__; from webha.console import tools
-os.execv = tools.run_tool = lambda *words, **more: print(words, more)
+os.execve = lambda program, words, environment: print((program, words))
+tools.run_tool = lambda *words, **more: print(words, more)
 webha.__main__.main()'
 pyinfra() {{
     for word; do

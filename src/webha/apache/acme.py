@@ -9,6 +9,7 @@ from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, run_or_refuse
 from webha_node import protocol
 from webha_node.acme.renewal import FINGERPRINT_PREFIX
+from webha_node.system.hints import TaskHint
 
 
 @operation()
@@ -31,7 +32,7 @@ def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, N
         fingerprints = [line.removeprefix(FINGERPRINT_PREFIX) for line in lines if line.startswith(FINGERPRINT_PREFIX)]
         if not fingerprints:
             raise ValueError(
-                "no node is active (has the virtual IP), so none can order a certificate: run tasks/status.py"
+                f"no node is active (has the virtual IP), so none can order a certificate: run {TaskHint('status')}"
             )
         runner.call_program_on_all(names, protocol.RenewCertificate(fingerprints[0]))
 

@@ -11,6 +11,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
 from webha_node.site.layout import RELEASES_DIR
+from webha_node.system.hints import TaskHint
 from webha_node.web.fpm import HEALTH_SOCKET
 
 # A reload with an invalid configuration terminates the master process. A master without this project's sockets was also
@@ -108,7 +109,9 @@ def create_state_folders(root: str, owner: str = "www-data") -> Commands:
     site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS_DIR, state_folders.TEMPORARY_DIR))
     states = read_or_refuse(
-        Directories, f"cannot read {root}: check the volume's mount with tasks/status.py", paths=(*folders, *site_paths)
+        Directories,
+        f"cannot read {root}: check the volume's mount with {TaskHint('status')}",
+        paths=(*folders, *site_paths),
     )
     if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from webha.ground.conversions import JsonSerializable
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 FPM, MOD_PHP = "fpm", "mod_php"
 DEFAULT_CACHE_SECONDS = 5
@@ -66,7 +67,7 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     ``rules`` is the text of apache_rules. Raises ValueError if the settings conflict.
     """
     if unknown := [name for name, node in nodes.items() if node is None]:
-        raise ValueError(f"cannot read Apache's configuration on {', '.join(unknown)}; run tasks/status.py")
+        raise ValueError(f"cannot read Apache's configuration on {', '.join(unknown)}; run {TaskHint('status')}")
     deployed = {name: node for name, node in nodes.items() if node is not None and node.handler is not None}
     current = {str(node.handler) for node in deployed.values()}
     if data.php_handler is None and len(current) > 1:

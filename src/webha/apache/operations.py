@@ -22,6 +22,7 @@ from webha.machine.operations import RELOAD_IF_STALE_SCRIPT, Commands, File
 from webha.machine.validation import build_validation_command
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site.webroot import get_document_root
+from webha_node.system.hints import TaskHint
 
 
 @operation()
@@ -84,7 +85,7 @@ def sites(
     if server is None or states is None:
         yield shell.build_refusal(UNREADABLE_CONFIGURATION)
     elif not server.installed:
-        yield shell.build_refusal("Apache is not installed: run tasks/apache.py")
+        yield shell.build_refusal(f"Apache is not installed: run {TaskHint('apache')}")
     elif foreign := [path for path, file_state in states.items() if file_state.exists and not file_state.ours]:
         yield shell.build_refusal(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
@@ -136,7 +137,7 @@ def reload_apache(health_port: int) -> Commands:
     """
     server = read_or_refuse(
         Apache,
-        "cannot read the state of Apache: check 'apache2ctl -t' on this node, and run tasks/status.py",
+        f"cannot read the state of Apache: check 'apache2ctl -t' on this node, and run {TaskHint('status')}",
         health_port=health_port,
     )
     if not server.running:
@@ -209,7 +210,7 @@ def assert_ready_for_pacemaker(health_port: int) -> Commands:
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or not server.installed or "webha-health" not in server.sites:
         yield shell.build_refusal(
-            "Apache or its sites are not installed, so Pacemaker cannot start it: run tasks/apache.py first"
+            f"Apache or its sites are not installed, so Pacemaker cannot start it: run {TaskHint('apache')} first"
         )
     else:
         host.noop("Apache is ready for Pacemaker")

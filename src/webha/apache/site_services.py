@@ -19,6 +19,7 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import build_program_call
 from webha_node import protocol
 from webha_node.site.layout import LOCAL_RELEASES_DIR
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import fpm
 from webha_node.web.account import SITE_USER_PREFIX, WEB_SERVER_USER, Account
@@ -93,8 +94,8 @@ def find_account_problems(state: SiteServiceState, uids: Mapping[str, int]) -> l
     if () < state.apache_version < MIN_APACHE_VERSION:
         found, needed = (".".join(map(str, version)) for version in (state.apache_version, MIN_APACHE_VERSION))
         problems.append(
-            f"Apache {found} lets one site's .htaccess read another's files, and further_sites needs {needed}: "
-            "run tasks/upgrade.py without that setting first"
+            f"Apache {found} lets one site's .htaccess read another's files, and further_sites needs {needed}: run "
+            f"{TaskHint('upgrade')} without that setting first"
         )
     for site, uid in uids.items():
         user = Account(site).user

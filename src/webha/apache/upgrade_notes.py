@@ -4,6 +4,7 @@ from webha.apache import folder_guards
 from webha.apache.handler import WebTier
 from webha.settings.schema import Settings
 from webha.site.served_files import ServedFiles
+from webha_node.system.hints import TaskHint
 
 _CACHE_CONDITIONS = {
     "drupal": "if its own maximum age (Configuration, Performance) is above 0",
@@ -21,7 +22,9 @@ def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -
             "caching all anonymous pages, set page_cache_public = True (docs/web-server.md, The page cache)."
         )
     if files is None or not files.is_complete:
-        notes.append("Not all .htaccess files could be read. After this run, tasks/status.py names the closed folders.")
+        notes.append(
+            f"Not all .htaccess files could be read. After this run, {TaskHint('status')} names the closed folders."
+        )
     if files is not None:
         # Earlier releases applied no access rules in the application's own directories.
         unread = folder_guards.select_app_folders(files.code, data.site.app)

@@ -8,6 +8,7 @@ from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
 from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.progress import format_duration
 
 DISK_FULL_PERCENT = 90
@@ -36,7 +37,7 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     if any(state is not None and state.target == "remote" and state.begun == target for state in states.values()):
         return Verdict(Action.NOTHING, f"restore points are kept in {target}")
     if site is None:
-        return refuse("cannot tell whether there is a site to back up: run tasks/status.py")
+        return refuse(f"cannot tell whether there is a site to back up: run {TaskHint('status')}")
     if site.code != "complete":
         return Verdict(Action.NOTHING, "there is no site to save yet")
     return Verdict(Action.BEGIN, f"no restore point in {target} is known yet")
@@ -78,7 +79,7 @@ def decide_restore(
     The verdict's action is ``restore`` if there is no site, and ``replace`` if replacing the site was confirmed.
     """
     if site is None or state is None:
-        return refuse("cannot read the volume, the database or the backup repository: run tasks/status.py")
+        return refuse(f"cannot read the volume, the database or the backup repository: run {TaskHint('status')}")
     if state.target not in USABLE_TARGET_STATES:
         return refuse(f"{target} has no backup repository: is the disk or share mounted?")
     if site.mounted and site.code == "none" and site.tables == 0:
@@ -89,7 +90,8 @@ def decide_restore(
             if site.mounted and site.tables is not None
             else (
                 "This replaces any current site with the restore point; this node cannot tell whether there is one "
-                "(its docroot is not mounted, or its MariaDB is in no reachable primary component: tasks/status.py)"
+                "(its docroot is not mounted, or its MariaDB is in no reachable primary component: "
+                f"{TaskHint('status')})"
             )
         )
         return refuse(request_confirmation(warning, cluster))
@@ -99,7 +101,7 @@ def decide_restore(
 def request_confirmation(warning: str, cluster: str, *, saves_first: bool = True) -> str:
     """Return the message that refuses an unconfirmed restore."""
     safety = "is saved as a restore point first" if saves_first else "is not saved"
-    return f"{warning}. To go on, repeat with --data confirm={cluster}; the current state {safety}"
+    return f"{warning}. To go on, repeat with {OptionHint('confirm', cluster)}; the current state {safety}"
 
 
 def find_backup_problems(
@@ -133,13 +135,13 @@ def find_backup_problems(
 
 def _find_target_problems(state: BackupState, target: str) -> Iterator[str]:
     if state.target not in USABLE_TARGET_STATES:
-        yield f"{target} has no backup repository: is the disk or the share mounted? A new one: tasks/backup.py"
+        yield f"{target} has no backup repository: is the disk or the share mounted? A new one: {TaskHint('backup')}"
     elif not state.writable:
         yield f"{target} cannot be written"
     if state.full is not None and state.full >= DISK_FULL_PERCENT:
         yield f"{target} is {state.full} % full: make room, or keep fewer points (backup_keep)"
     if not state.installed:
-        yield "no timer makes restore points: run deploy.py"
+        yield f"no timer makes restore points: run {TaskHint('deploy')}"
 
 
 def _describe_missing_space(state: BackupState) -> str:
@@ -159,12 +161,12 @@ def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: fl
     if state.failed is not None:
         yield f"{state.failed.node}: the last backup failed: {state.failed.why}"
     if state.last is None:
-        yield "no restore point was made yet: run tasks/backup.py, then tasks/drill.py"
+        yield f"no restore point was made yet: run {TaskHint('backup')}, then {TaskHint('drill')}"
         return
     if now - state.last.when > max_age_hours * _HOUR_SECONDS:
         yield (
-            f"the last restore point is {format_duration(now - state.last.when)} old "
-            f"(backup_max_age is {max_age_hours:g} hours): run tasks/backup.py"
+            f"the last restore point is {format_duration(now - state.last.when)} old (backup_max_age is "
+            f"{max_age_hours:g} hours): run {TaskHint('backup')}"
         )
     if state.last.when > now + MAX_CLOCK_SKEW_SECONDS:
         yield (
@@ -177,16 +179,16 @@ def _find_last_backup_problems(state: BackupState, now: float, max_age_hours: fl
 
 def _find_drill_problems(state: BackupState, now: float) -> Iterator[str]:
     if state.drill is None:
-        yield from () if state.last is None else ("no restore point was ever tested: run tasks/drill.py",)
+        yield from () if state.last is None else (f"no restore point was ever tested: run {TaskHint('drill')}",)
     elif state.drill.why:
         yield f"{state.drill.node}: the last drill failed: {state.drill.why}"
     elif state.drill.at > now + MAX_CLOCK_SKEW_SECONDS:
         yield (
-            f"{state.drill.node}: the last drill is dated {format_duration(state.drill.at - now)} in the future: "
-            "is that node's clock right? Run tasks/drill.py"
+            f"{state.drill.node}: the last drill is dated {format_duration(state.drill.at - now)} in the future: is "
+            f"that node's clock right? Run {TaskHint('drill')}"
         )
     elif now - state.drill.at > MAX_DRILL_AGE_SECONDS:
-        yield f"the last drill was {format_duration(now - state.drill.at)} ago: run tasks/drill.py"
+        yield f"the last drill was {format_duration(now - state.drill.at)} ago: run {TaskHint('drill')}"
 
 
 def _find_binlog_problems(

@@ -9,6 +9,7 @@ from webha.ground.conversions import JsonSerializable
 from webha.ground.scripts import load_script
 from webha_node.backup import repository, selection
 from webha_node.backup.repository import BackupRefusedError, RestorePoint
+from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 
 LIST_SCRIPT = load_script(
@@ -93,8 +94,8 @@ def describe_unknown_sites(points: Sequence[RestorePoint], known_sites: Collecti
     """Name the sites that have restore points but are not in the settings, or return an empty string."""
     names = ", ".join(sorted({point.site for point in points} - set(known_sites)))
     return names and (
-        f"The repository also has restore points of sites that are not in further_sites: {names}. To get one back, add "
-        "it under the same name and, before any deploy, run tasks/restore.py --data site=NAME"
+        f"The repository also has restore points of sites that are not in further_sites: {names}. To get one back, "
+        f"add it under the same name and, before any deploy, run {TaskHint('restore', site='NAME')}"
     )
 
 

@@ -21,6 +21,7 @@ from webha_node.backup import restore, selection
 from webha_node.backup.repository import BackupRefusedError, RestorePoint
 from webha_node.protocol import Restore
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 
 _MAX_NEWER_POINTS = 10
 
@@ -62,8 +63,8 @@ def announce_restore(site: Site, request: Restore, target: str | None, cluster: 
     if repository.target != target:
         if context.is_command_run():  # a full restore sets up the target first
             raise BackupRefusedError(
-                f"the nodes back up to {repository.target}, but backup_target is {target}: correct the setting, or run "
-                "tasks/backups.py to change the target"
+                f"the nodes back up to {repository.target}, but backup_target is {target}: correct the setting, or "
+                f"run {TaskHint('backups')} to change the target"
             )
         return ""
     restores_all = not any(request.selection.values()) and context.get_site_option() in (None, ALL_SITES)

@@ -22,6 +22,7 @@ from webha.run.summary import add_final_note
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import REQUEST_FILE_NAME, STATE_FILE_NAME
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 from webha_node.system.progress import SERVICE_PROGRESS_FILE
 from webha_node.system.sites import get_site_path
 
@@ -92,5 +93,5 @@ def _poll_nodes(names: Iterable[str], command: StringCommand, all_nodes: NodeRun
     if lost := sorted(jobs.keys() - answers.keys()):
         add_final_note(f"{', '.join(lost)} no longer answered while the restore point was made")
     if not answers:
-        raise PyinfraError("no node answers any more while the restore point is made: run tasks/status.py")
+        raise PyinfraError(f"no node answers any more while the restore point is made: run {TaskHint('status')}")
     return answers

@@ -5,9 +5,10 @@ from pprint import pformat
 
 import click
 
-from webha.cli import catalog, console, hints, project, pull, tasks
+from webha.cli import catalog, console, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, Settings
+from webha_node.system.hints import HintStyle, use_style
 
 _EPILOG = """\b
 Exit codes: 0 success, 1 failed or unhealthy, 2 wrong usage, 3 refused, 130 interrupted.
@@ -35,6 +36,7 @@ def cli() -> None:
 
     Start with 'webha init FOLDER', and run the other commands in that folder. Each has its own --help.
     """
+    click.get_current_context().with_resource(use_style(HintStyle()))
 
 
 @cli.command(short_help="Look up settings and their defaults.", epilog="Example:  webha settings backup")
@@ -55,7 +57,7 @@ def settings(word: str) -> None:
     for key in keys:
         default = getattr(Settings, key)
         click.echo(f"{key} = {pformat(default, width=100, sort_dicts=False)}  # the default")
-        description = hints.translate_hints(read_descriptions()[key])
+        description = read_descriptions()[key]
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 
 
@@ -64,6 +66,6 @@ cli.add_command(pull.pull)
 cli.add_command(project.refresh)
 for _commands in catalog.SECTIONS.values():
     for _task in _commands:
-        cli.add_command(tasks.build_command(_task, hints.translate_hints))
+        cli.add_command(tasks.build_command(_task))
 for _command in console.COMMANDS:
     cli.add_command(_command)

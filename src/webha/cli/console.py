@@ -9,11 +9,12 @@ from typing import Any
 
 import click
 
-from webha.cli import catalog, exit_codes, hints, options, tasks
+from webha.cli import catalog, exit_codes, options, tasks
 from webha.console import logs, ssh, tools
 from webha.console.cluster import Cluster, load_cluster
 from webha_node.monitor.logs import KINDS
 from webha_node.protocol import ReadLogs
+from webha_node.system import hints
 
 _PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
 _TOOL_HELP = """
@@ -26,6 +27,7 @@ def _run(
 ) -> None:
     """Exit with the code that ``work`` returns. ``fallback`` runs instead if the nodes do not support it."""
     tasks.require_inventory(inventory)
+    hints.set_inventory(inventory)
     interrupt_handler = signal.signal(signal.SIGINT, signal.SIG_DFL)  # end as the local program would
     try:
         sys.exit(work(load_cluster(inventory, data)))
@@ -33,7 +35,7 @@ def _run(
         if fallback and isinstance(error, ssh.UnsupportedNodeError):
             return fallback()
         kind = tasks.FolderError if isinstance(error, ssh.InvalidSetupError) else click.ClickException
-        raise kind(hints.translate_hints(str(error), inventory=inventory)) from error
+        raise kind(str(error)) from error
     finally:
         signal.signal(signal.SIGINT, interrupt_handler)
 

@@ -11,11 +11,11 @@ from click.shell_completion import CompletionItem
 from webha.ground.package_data import DATA_ROOT
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, find_invalid_value_problems
+from webha_node.system.hints import DEFAULT_INVENTORY
 
 _OPTION_LINE_PATTERN = re.compile(r"^    --data (\w+)=(\S+)  +(.+)$", re.MULTILINE)
 _OPTIONS_BLOCK_PATTERN = re.compile(r"^Options:\n(    --data .+\n?)+", re.MULTILINE)
 _REQUIRED_SUFFIX = " (required)"
-DEFAULT_INVENTORY = "inventory.py"
 FLAG_PLACEHOLDERS = ("True", "False")
 _PATH_PLACEHOLDERS = ("ARCHIVE", "DUMP", "FILE", "FOLDER")
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from webha.cli import hints, options, project
+from webha.cli import options, project
 from webha.cli.tasks import FolderError
 from webha.console import ssh
 from webha.console.cluster import load_cluster
@@ -18,6 +18,7 @@ from webha.secrets import credentials
 from webha.settings import folder
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import Settings
+from webha_node.system.hints import DEFAULT_INVENTORY
 
 _HOST_FORMAT = "[USER@]HOST[:PORT]"
 _EXAMPLE = """\b
@@ -107,7 +108,7 @@ def pull(directory: Path, host: _Host | None, nodes: list[InventoryEntry], inven
                 report = sources.pull_secrets(load_cluster(inventory, ()))
     except (ValueError, OSError, ssh.ConsoleError) as error:
         kind = FolderError if isinstance(error, (ValueError, ssh.InvalidSetupError)) else click.ClickException
-        raise kind(hints.translate_hints(str(error)).replace(" secrets/", f" {directory / 'secrets'}/")) from error
+        raise kind(str(error).replace(" secrets/", f" {directory / 'secrets'}/")) from error
     finally:
         if is_new:
             with suppress(OSError):  # it stays unless it is empty
@@ -135,7 +136,7 @@ def _read_repository_options(host: _Host | None, nodes: list[InventoryEntry], va
 def _prepare_directory(directory: Path) -> None:
     if existing := folder.list_project_files(directory):
         advice = "Name a new folder"
-        if options.DEFAULT_INVENTORY in existing:
+        if DEFAULT_INVENTORY in existing:
             advice += ", or run webha pull there without options to fetch only the secrets"
         raise FolderError(f"{directory.absolute()} has {', '.join(existing[:3])} already. {advice}.")
     directory.mkdir(parents=True, exist_ok=True)

@@ -14,7 +14,7 @@ import click
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State
 
-from webha.cli import display, exit_codes, hints
+from webha.cli import display, exit_codes
 from webha.run import failure, outcome, pyinfra_patches, summary
 from webha.status.screen import UnhealthyError
 
@@ -84,7 +84,6 @@ def _is_expected(error: click.ClickException) -> bool:
 def main() -> None:
     """Run pyinfra with this process's arguments, except the first, which selects the output."""
     run = Run(is_compact=sys.argv.pop(1) == "compact")
-    hints.translate_output(sys.argv[1:])
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"
     try:

@@ -2,10 +2,8 @@
 
 import json
 import os
-import re
 import shlex
 import sys
-from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,11 +12,9 @@ import click
 
 from webha.cli import exit_codes, options
 from webha.cli.catalog import TaskCommand
-from webha.ground.package_data import DATA_ROOT
-from webha.settings.descriptions import read_descriptions
+from webha_node.system import hints
 
 DEPLOY_FILE = "deploy.py"
-_NESTED_STEPS = ("fencing", "cloud")  # tasks/vip.py includes them
 _COMMAND_LINE_OPTION = "run"  # takes all remaining words
 
 
@@ -28,8 +24,8 @@ class FolderError(click.ClickException):
     exit_code = exit_codes.REFUSED
 
 
-def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.Command:
-    """Return the click command for a task. ``translate`` rewrites the hints in its help."""
+def build_command(task: TaskCommand) -> click.Command:
+    """Return the click command for a task."""
     description, task_options = options.read_task_usage(task.file)
     parameters: list[click.Parameter] = [
         click.Argument([option.key], metavar=option.placeholder if option.is_required and task.arguments[1:] else None)
@@ -37,11 +33,9 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
         else options.build_task_option(option)
         for option in task_options
     ]
-    parameters += (
-        options.build_setting_option(key, description=translate(read_descriptions()[key])) for key in task.settings
-    )
+    parameters += (options.build_setting_option(key) for key in task.settings)
     if task.file == DEPLOY_FILE:
-        steps = list_steps()
+        steps = hints.STEPS
         step_help = f"Run only this step: {', '.join(steps)}."
         parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
     if task.asks and not any(option.key == "dry" for option in task_options):
@@ -59,15 +53,10 @@ def build_command(task: TaskCommand, translate: Callable[[str], str]) -> click.C
         task.name,
         callback=partial(run_task, task),
         params=parameters,
-        help=translate(description),
+        help=description,
         short_help=task.summary,
         epilog=f"\b\nExample:  webha {task.name} {task.example}\nRuns:     pyinfra inventory.py {task.file}",
     )
-
-
-def list_steps() -> list[str]:
-    """Return the steps of a deploy that can run alone, in order."""
-    return [*re.findall(r"tasks/(\w+)\.py\"", (DATA_ROOT / DEPLOY_FILE).read_text(encoding="utf-8")), *_NESTED_STEPS]
 
 
 def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[str]:
@@ -105,4 +94,15 @@ def run_task(task: TaskCommand, **values: Any) -> None:
         raise FolderError(f"this folder has no {file}. 'webha refresh' adds the tasks of the installed version.")
     # A new interpreter, because gevent must patch the standard library before anything else imports it.
     output = "full" if values["verbose"] else "compact"
-    os.execv(sys.executable, [sys.executable, "-P", "-m", "webha.cli.runner", output, *arguments])  # noqa: S606
+    environment = {**os.environ, hints.STYLE_VARIABLE: _build_hint_style(task, values).encode()}
+    command = [sys.executable, "-P", "-m", "webha.cli.runner", output, *arguments]
+    os.execve(sys.executable, command, environment)  # noqa: S606 (the program is this interpreter)
+
+
+def _build_hint_style(task: TaskCommand, values: dict[str, Any]) -> hints.HintStyle:
+    site = ""
+    if task.task in hints.SITE_TASKS:
+        assignments = dict(assignment.split("=", 1) for assignment in values["data"])
+        site = values["site"] or assignments.get("site", "")
+    named_options = [key for key in values if key not in task.arguments]
+    return hints.HintStyle(inventory=values["inventory"], site=site, options=named_options)

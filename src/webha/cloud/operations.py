@@ -21,6 +21,7 @@ from webha.machine.operations import Commands, File, managed_files
 from webha.run.context import get_control_hosts, is_control_host
 from webha.run.fact_cache import operation
 from webha.run.summary import add_final_note
+from webha_node.system.hints import TaskHint
 from webha_node.system.vip import FLOATING_IP_PATH
 
 Planner = Callable[[Cloud, DesiredCloud], list[NeutronRequest]]
@@ -181,7 +182,7 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     except ValueError as error:
         raise shell.RefusedError(str(error)) from error
     if not address:
-        raise shell.RefusedError(f"no floating IP is associated with {wanted.vip} yet: run tasks/cloud.py")
+        raise shell.RefusedError(f"no floating IP is associated with {wanted.vip} yet: run {TaskHint('cloud')}")
     add_final_note(f"The floating IP is {address}: http://{address}/. Point the site's DNS names at it.")
     text = f"# {MANAGED_HEADER} (tasks/vip.py).\n{address}\n"
     yield from managed_files._inner(files=[File(str(FLOATING_IP_PATH), text)])

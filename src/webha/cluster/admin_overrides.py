@@ -8,6 +8,7 @@ from collections.abc import Collection
 from webha.cluster.state import ClusterNodeState
 from webha_node.failover.ready import SCORE_PER_SERVICE
 from webha_node.system.crm_mon import INFINITY, Placement
+from webha_node.system.hints import TaskHint
 
 
 def describe_overrides(peer: ClusterNodeState, resource_ids: Collection[str]) -> list[str]:
@@ -60,7 +61,7 @@ def _describe_disabled_objects(peer: ClusterNodeState, resource_ids: Collection[
         if node.standby and node.name not in peer.notes
     ]
     problems += [
-        f"{name} is out of service for planned work since {since}: tasks/back.py --data node={name} brings it back"
+        f"{name} is out of service for planned work since {since}: {TaskHint('back', node=name)} brings it back"
         for name, since in sorted(peer.notes.items())
     ]
     nodes_in_maintenance = {node.name for node in status.nodes if node.maintenance}

@@ -17,6 +17,7 @@ from webha.cluster.state import ClusterNodeState, ClusterNodeStates, CrmStatus
 from webha.ground.inventory import CHANGE_NODES_COMMAND, Node
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip import manifest as vip
+from webha_node.system.hints import TaskHint
 
 
 @dataclass(frozen=True)
@@ -33,7 +34,7 @@ def find_placement_problems(status: CrmStatus, cloned_id: str, singleton_id: str
     The clone ``cloned_id`` must be active on all nodes in ``names``, and ``singleton_id`` on exactly one node.
     """
     problems = [
-        f"{resource_id} is configured nowhere: run tasks/vip.py"
+        f"{resource_id} is configured nowhere: run {TaskHint('vip')}"
         for resource_id in (singleton_id, cloned_id)
         if not status.get_instances(resource_id)
     ]
@@ -182,7 +183,7 @@ def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  
         return ClusterVerdict(Action.START, "corosync is not running")
     if peer.running_configuration is None:
         return ClusterVerdict(
-            Action.RESTART, "cannot tell which configuration Corosync was started with: run tasks/cluster.py"
+            Action.RESTART, f"cannot tell which configuration Corosync was started with: run {TaskHint('cluster')}"
         )
     if peer.running_key != peer.key:
         return ClusterVerdict(Action.RESTART, "corosync was started with another key", differing=("authkey",))
@@ -316,7 +317,8 @@ def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -
         problems.append("no quorum")
     if status.is_running_alone:
         problems.append(
-            "one node runs alone after a recovery, so there is no redundancy: run tasks/nodes.py with new machines"
+            f"one node runs alone after a recovery, so there is no redundancy: run {TaskHint('nodes')} with new "
+            "machines"
         )
     if status.dc is None:
         problems.append("Pacemaker has no coordinator (DC) yet")

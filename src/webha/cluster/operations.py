@@ -28,6 +28,7 @@ from webha.machine.operations import Commands
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, read_secret_file, run_or_refuse
+from webha_node.system.hints import TaskHint
 
 _FIRST_PAGE_TIMEOUT_SECONDS = 300
 
@@ -188,7 +189,7 @@ def activate_configuration(seconds: int = 120) -> Commands:
         host.noop(verdict.reason)
     elif "authkey" in verdict.differing:
         yield shell.build_refusal(
-            "Corosync runs with another key than the one on disk: 'tasks/rotate.py --data part=corosync' gives all "
+            f"Corosync runs with another key than the one on disk: '{TaskHint('rotate', part='corosync')}' gives all "
             "nodes a new key without downtime"
         )
     elif verdict.action == Action.RELOAD:
@@ -292,7 +293,7 @@ def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool =
             "; ".join(unknown) + ": remove it with 'crm_node -R NAME --force', then run this again"
         )
     if not wait:
-        raise shell.RefusedError("; ".join(problems) + ": run tasks/cluster.py first")
+        raise shell.RefusedError("; ".join(problems) + f": run {TaskHint('cluster')} first")
     yield build_online_wait_command(names, seconds)
 
 
@@ -318,7 +319,7 @@ def cib_objects(wanted: cib.DesiredCib) -> Commands:
         cib_objects(wanted=DesiredCib(properties={"stonith-enabled": "false"}))
     """
     live = read_or_refuse(
-        LiveCib, "Pacemaker does not answer, so its configuration cannot be read; run tasks/cluster.py first"
+        LiveCib, f"Pacemaker does not answer, so its configuration cannot be read; run {TaskHint('cluster')} first"
     )
     if problems := conflicts.find_merge_conflicts(live, wanted):
         raise shell.RefusedError("; ".join(problems))
@@ -351,7 +352,7 @@ def wait_for_resources(everywhere: str, once: str, nodes: Iterable[str], seconds
     names = to_tuple(nodes)
     peer = host.get_fact(Cluster)
     if peer is None or peer.status is None:
-        raise shell.RefusedError("Pacemaker does not answer; run tasks/cluster.py first")
+        raise shell.RefusedError(f"Pacemaker does not answer; run {TaskHint('cluster')} first")
     overrides = admin_overrides.describe_overrides(peer, (everywhere, f"{everywhere}-clone", once))
     for line in overrides:
         summary.add_final_note(line)
@@ -428,8 +429,8 @@ def site_reachable(
             ),
             seconds,
             (
-                f"a page of this site at {url} (if another site answers there: run tasks/apache.py, "
-                "then 'apachectl -S' on the active node)"
+                f"a page of this site at {url} (if another site answers there: run {TaskHint('apache')}, then "
+                "'apachectl -S' on the active node)"
             ),
             f"{PAGE_CHECK_COMMAND.format(seconds=15, url=url)}; {DIAGNOSTICS_COMMAND}",
         )

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from webha.cluster.state import CrmStatus
+from webha_node.system.hints import TaskHint
 
 _SPLIT_BRAIN_PROPERTIES = {
     "no-quorum-policy": "what a node without the majority does",
@@ -28,7 +29,9 @@ def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str],
     problems = []
     for name, meaning in _SPLIT_BRAIN_PROPERTIES.items():
         current = status.properties.get(name)
-        task = "deploy.py" if desired.get(name) == "true" else "tasks/cluster.py"  # devices are checked first
+        task = (
+            str(TaskHint("deploy")) if desired.get(name) == "true" else str(TaskHint("cluster"))
+        )  # devices are checked first
         if (
             name in desired
             and current is not None

@@ -23,7 +23,7 @@ class Cluster:
             return self.settings.select_sites(name)[0]
         except ValueError as error:
             position = "" if name else ", before the program's own arguments"
-            raise InvalidSetupError(str(error).replace("--data site=", "--site ") + position) from error
+            raise InvalidSetupError(str(error) + position) from error
 
     def get_login(self, name: str) -> Login:
         if found := next((login for login in self.logins if login.name == name), None):

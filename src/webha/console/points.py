@@ -9,6 +9,7 @@ from webha.backup import listing
 from webha.console import ssh
 from webha.console.cluster import Cluster
 from webha_node.backup.restic_errors import explain_restic_error
+from webha_node.system.hints import TaskHint
 
 _OUTPUT_MARKER = "@@webha-points"  # anything before it comes from the login shell
 
@@ -19,7 +20,7 @@ def format_restore_points(cluster: Cluster, site: str | None, *, as_json: bool) 
     if settings.backup_target not in (None, repository.target):
         raise ssh.InvalidSetupError(
             f"the nodes back up to {repository.target}, but backup_target is {settings.backup_target}: correct the "
-            "setting, or run deploy.py to change the target"
+            f"setting, or run {TaskHint('deploy')} to change the target"
         )
     points, cluster_name = repository.points, settings.cluster_name
     all_sites = list(dict.fromkeys([*settings.by_site, *(point.site for point in points)]))
@@ -63,7 +64,7 @@ def _parse_answer(exit_code: int, output: str, errors: str) -> listing.Listing:
     if not has_logged_in:
         raise ValueError(ssh.get_last_line(errors))
     if not lines:
-        raise ValueError("backups are not set up: set backup_target and run deploy.py (docs/backup.md)")
+        raise ValueError(f"backups are not set up: set backup_target and run {TaskHint('deploy')} (docs/backup.md)")
     if exit_code:
         raise ValueError(explain_restic_error(errors, lines[0]))
     return listing.parse_listing(lines)

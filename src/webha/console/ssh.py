@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import IO, Any, cast
 
 from webha.ground.manifest import NODE_VALUES_FILE
+from webha_node.system.hints import TaskHint
 
 _PROBE_SECONDS = 20.0
 _OPTIONS = ("ConnectTimeout=5", "ServerAliveInterval=10", "LogLevel=ERROR")
@@ -128,7 +129,7 @@ def find_active_node(
         raise UnsupportedNodeError(
             f"cannot log in to any node with ssh. Check inventory.py; a key's passphrase needs ssh-add.{reasons}"
         )
-    raise ConsoleError(f"no node that answers is the active one: run tasks/status.py{reasons}")
+    raise ConsoleError(f"no node that answers is the active one: run {TaskHint('status')}{reasons}")
 
 
 def start(login: Login, script: str, stdin: bytes = b"") -> "subprocess.Popen[bytes]":

@@ -12,6 +12,7 @@ from webha.console.cluster import Cluster
 from webha.formats.errors import ReleaseError
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha_node.protocol import RunTool
+from webha_node.system.hints import TaskHint
 
 
 def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = None) -> int:
@@ -32,7 +33,7 @@ def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = Non
     tests["request"] = f"{tests['program']} && (umask 077; cat > {path})"
     node, passed = ssh.find_active_node(cluster.logins, settings.active_address, tests, request.encode().encode())
     if "program" not in passed:
-        raise ssh.UnsupportedNodeError(f"{node.name} has the programs of an earlier version: run deploy.py")
+        raise ssh.UnsupportedNodeError(f"{node.name} has the programs of an earlier version: run {TaskHint('deploy')}")
     if "request" not in passed:
         raise ssh.ConsoleError(f"{node.name} cannot write to {RUNTIME_DIR}: check df /run there")
     if passed != tests.keys():

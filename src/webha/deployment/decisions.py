@@ -10,6 +10,7 @@ from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
 from webha.ground.version import is_newer
 from webha.settings.schema import Settings
+from webha_node.system.hints import OptionHint
 
 # The steps' own checks compare these with the nodes, to recognise the folder of another cluster.
 _IDENTITY_PATHS = (
@@ -153,5 +154,5 @@ def describe_risks(risks: Mapping[str, str]) -> list[str]:
 def describe_way_out(outdated: Collection[str]) -> str:
     return (
         "If this folder is out of date, update it, for example with git pull. If you do want to go back, add "
-        f"--data revert={','.join(outdated)}"
+        f"{OptionHint('revert', ','.join(outdated))}"
     )

@@ -14,6 +14,7 @@ from webha.deployment.secret_check import merge_node_secrets
 from webha.run import fact_cache
 from webha.run.remote import CommandError, NodeRunner
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 T = TypeVar("T")
 READ_SECONDS = 60
@@ -71,10 +72,10 @@ class Nodes:
                 with fact_cache.read_only():  # no fact depends on the record
                     return parse(self._runner.run(name, commands[name], seconds))
             except CommandError:  # its message may quote the output
-                return PyinfraError(f"{name}: the command failed. Run tasks/status.py")
+                return PyinfraError(f"{name}: the command failed. Run {TaskHint('status')}")
             except PyinfraError as error:
                 return error
             except ValueError as error:
-                return PyinfraError(f"{name}: {error}. Run tasks/status.py")
+                return PyinfraError(f"{name}: {error}. Run {TaskHint('status')}")
 
         return {name: gevent.spawn(run, name) for name in commands}

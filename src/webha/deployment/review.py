@@ -14,6 +14,7 @@ from webha.deployment.scopes import Scope
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.further_sites import ALL_SITES
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 
@@ -32,7 +33,7 @@ def review_deploy(comparison: Comparison) -> list[str]:
     steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
     _show_changes(comparison, [path for path in paths if comparison.is_applied(path, steps)])
     if any(flat.has_key(path, flat.SOURCE_KEYS) for path in paths) and "drupal" in steps:
-        logger.info("A site that has code keeps it. Its source and commands take effect with tasks/site.py.")
+        logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
     # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
     risks = {
         name: risk

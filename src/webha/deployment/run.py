@@ -26,6 +26,7 @@ from webha.ground.version import get_package_version
 from webha.lock.state import JournalEntry
 from webha.run import changes, command_line, context, deploy_lock, summary
 from webha.secrets import credentials, keys
+from webha_node.system.hints import OptionHint, TaskHint
 
 
 def start_command() -> tuple[Node, ...]:
@@ -41,7 +42,9 @@ def start_step(step: str) -> tuple[Node, ...]:
     nodes = start_command()
     run = _get_run()
     if run.version_problem:
-        advice = ["To restore only the site's data with this version, add --data part=all"] * context.is_restore_run()
+        advice = [
+            f"To restore only the site's data with this version, add {OptionHint('part', 'all')}"
+        ] * context.is_restore_run()
         review.refuse(run.version_problem, *advice)
     run.step_starts.setdefault(host.name, []).append((step, len(host.op_hash_order)))
     if step in secret_check.STEPS_WITH_SECRETS:
@@ -214,7 +217,7 @@ class _Run:
         if failed and is_done:
             summary.add_final_note(
                 f"Cannot update the record of the deployed settings on {', '.join(failed)}. Check the free space in "
-                "/var/lib/webha there, and run deploy.py."
+                f"/var/lib/webha there, and run {TaskHint('deploy')}."
             )
 
     def _write_record(self, record: Record) -> list[str]:

@@ -9,6 +9,7 @@ from webha.deployment.values import has_key
 from webha.fencing import devices
 from webha.secrets import certificates, credentials, htpasswd, keys, status_page
 from webha.settings.schema import Settings
+from webha_node.system.hints import OptionHint
 
 LiveSecrets = Mapping[str, str]
 
@@ -201,5 +202,5 @@ def describe_differences(differences: Iterable[Difference]) -> list[str]:
         lines.append(f"these secrets of this folder are not the ones that the nodes use: {', '.join(outdated)}")
     lines.append("Get the current secrets/, or fetch them from the nodes with webha pull (docs/team.md).")
     if outdated and keys.CA_FILE not in outdated:
-        lines[-1] += f" To use this folder's instead, add --data revert={','.join(outdated)}"
+        lines[-1] += f" To use this folder's instead, add {OptionHint('revert', ','.join(outdated))}"
     return lines

@@ -20,6 +20,7 @@ from webha.ground.scripts import load_script
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, build_write_command, managed_files
 from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.system.hints import TaskHint
 
 
 def _build_agent_command(script: str, device: FenceDevice, action: str) -> StringCommand:
@@ -160,8 +161,8 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
     """
     state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
-        yield shell.build_refusal("SBD is not running with the current settings: run deploy.py")
+        yield shell.build_refusal(f"SBD is not running with the current settings: run {TaskHint('deploy')}")
     elif host.name not in nodes and state.configuration:
-        yield shell.build_refusal("SBD is still set up here, and this step cannot remove it: run deploy.py")
+        yield shell.build_refusal(f"SBD is still set up here, and this step cannot remove it: run {TaskHint('deploy')}")
     else:
         host.noop("SBD runs where it should")

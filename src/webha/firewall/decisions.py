@@ -5,6 +5,7 @@ from collections.abc import Iterable, Sequence
 from webha.firewall.state import RULES_FILE, SSH_UNIT, UNIT, AllowRule, Connection, Firewall, parse_networks
 from webha.ground.inventory import Node
 from webha.ground.ports import PORTLESS_PROTOCOLS, Port, parse_allow_rule
+from webha_node.system.hints import TaskHint
 from webha_node.system.ssh_ports import SSH_SERVER_NAMES
 
 DEFAULT_SSH_PORT, SSH_RULE_LABEL = 22, "ssh"
@@ -128,16 +129,20 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
         return ["unknown, cannot read its firewall rules: check nft list ruleset"]
     if not enabled:
         return (
-            ["the firewall is on, but the setting firewall is False: run tasks/firewall.py"] if firewall.loaded else []
+            [f"the firewall is on, but the setting firewall is False: run {TaskHint('firewall')}"]
+            if firewall.loaded
+            else []
         )
     if firewall.rules is None or not firewall.loaded:
         cause = "" if firewall.rules is None else ", since its rules were flushed from the kernel (nft flush ruleset?)"
-        return [f"its database, volume and cluster are open to the whole network{cause}: run tasks/firewall.py"]
+        return [f"its database, volume and cluster are open to the whole network{cause}: run {TaskHint('firewall')}"]
     problems = []
     if firewall.in_force is None:
-        problems.append(f"unknown, whether the kernel has the firewall rules of {RULES_FILE}: run tasks/firewall.py")
+        problems.append(
+            f"unknown, whether the kernel has the firewall rules of {RULES_FILE}: run {TaskHint('firewall')}"
+        )
     elif not firewall.in_force:
-        problems.append("somebody changed the firewall's rules: run tasks/firewall.py to restore them")
+        problems.append(f"somebody changed the firewall's rules: run {TaskHint('firewall')} to restore them")
     if firewall.unit != "enabled":
         problems.append(f"the firewall will not start at the next boot: systemctl enable {UNIT}")
     return problems + _find_blocked_service_problems(firewall)
@@ -162,6 +167,6 @@ def _find_blocked_service_problems(firewall: Firewall) -> list[str]:
             problems.append(
                 f"{listener.process or 'a program'} listens for the protocol {listener.protocol}, which the "
                 f'firewall blocks: put "{listener.protocol} from ADDRESS" into firewall_open and run '
-                "tasks/firewall.py, or stop it"
+                f"{TaskHint('firewall')}, or stop it"
             )
     return problems

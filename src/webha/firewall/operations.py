@@ -18,6 +18,7 @@ from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.system.hints import TaskHint
 
 ROLLBACK_SECONDS = 60  # the node restores the old rules by itself after this time
 FIRST_EPHEMERAL_PORT = 32768  # start of Linux's range of ephemeral ports (ip_local_port_range)
@@ -178,7 +179,7 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     if problem := decisions.describe_blocked_web_ports(state, vip, ports):
-        yield shell.build_refusal(f"{problem}: run tasks/firewall.py with the same settings first")
+        yield shell.build_refusal(f"{problem}: run {TaskHint('firewall')} with the same settings first")
     else:
         host.noop(f"visitors may reach {vip}")
 

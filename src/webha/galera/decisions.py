@@ -8,6 +8,7 @@ from webha.galera.recovery import describe_recovery_options, describe_unknown_ag
 from webha.galera.state import GaleraNodeState, GaleraNodeStates
 from webha.ground.inventory import CHANGE_NODES_COMMAND
 from webha.ground.verdict import Action, Verdict, refuse
+from webha_node.system.hints import TaskHint
 
 
 def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # one return per case
@@ -74,7 +75,7 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
     """
     member = members[name]
     if member is None:
-        return refuse(f"cannot read the database state of {name}: run tasks/status.py")
+        return refuse(f"cannot read the database state of {name}: run {TaskHint('status')}")
     if member.is_synced:
         return Verdict(Action.NOTHING, f"{name} is Synced in a primary component of {member.cluster_size}")
     if message := describe_root_lockout(name, member):
@@ -132,7 +133,7 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     """
     member = members[name]
     if member is None:
-        return refuse(f"cannot read the database state of {name}: run tasks/status.py")
+        return refuse(f"cannot read the database state of {name}: run {TaskHint('status')}")
     if not member.needs_restart:
         return Verdict(Action.NOTHING, f"{name} runs the configuration on disk")
     if message := describe_root_lockout(name, member):
@@ -142,8 +143,8 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     )
     if unsynced:
         return refuse(
-            f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: "
-            "only one node may be down at a time. Run tasks/status.py"
+            f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: only one "
+            f"node may be down at a time. Run {TaskHint('status')}"
         )
     if message := describe_split_brain(members):
         return refuse(message)

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Literal
 
 from webha.galera.state import GaleraNodeStates
+from webha_node.system.hints import TaskHint
 
 TlsMode = Literal["off", "either", "on"]
 
@@ -74,7 +75,7 @@ def find_tls_mismatches(members: GaleraNodeStates, *, encrypted: bool) -> list[s
     descriptions = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
     return [
         f"{name}: MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}: "
-        "run tasks/galera.py"
+        f"run {TaskHint('galera')}"
         for name, member in sorted(members.items())
         if member is not None and member.tls_mode not in (None, desired_mode)
     ]

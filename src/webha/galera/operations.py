@@ -32,6 +32,7 @@ from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import get_fact_from_hosts, needs_action
 from webha.vip.facts import VipDevices
+from webha_node.system.hints import TaskHint
 
 _DIAGNOSTICS_COMMAND = (
     f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E "
@@ -205,7 +206,7 @@ def account(account_name: str, grants: str) -> Commands:
     if member is None or not member.is_synced:
         raise shell.RefusedError(
             f"account {account_name}: this node is not a Synced member of Galera, so the account cannot be set up; "
-            "run tasks/galera.py first"
+            f"run {TaskHint('galera')} first"
         )
     current_grants = read_or_refuse(
         AccountGrants,

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, PoolMember, Volume
 from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
 from webha.ground.verdict import Action, Verdict, refuse
+from webha_node.system.hints import TaskHint
 
 
 @dataclass(frozen=True)
@@ -113,8 +114,8 @@ def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[
         name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options
     }
     return [
-        f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, "
-        f"but the settings say {value} (whether a minority may write): run tasks/gluster.py, or correct the setting"
+        f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, but the settings say {value} (whether a "
+        f"minority may write): run {TaskHint('gluster')}, or correct the setting"
         for name, value in find_differing_options(volume, quorum_options).items()
     ]
 
@@ -206,7 +207,7 @@ def describe_unmanaged_storage(
     elif "own-settings" in state.brick_site:
         problems.append(
             f"{name}: the site on {brick} has a settings.php of its own, which pyinfra-webha did not write: save the "
-            "site (tasks/export_site.py --data to=FOLDER), then move that file to another folder"
+            f"site ({TaskHint('export_site', to='FOLDER')}), then move that file to another folder"
         )
     return problems
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, Volume
 from webha.ground.verdict import Action, Verdict, refuse
+from webha_node.system.hints import TaskHint
 
 GlusterNodeStates = Mapping[str, GlusterNodeState | None]
 
@@ -105,8 +106,8 @@ def is_replacement_machine(name: str, states: GlusterNodeStates) -> bool:
 def describe_replacement_machines(states: GlusterNodeStates) -> list[str]:
     """Describe each new machine that uses a pool member's name, with the command that adds it."""
     return [
-        f"{name} is a new machine in the place of a member of the cluster: "
-        f"'pyinfra inventory.py tasks/replace.py --data node={name}' adds it to the cluster"
+        f"{name} is a new machine in the place of a member of the cluster: '{TaskHint('replace', node=name).line}' "
+        "adds it to the cluster"
         for name in states
         if is_replacement_machine(name, states)
     ]
@@ -171,7 +172,7 @@ def decide_brick_reset(name: str, volume: str, brick: str, states: GlusterNodeSt
         return refuse(f"cannot read the state of {brick} on {name}: check it with 'ls -la' on that node")
     existing_volume = find_volume(volume, states)
     if existing_volume is None:
-        return refuse(f"there is no volume {volume}: run tasks/gluster.py")
+        return refuse(f"there is no volume {volume}: run {TaskHint('gluster')}")
     if f"{name}:{brick}" not in existing_volume.bricks:
         return Verdict(Action.NOTHING, f"{name} mounts {volume} and has no brick of it")
     if local_state.brick == "foreign":

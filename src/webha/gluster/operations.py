@@ -23,6 +23,7 @@ from webha.ground.verdict import Action
 from webha.machine.operations import RELOAD_IF_STALE_SCRIPT, Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha_node.system.hints import TaskHint
 
 
 @operation()
@@ -202,7 +203,7 @@ def activate_tls_keys(
     }
     if None in states.values():
         yield shell.build_refusal(
-            "cannot tell which TLS keys Gluster uses, because a node does not answer: run tasks/status.py"
+            f"cannot tell which TLS keys Gluster uses, because a node does not answer: run {TaskHint('status')}"
         )
     elif not stale:
         host.noop("Gluster runs with the keys on disk")
@@ -217,7 +218,9 @@ def activate_tls_keys(
 
 
 def _make_failure_formatter(problem: str) -> Callable[[str], str]:
-    return lambda error: f"{problem}. Changing that failed: {error}. Run tasks/gluster.py again: it continues from here"
+    return lambda error: (
+        f"{problem}. Changing that failed: {error}. Run {TaskHint('gluster')} again: it continues from here"
+    )
 
 
 @operation()

@@ -15,6 +15,7 @@ from webha.hosts.decisions import (
 from webha.hosts.facts import CLOUD_INIT_TEMPLATE, HOSTS_FILE, HostsFiles
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.system.hints import TaskHint
 
 # cloud-init rewrites /etc/hosts at every boot if manage_etc_hosts is on. User data overrides this file, so cloud-init's
 # template gets the same entries as well.
@@ -92,7 +93,7 @@ def assert_node_entries(nodes: Iterable[Node]) -> Commands:
         if state is None or f"{node.address} {node.fqdn} {node.name}\n" not in state.hosts
     ]
     if state is None or missing:
-        yield shell.build_refusal(f"{HOSTS_FILE} does not name {', '.join(missing)}: run tasks/hosts.py first")
+        yield shell.build_refusal(f"{HOSTS_FILE} does not name {', '.join(missing)}: run {TaskHint('hosts')} first")
     elif conflicts := find_conflicting_entries(state.hosts, node_list, host.name):
         yield shell.build_refusal("; ".join(conflicts))
     else:

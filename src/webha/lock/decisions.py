@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from webha.ground.conversions import JsonSerializable
 from webha.lock.manifest import LOCK_FILE
 from webha.lock.state import JournalEntry, Lock, NodeLockState
+from webha_node.system.hints import OptionHint
 from webha_node.system.lock import LockHolder
 
 LockStatesByNode = Mapping[str, NodeLockState | None]
@@ -35,7 +36,10 @@ class LockCopies(JsonSerializable):
 
     def describe_conflict(self, now: float) -> str:
         """Return a message that names the lock's holder and tells the user how to proceed."""
-        return f"{self.describe_holder(now)}: wait for it; if it is dead: --data takeover=True"
+        return (
+            f"{self.describe_holder(now)}: wait for it ({OptionHint('wait', 'SECONDS')}); if it is dead: --data "
+            "takeover=True"
+        )
 
 
 @dataclass(frozen=True)

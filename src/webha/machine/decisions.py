@@ -7,6 +7,7 @@ from itertools import combinations
 from webha.ground.ports import Port
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
 FORMER_MINIMUM_RAM_MB = 900  # the minimum in 0.3.0; existing clusters above it only get a warning
@@ -64,8 +65,8 @@ def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[str]
     listed = ", ".join(f"{name} runs Debian {release}" for name, release in sorted(known.items()))
     return [
         (
-            f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, "
-            f"or upgrade a cluster that serves: tasks/upgrade.py --data release={max(known.values())}"
+            f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, or "
+            f"upgrade a cluster that serves: {TaskHint('upgrade', release=max(known.values()))}"
         )
     ]
 
@@ -82,8 +83,8 @@ def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded:
     remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
     return [
         (
-            f"an upgrade to Debian {newest} is under way, {remaining}: finish it with tasks/upgrade.py --data "
-            f"release={newest}"
+            f"an upgrade to Debian {newest} is under way, {remaining}: finish it with "
+            f"{TaskHint('upgrade', release=newest)}"
         )
     ]
 
@@ -92,7 +93,7 @@ def find_networkd_vip_problems(machines: Mapping[str, Machine | None], vip: str)
     """Return a message for each node on which a restart of systemd-networkd would remove ``vip``."""
     links = {name: machine.vip_link for name, machine in machines.items() if machine is not None}
     return [
-        f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run tasks/vip.py"
+        f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run {TaskHint('vip')}"
         for name, link in links.items()
         if link is not None and link.can_drop_address
     ]

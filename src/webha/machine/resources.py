@@ -8,6 +8,7 @@ from webha.ground.fact import Probe
 from webha.machine.sizing import Resources, Sizes, choose_sizes
 from webha.run.context import call_or_abort
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 
 class NodeResources(Probe[Resources]):
@@ -51,5 +52,5 @@ def read_sizes(data: Settings, configuration: str) -> Sizes:
     """
     resources = host.get_fact(NodeResources, configuration=configuration)
     if resources is None:
-        raise PyinfraError(f"{host.name}: cannot read its memory and cores; run tasks/status.py")
+        raise PyinfraError(f"{host.name}: cannot read its memory and cores; run {TaskHint('status')}")
     return call_or_abort(choose_sizes, resources, data)

@@ -21,6 +21,7 @@ from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.model import Site
 from webha_node.site.state_folders import STATE_DIR
 from webha_node.site.webroot import get_document_root
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import add_label
 from webha_node.web import object_cache
 
@@ -130,11 +131,11 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
     """
     (clients, missing_client), marker = _CLIENTS[APPS[app].family], f"{where.root}/{_CONNECTED_MARKER}"
     paths = (marker, *(f"{get_document_root(where.root)}/{client}" for client in clients))
-    files = read_or_refuse(Files, f"cannot read {marker}: run tasks/status.py", paths=paths)
+    files = read_or_refuse(Files, f"cannot read {marker}: run {TaskHint('status')}", paths=paths)
     if present and not any(files[path].exists for path in paths[1:]):
         add_final_note(
-            f"The site {where.name} does not use its object cache: add {missing_client} to its code, "
-            "and run tasks/site.py"
+            f"The site {where.name} does not use its object cache: add {missing_client} to its code, and run "
+            f"{TaskHint('site')}"
         )
     if files[marker].exists == present:
         host.noop("the site's caches are where its settings say")

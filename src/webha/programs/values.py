@@ -18,6 +18,7 @@ from webha.programs.archive import build_zipapp
 from webha.programs.facts import ProgramValues
 from webha.run import command_line, context
 from webha_node import PROGRAMS
+from webha_node.system.hints import TaskHint
 from webha_node.values import select_valid_values, validate_values
 
 _FIELDS_BY_SETTING = {"backup_limit": "limit", "backup_keep": "keep", "backup_max_age": "point_age"}
@@ -60,7 +61,7 @@ def _read_values_to_keep() -> dict[str, dict[str, Any]]:
         return {}
     deployed = host.get_fact(ProgramValues)
     if deployed is None:
-        raise PyinfraError(f"cannot read {NODE_VALUES_FILE} on {host.name}: run tasks/status.py")
+        raise PyinfraError(f"cannot read {NODE_VALUES_FILE} on {host.name}: run {TaskHint('status')}")
     return {
         program: {name: value for name, value in values.items() if not _is_set_by_backup_task(name, value)}
         for program, values in deployed.items()

@@ -8,6 +8,7 @@ from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, managed_files, remove_managed_files
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.summary import add_final_note
+from webha_node.system.hints import TaskHint
 from webha_node.web import proxy
 
 
@@ -64,7 +65,9 @@ def shared_rendering(site: str, settings: str, check_page: File) -> Commands:
             check_page=File("/usr/local/lib/webha/health/render@main.php", "<?php // Written by pyinfra-webha"),
         )
     """
-    if own_files := read_or_refuse(OwnConnection, f"cannot read {settings}: run tasks/status.py", settings=settings):
+    if own_files := read_or_refuse(
+        OwnConnection, f"cannot read {settings}: run {TaskHint('status')}", settings=settings
+    ):
         add_final_note(
             f"Only the active node renders the site {site}, because {own_files[0]} chooses its own database server or "
             "object cache: remove those lines, and deploy again"

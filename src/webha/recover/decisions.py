@@ -7,6 +7,7 @@ from webha.ground.conversions import JsonSerializable
 from webha.replace.decisions import AddressByNode, Membership
 from webha.settings.schema import Settings
 from webha_node.gluster import verification
+from webha_node.system.hints import OptionHint, TaskHint
 
 
 @dataclass(frozen=True)
@@ -35,7 +36,7 @@ def find_recovery_problems(survivors: Mapping[str, SurvivorState | None], lost: 
     """Return the reasons why the node that answered may not go on without the ``lost`` nodes."""
     if len(survivors) > 1:
         return [
-            f"{', '.join(survivors)} answer, but this task is for a single surviving node: run tasks/status.py. "
+            f"{', '.join(survivors)} answer, but this task is for a single surviving node: run {TaskHint('status')}. "
             "If some are new machines, switch them off until the recovery is done"
         ]
     ((name, state),) = survivors.items()
@@ -74,18 +75,21 @@ def find_missing_confirmation(lost: Collection[str], settings: Settings, *, is_v
     """
     off = parse_node_list(settings.off)
     without_device = [name for name in lost if name not in settings.fencing]
-    command = f"pyinfra inventory.py tasks/recover.py --data confirm={settings.cluster_name}"
+    command = TaskHint("recover", confirm=settings.cluster_name).line
     if settings.confirm == settings.cluster_name and set(without_device) <= off <= set(lost):
         if is_verified or settings.accept_missing_files:
             return ""
-        off_option = f" --data off={','.join(sorted(off))}" if off else ""
+        off_option = f" {OptionHint('off', ','.join(sorted(off)))}" if off else ""
         return (
             f"Files may be missing: if you can, switch {' or '.join(lost)} on again, or restore a backup "
-            f"(docs/recovery.md). To go on with this copy: {command}{off_option} --data accept_missing_files=True"
+            f"(docs/recovery.md). To go on with this copy: {command}{off_option} "
+            f"{OptionHint('accept_missing_files', True)}"
         )
     if not without_device:
         return f"To switch {' and '.join(lost)} off with their fence devices and go on: {command}"
-    return f"Make sure that {' and '.join(lost)} are off and stay off, then: {command} --data off={','.join(lost)}"
+    return (
+        f"Make sure that {' and '.join(lost)} are off and stay off, then: {command} {OptionHint('off', ','.join(lost))}"
+    )
 
 
 def describe_recovery(name: str, state: SurvivorState, lost: Collection[str], settings: Settings) -> list[str]:

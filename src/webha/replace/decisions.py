@@ -14,6 +14,7 @@ from webha.galera.state import GaleraNodeState
 from webha.gluster import identity
 from webha.gluster.state import GlusterNodeState
 from webha.ground.conversions import JsonSerializable
+from webha_node.system.hints import TaskHint, format_limit_advice
 
 
 @dataclass(frozen=True)
@@ -50,7 +51,7 @@ def find_node_change_problems(
         for node, membership in memberships.items()
         if membership is None or None in (membership.galera, membership.cluster, membership.gluster)
     ]:
-        return [f"{node}: cannot read its state: run tasks/status.py" for node in unreadable]
+        return [f"{node}: cannot read its state: run {TaskHint('status')}" for node in unreadable]
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
     departing = find_departing_nodes(nodes, others)
@@ -107,7 +108,7 @@ def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) 
     if len(present) <= len(absent) and not any(view.is_running_alone for view in present.values()):
         return [f"only {', '.join(present)} answered, which is not a majority: see docs/recovery.md"]
     problems = [
-        f"{node}: {layer} has no quorum, or does not answer: run tasks/status.py"
+        f"{node}: {layer} has no quorum, or does not answer: run {TaskHint('status')}"
         for node, view in present.items()
         for layer, has_quorum in (
             ("Corosync", view.cluster and view.cluster.status and view.cluster.status.quorate),
@@ -118,7 +119,7 @@ def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) 
     ]
     return problems + [
         f"this run does not reach {name}, but it is running ({'; '.join(evidence)}): check its address and key in "
-        "inventory.py and run without --limit, or wait a minute if it has only just failed"
+        f"inventory.py{format_limit_advice()}, or wait a minute if it has only just failed"
         for name, address in absent.items()
         if (evidence := _collect_signs_of_life(name, address, None, present))
     ]

@@ -4,12 +4,13 @@ import sys
 from collections.abc import Callable, Collection, Sequence
 
 from webha.replace.decisions import AddressByNode, MembershipByNode, describe_node_changes, find_node_change_problems
+from webha_node.system.hints import OptionHint
 
 
 def validate_node_name(name: str | None, names: Sequence[str]) -> str:
     """Return the given node name, or raise ValueError if it is missing or not in the inventory."""
     if not name:
-        raise ValueError("no node was given: say which node's machine is new with --data node=NAME")
+        raise ValueError(f"no node was given: say which node's machine is new with {OptionHint('node', 'NAME')}")
     if name not in names:
         raise ValueError(f"the option node is {name!r}, but must be one of {', '.join(names)}")
     return name

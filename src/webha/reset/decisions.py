@@ -15,6 +15,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.layers import table
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.state import SiteState
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 # The layers in teardown order: each comes before the layers that it depends on.
@@ -79,8 +80,8 @@ def plan_reset(layer: str | None, confirm: str | None, cluster_name: str) -> Res
     if confirm != cluster_name:
         return ResetPlan(
             (),
-            f"this permanently erases databases and files: to go on, repeat with --data confirm={cluster_name} "
-            f"(and --data layer=NAME for one of {', '.join(LAYERS)})",
+            "this permanently erases databases and files: to go on, repeat with "
+            f"{OptionHint('confirm', cluster_name)} (and {OptionHint('layer', 'NAME')} for one of {', '.join(LAYERS)})",
         )
     if layer is None:
         return ResetPlan(LAYERS)
@@ -98,8 +99,8 @@ def find_several_sites_problem(layers: Collection[str], sites: Collection[str]) 
         return None
     return (
         f"the layer drupal holds all sites, so this would also erase {', '.join(further_sites)}. Erase each further "
-        f"site by itself first: remove it from further_sites, run deploy.py, then tasks/erase_site.py --data "
-        f"site={further_sites[0]}"
+        f"site by itself first: remove it from further_sites, run {TaskHint('deploy')}, then "
+        f"{TaskHint('erase_site', site=further_sites[0])}"
     )
 
 
@@ -153,7 +154,7 @@ def find_foreign_data_problems(
     it carries the project's marker, or if the volume or a brick holds a managed release with managed settings.
     """
     problems = [
-        f"{name}: cannot read what there is to erase: run tasks/status.py"
+        f"{name}: cannot read what there is to erase: run {TaskHint('status')}"
         for name, state in nodes.items()
         if state is None
     ]

@@ -30,6 +30,7 @@ from webha.run.remote import get_fact_from_hosts
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.facts import SiteInstallation
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
+from webha_node.system.hints import TaskHint
 
 _REMOVE_PART_SCRIPT = (
     f"{decisions.IS_MANAGED_PATH_SCRIPT}\nlist_autoremovable() {{ {decisions.LIST_AUTOREMOVABLE_SCRIPT}; }}\n"
@@ -112,7 +113,9 @@ def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Com
 
         erase_brick(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
-    state = read_or_refuse(Gluster, f"cannot read the state of {brick}: run tasks/status.py", brick=brick, root=root)
+    state = read_or_refuse(
+        Gluster, f"cannot read the state of {brick}: run {TaskHint('status')}", brick=brick, root=root
+    )
     is_erased = state.brick in ("absent", "empty")
     if is_erased and volume not in state.known:
         host.noop(f"{brick} is {state.brick}")
@@ -170,7 +173,7 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
 
         remove_pacemaker_objects(ids=["HA_VIP", "WebServer", "WebServer-clone"], seconds=120)
     """
-    peer = read_or_refuse(Cluster, "cannot read the state of the cluster: run tasks/status.py")
+    peer = read_or_refuse(Cluster, f"cannot read the state of the cluster: run {TaskHint('status')}")
     if not peer.installed or peer.pacemaker != "active":
         host.noop("pacemaker does not run here")
         return
@@ -217,9 +220,9 @@ def erase_site(nodes: Iterable[str], root: str, database: str, user: str, code: 
     site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     member = host.get_fact(Galera)
     if site is None or member is None:
-        raise shell.RefusedError("cannot read what is left of the site: run tasks/status.py")
+        raise shell.RefusedError(f"cannot read what is left of the site: run {TaskHint('status')}")
     if member.is_running and not member.is_synced:
-        raise shell.RefusedError("the database is not in a reachable primary component: run tasks/status.py")
+        raise shell.RefusedError(f"the database is not in a reachable primary component: run {TaskHint('status')}")
     sites = get_fact_from_hosts(SiteInstallation, nodes, root=root, database=database, user=user)
     is_managed = any(state is not None and state.is_managed for state in sites.values())
     erase_database = member.is_synced and site.database

@@ -16,6 +16,7 @@ from webha.ground.package_data import TASKS_DIR
 from webha.run import failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha_node.system import hints
 
 STATUS_TASK_FILE = "status.py"
 CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can work on the control machine alone
@@ -59,6 +60,7 @@ def configure() -> None:
     problems = [user_files.describe_file_problem(path) for path in files]
     if any(problems):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
+    hints.set_inventory(get_cli_parameter("inventory") or hints.DEFAULT_INVENTORY)
     pyinfra_patches.install_fast_introspection()
     is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
     is_emergency_run = any(get_deploy_files() == [name] for name in EMERGENCY_TASK_FILES)

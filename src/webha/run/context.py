@@ -14,6 +14,7 @@ from webha.ground.inventory import Node, find_inventory_problems, list_site_host
 from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
+from webha_node.system.hints import format_limit_advice
 
 T = TypeVar("T")
 SUPPORTED_DEBIAN_RELEASES = (12, 13)
@@ -230,7 +231,7 @@ def require_control_host() -> None:
     if not any(control_host in active and state.is_host_in_limit(control_host) for control_host in get_control_hosts()):
         raise PyinfraError(
             "this step runs on the control machine, but the inventory has none: put @local into the group "
-            f"{get_settings().control_group!r} (inventory.py shows how), and run without --limit"
+            f"{get_settings().control_group!r} (inventory.py shows how){format_limit_advice()}"
         )
 
 

@@ -23,6 +23,7 @@ from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
 from webha_node.protocol import OneSiteRequest, Request
+from webha_node.system import hints
 from webha_node.system.refusal import REFUSED_PREFIX
 from webha_node.system.sites import get_further_name
 
@@ -184,7 +185,8 @@ def build_program_call(request: Request, root: str = "") -> StringCommand:
     """Return the command that runs a node program with ``request``, for the site in the folder ``root``."""
     if isinstance(request, OneSiteRequest) and root:
         request = replace(request, site=get_further_name(root))
-    return shell.build_script(f"exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
+    style = f"{hints.STYLE_VARIABLE}={quote(hints.get_style().encode())}"
+    return shell.build_script(f"{style} exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
 
 
 def build_background_program_call(request: Request) -> StringCommand:

@@ -17,12 +17,6 @@ _sizes_by_node: dict[str, str] = {}
 _always_shown_rows = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
 
 
-class _Verbatim(str):
-    """A note in which ``webha`` must not translate anything."""
-
-    __slots__ = ()
-
-
 class _Closing(str):
     """A note that comes after all others."""
 
@@ -44,9 +38,9 @@ def add_final_note(sentence: str) -> None:
 
 
 def add_program_output(text: str) -> None:
-    """Print the output of one of the user's programs among the final notes, exactly as it is."""
+    """Print the output of one of the user's programs among the final notes, if there is any."""
     if text:
-        add_final_note(_Verbatim(text))
+        add_final_note(text)
 
 
 def set_summary_rows(**rows: str) -> None:
@@ -101,7 +95,7 @@ def list_summary_lines() -> list[str]:
 
 def _print_lines(lines: list[str]) -> None:
     for line in sorted(lines, key=lambda line: isinstance(line, _Closing)):
-        print(line, file=sys.__stderr__ if isinstance(line, _Verbatim) else sys.stderr)
+        print(line, file=sys.stderr)
 
 
 def _register_exit_handler() -> None:

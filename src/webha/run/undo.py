@@ -3,9 +3,8 @@
 from collections.abc import Mapping
 
 from webha.run import command_line, context, summary
-from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.schema import VALIDATORS
-from webha_node.system.hints import format_task_hint
+from webha_node.system.hints import TaskHint, format_assignment
 
 
 def add_undo_note(action: str, task: str, site: str, options: Mapping[str, str], *, confirm: bool = True) -> None:
@@ -13,14 +12,14 @@ def add_undo_note(action: str, task: str, site: str, options: Mapping[str, str],
     settings = context.get_settings()
     # A restore also deploys, so it needs this run's settings. Those other than the target may contain passwords.
     overrides = command_line.get_raw_cli_data().keys() & VALIDATORS.keys() if task == "restore" else set()
-    hint = format_task_hint(
+    hint = TaskHint(
         task,
         site=site if settings.has_site_accounts else "",
         **options,
         confirm=settings.cluster_name if confirm else "",
-        backup_target=str(settings.backup_target) if "backup_target" in overrides else "",
-    )
+    ).line
+    if "backup_target" in overrides:
+        hint += f" {format_assignment('backup_target', str(settings.backup_target))}"
     other_overrides = ", ".join(sorted(overrides - {"backup_target"}))
     condition = f" (with the same {other_overrides} as in this run)" if other_overrides else ""
-    inventory = get_cli_parameter("inventory") or "inventory.py"
-    summary.add_closing_note(f"To undo {action}{condition}: pyinfra {inventory} {hint}")
+    summary.add_closing_note(f"To undo {action}{condition}: {hint}")

@@ -18,6 +18,7 @@ from webha.secrets.certificates import (
     is_signed_by,
     parse_pem_certificates,
 )
+from webha_node.system.hints import TaskHint
 
 MIN_RSA_BITS = 2048  # Debian's OpenSSL rejects shorter keys
 EXPIRY_WARNING_DAYS = 30  # a short-lived certificate is reported only in the last quarter of its lifetime
@@ -138,8 +139,8 @@ def describe_missing_issuer(chain: Sequence[Certificate]) -> str:
     private_ca_hint = "" if chain[0].public else " (your own root may sign directly)"
     return (
         f"the site's certificate is signed by {chain[0].issuer!r}, which is not in the file "
-        f"https_certificate{private_ca_hint}: curl, phones and payment services refuse the site; "
-        "name fullchain.pem instead of cert.pem and run tasks/apache.py"
+        f"https_certificate{private_ca_hint}: curl, phones and payment services refuse the site; name fullchain.pem "
+        f"instead of cert.pem and run {TaskHint('apache')}"
     )
 
 
@@ -158,14 +159,15 @@ def find_site_certificate_problems(chains_by_node: Mapping[str, Sequence[Certifi
                 f"{name}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"
             )
         elif not chain:
-            problems.append(f"{name}: the site's key and certificate are not there: run tasks/apache.py")
+            problems.append(f"{name}: the site's key and certificate are not there: run {TaskHint('apache')}")
         elif chain != most_common:
             problems.append(
-                f"{name}: the site's certificates differ from those on the other nodes: run tasks/apache.py"
+                f"{name}: the site's certificates differ from those on the other nodes: run {TaskHint('apache')}"
             )
     expiry_warnings = {describe_expiry(chain, now) for chain in chains_by_node.values() if chain} - {""}
     return problems + [
-        f"{warning}: run tasks/apache.py, with a new one where https is 'files'" for warning in sorted(expiry_warnings)
+        f"{warning}: run {TaskHint('apache')}, with a new one where https is 'files'"
+        for warning in sorted(expiry_warnings)
     ]
 
 
@@ -188,7 +190,7 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
         name for name, chain in chains_by_node.items() if chain and not local_keys & {ca.key for ca in chain}
     ]
     problems = [
-        f"{name}: cannot read which CAs it trusts: run tasks/status.py"
+        f"{name}: cannot read which CAs it trusts: run {TaskHint('status')}"
         for name, chain in chains_by_node.items()
         if chain is None
     ]
@@ -215,7 +217,7 @@ def find_node_certificate_problems(
             problems.append(f"{name}: its node certificate is missing: run {task}")
         elif warning := describe_expiry(chain, now):
             problems.append(
-                f"{name}: {warning}: run {task}, or tasks/rotate.py --data part=ca if it is the CA certificate that "
+                f"{name}: {warning}: run {task}, or {TaskHint('rotate', part='ca')} if it is the CA certificate that "
                 "expires"
             )
     return problems

@@ -18,6 +18,7 @@ from webha.ground.inventory import Node
 from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets import certificates, credentials, pem
 from webha.secrets.decisions import build_pem_bundle, find_certificate_problems
+from webha_node.system.hints import TaskHint
 
 SECRETS_DIR = credentials.SECRETS_DIR
 CA_FILE, CA_CERTIFICATE_FILE, SITE_FILE = "ca.pem", "ca.crt", "site.pem"
@@ -25,7 +26,7 @@ NEXT_CA_FILE, FORMER_CA_FILE = "ca-next.pem", "ca-former.crt"
 OWN_SITE_FILE = "https.pem"  # the key and chain of https = "files", as they are read from a node
 MISSING_CA_KEY_ADVICE = (
     f"this folder does not have the key of the cluster's CA: get the current secrets/{CA_FILE}. If that is lost, "
-    "create a new CA with tasks/rotate.py --data part=ca"
+    f"create a new CA with {TaskHint('rotate', part='ca')}"
 )
 
 

@@ -21,6 +21,7 @@ from webha.run.fact_cache import operation
 from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
 from webha.settings.schema import Settings
+from webha_node.system.hints import OptionHint, TaskHint
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
 REVOKE_CA = "revoke-ca"  # only for tasks/recover.py
@@ -46,17 +47,19 @@ def validate_rotation_part(
     """
     if part not in ROTATABLE_PARTS:
         raise ValueError(
-            f"no valid part was given: say what to rotate with --data part=, one of {', '.join(ROTATABLE_PARTS)}"
+            f"no valid part was given: say what to rotate with {OptionHint('part', 'PART')}, one of "
+            f"{', '.join(ROTATABLE_PARTS)}"
         )
     if part == "acme" and https != "acme":
         raise ValueError(
-            f'https is "{https}", so the nodes order no certificate: use --data part=certificates for a self-signed '
-            "one, or run tasks/apache.py with a new one of your own"
+            f'https is "{https}", so the nodes order no certificate: use {OptionHint("part", "certificates")} for a '
+            "self-signed "
+            f"one, or run {TaskHint('apache')} with a new one of your own"
         )
     if part == "database" and (name := next(filter(credentials.get_secret_from_env, passwords), None)):
         raise ValueError(
             f"the site's database password comes from WEBHA_{name.upper()}: set a new one there and run "
-            "tasks/drupal.py, which keeps the old one valid until every node has the new one"
+            f"{TaskHint('drupal')}, which keeps the old one valid until every node has the new one"
         )
     return part
 

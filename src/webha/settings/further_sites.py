@@ -7,8 +7,6 @@ from webha.settings import types
 from webha_node.system.sites import FIRST_SITE
 
 ALL_SITES = "all"  # a value of the option site
-# On a cluster with several sites, a hint at one of these tasks must name the site.
-SITE_TASKS = ("site", "rollback", "import_site", "export_site")
 
 # A staging site takes these from the site that it copies, unless it has its own.
 INHERITED_KEYS = (

@@ -23,6 +23,7 @@ from webha.settings.validators import (
 )
 from webha_node.site.apps import APPS
 from webha_node.site.model import Site
+from webha_node.system.hints import OptionHint
 from webha_node.system.sites import FIRST_SITE, get_site_root
 from webha_node.system.vip import MARKER_ADDRESS
 from webha_node.web.account import Account
@@ -144,7 +145,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         )
         if requested == further_sites.ALL_SITES:
             problem = "this command, with these options, works on one site at a time"
-        raise ValueError(f"{problem}: name one with --data site=NAME ({choices})")
+        raise ValueError(f"{problem}: name one with {OptionHint('site', 'NAME')} ({choices})")
 
     def locate_further_site(self, name: str) -> Site:
         """Return where a further site's data is, even if the settings no longer have that site."""

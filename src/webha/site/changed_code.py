@@ -11,6 +11,7 @@ from webha.run.summary import add_final_note
 from webha.site.local_files import build_first_changed_file_script
 from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS
 from webha_node import protocol
+from webha_node.system.hints import TaskHint
 
 
 class ChangedCode(Probe[str]):
@@ -51,8 +52,8 @@ def repair_code(root: str) -> Commands:
     def repair_on_node() -> None:
         if folder := nodes.call_program(name, protocol.RepairCode()).strip():
             add_final_note(
-                f"{name}: its code differed from the release, and was repaired. The changed files are in {folder}; "
-                "to keep a change, put it into site_source and run tasks/site.py"
+                f"{name}: its code differed from the release, and was repaired. The changed files are in {folder}; to "
+                f"keep a change, put it into site_source and run {TaskHint('site')}"
             )
 
     yield from run_or_refuse(repair_on_node)

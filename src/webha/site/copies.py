@@ -27,7 +27,7 @@ from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
 from webha_node.site.replacement import parse_marker
 from webha_node.site.state_folders import REPLACEMENT_MARKER
-from webha_node.system.hints import format_task_hint
+from webha_node.system.hints import TaskHint
 
 
 def _plan_copy(
@@ -73,7 +73,7 @@ def copy_site(
     state, is_staging = read_site_state(target), staging_notes.get_original(target) is not None
     is_empty = is_staging and state is not None and state.has_lost_tables
     confirm = "" if is_staging else context.get_settings().cluster_name
-    command = format_task_hint("copy_site", origin=origin.name, to=target.name, confirm=confirm)
+    command = TaskHint("copy_site", origin=origin.name, to=target.name, confirm=confirm).line
 
     def copy_on_nodes() -> None:
         earlier = _read_saved_point(all_nodes, active_node, target) if state and state.replacement else ""

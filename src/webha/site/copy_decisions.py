@@ -8,6 +8,7 @@ from webha.settings.types import SITE_NAME_VALIDATOR
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
 from webha.site.state import ReleaseState, SiteState
 from webha_node.site.model import Site
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 
@@ -34,13 +35,13 @@ def validate_overwrite(target: Settings) -> None:
     if target.backup_target is None:
         raise ValueError(
             f"{target.site_name} is not a staging site, so it needs a restore point before it is overwritten: set "
-            "backup_target and run deploy.py. To copy only the code, use webha promote"
+            f"backup_target and run {TaskHint('deploy')}. To copy only the code, use webha promote"
         )
     if target.confirm != target.cluster_name:
         raise ValueError(
             f"{target.site_name} is not a staging site, and this replaces its database and uploads. To go on, repeat "
-            f"with --data confirm={target.cluster_name}; it is saved as a restore point first. To copy only the code, "
-            "use webha promote"
+            f"with {OptionHint('confirm', target.cluster_name)}; it is saved as a restore point first. To copy only "
+            "the code, use webha promote"
         )
 
 
@@ -50,15 +51,15 @@ def decide_copy(
     """Decide whether the site ``origin`` can be copied now. ``targets`` are the target's releases on each node."""
     known = [target for target in targets.values() if target is not None]
     if volume is None or site is None or site.tables is None or len(known) < len(targets):
-        return refuse("cannot read the volume or the database on all nodes: run tasks/status.py")
+        return refuse(f"cannot read the volume or the database on all nodes: run {TaskHint('status')}")
     if sum(target.holds for target in known) != 1:
         return refuse(NO_ACTIVE_NODE_MESSAGE)
     if volume.running is None or known[0].running is None:
-        return refuse("both sites must be deployed first: run deploy.py")
+        return refuse(f"both sites must be deployed first: run {TaskHint('deploy')}")
     if site.replacement:
         return refuse(f"site {origin}: {site.replacement}")
     if site.importing or not site.is_installed or volume.unfinished:
-        return refuse(f"{origin} is empty, or a change to it was interrupted: see tasks/status.py")
+        return refuse(f"{origin} is empty, or a change to it was interrupted: see {TaskHint('status')}")
     return Verdict(Action.CHANGE, "asked for")
 
 
@@ -66,17 +67,19 @@ def select_site_to_erase(data: Settings, name: object, still_served: Collection[
     """Return the location of the site ``name``. Raises ValueError unless it is out of use and this is confirmed."""
     if name == FIRST_SITE:
         raise ValueError(
-            "the first site cannot be erased alone: tasks/reset.py --data confirm=CLUSTER erases the cluster"
+            f"the first site cannot be erased alone: {TaskHint('reset', confirm='CLUSTER')} erases the cluster"
         )
     if not isinstance(name, str) or not SITE_NAME_VALIDATOR.fits(name):
-        raise ValueError("name the site to erase with --data site=NAME")
+        raise ValueError(f"name the site to erase with {OptionHint('site', 'NAME')}")
     site = data.locate_further_site(name)
     if name in (*data.by_site, *still_served) or site.database in (other.database for other in data.sites):
-        raise ValueError(f"the site {name} is still in use: remove it from further_sites, and run deploy.py first")
+        raise ValueError(
+            f"the site {name} is still in use: remove it from further_sites, and run {TaskHint('deploy')} first"
+        )
     if data.confirm != data.cluster_name:
         raise ValueError(
             f"this permanently erases the database and the files of the site {name}: to go on, repeat with "
-            f"--data confirm={data.cluster_name}"
+            f"{OptionHint('confirm', data.cluster_name)}"
         )
     return site
 
@@ -84,7 +87,7 @@ def select_site_to_erase(data: Settings, name: object, still_served: Collection[
 def decide_erasure(where: Site, site: SiteState | None) -> Verdict:
     """Decide whether a further site's data is erased."""
     if site is None or not site.mounted or site.code is None or not site.primary:
-        return refuse("cannot read the volume or the database: run tasks/status.py")
+        return refuse(f"cannot read the volume or the database: run {TaskHint('status')}")
     if site.database and not site.made:
         return refuse(f"the database {where.database} was not made by pyinfra-webha: dump it, and drop it yourself")
     if site.code == "none" and not site.database:

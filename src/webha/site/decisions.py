@@ -6,6 +6,7 @@ from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.site.apps import APPS
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_further_name
 
 FOREIGN_TABLES_MESSAGE = (
@@ -25,9 +26,9 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
     ``checksum`` and ``version`` describe the configured release. They are None if the settings name none.
     """
     if site is None or site.code is None:
-        return refuse("cannot read the docroot: run tasks/status.py")
+        return refuse(f"cannot read the docroot: run {TaskHint('status')}")
     if not site.mounted:
-        return refuse("the volume is not mounted at the docroot: run tasks/gluster.py first")
+        return refuse(f"the volume is not mounted at the docroot: run {TaskHint('gluster')} first")
     if site.code == "foreign":
         return refuse(
             "the volume has files that pyinfra-webha did not put there: move them away, "
@@ -39,14 +40,14 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
         return Verdict(
             Action.OTHER,
             (
-                f"the volume has the release {site.release}, but the settings name {checksum}: to update, "
-                "run tasks/site.py"
+                f"the volume has the release {site.release}, but the settings name {checksum}: to update, run "
+                f"{TaskHint('site')}"
             ),
         )
     if site.code == "complete" and version is not None and site.version not in (version, None):
         return Verdict(
             Action.OTHER,
-            f"the volume has Drupal {site.version}, but drupal_version is {version}: to update, run tasks/site.py",
+            f"the volume has Drupal {site.version}, but drupal_version is {version}: to update, run {TaskHint('site')}",
         )
     if site.code == "complete":
         return Verdict(Action.NOTHING, "the release is on the volume")
@@ -58,22 +59,24 @@ def find_site_problems(site: SiteState, root: str) -> list[str]:
     if site.interruption:
         return [site.interruption]
     if site.code != "complete":
-        return [f"the code on the volume is {site.code}: run tasks/drupal.py"]
+        return [f"the code on the volume is {site.code}: run {TaskHint('drupal')}"]
     if site.has_lost_tables:
-        return ["the site is not installed, or its database was emptied: import its dump, or run tasks/drupal.py"]
+        return [f"the site is not installed, or its database was emptied: import its dump, or run {TaskHint('drupal')}"]
     if not site.is_installed:
-        return ["the site is not installed: run tasks/drupal.py"]
+        return [f"the site is not installed: run {TaskHint('drupal')}"]
     messages = []
     if site.mounted and site.settings == "absent" and (site.release is not None or site.unmarked):
-        messages.append("the site's settings.php is gone: run tasks/drupal.py")
+        messages.append(f"the site's settings.php is gone: run {TaskHint('drupal')}")
     if site.unmarked and site.settings == "ours":
-        messages.append(f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write: run tasks/drupal.py")
+        messages.append(
+            f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write: run {TaskHint('drupal')}"
+        )
     shared = APPS[site.app or "drupal"].shared
     if site.writable and (site.release is not None or site.unmarked):
         messages.append(
             f"code in the docroot is writable by the site ({', '.join(site.writable)}): "
-            f'"find {root} -path {root}/{shared} -prune -o -exec chown '
-            '-h root {} + -exec chmod go-w {} +" on one node, then run tasks/drupal.py'
+            f'"find {root} -path {root}/{shared} -prune -o -exec chown -h root {{}} + -exec chmod go-w {{}} +" on one '
+            f"node, then run {TaskHint('drupal')}"
         )
     return messages
 
@@ -89,8 +92,8 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
     """
     if site is None or not site.primary or site.tables is None:
         return refuse(
-            "cannot tell whether a site exists: the database is not in a reachable primary component. "
-            "Run tasks/status.py"
+            "cannot tell whether a site exists: the database is not in a reachable primary component. Run "
+            f"{TaskHint('status')}"
         )
     if site.interruption:
         return refuse(site.interruption)
@@ -101,7 +104,7 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
     if site.code != "complete":
         return refuse(
             "no complete release of the site's code is on the volume, so there is nothing to install from: run "
-            "tasks/site.py"
+            f"{TaskHint('site')}"
         )
     if not site.database:
         return refuse("the site's database does not exist")
@@ -134,7 +137,7 @@ def find_data_conflicts(
     :func:`decide_install`); the volume holds an application other than ``app``.
     """
     messages = [
-        f"{name}: cannot read {root} and the database: run tasks/status.py"
+        f"{name}: cannot read {root} and the database: run {TaskHint('status')}"
         for name, site in sites.items()
         if site is None
     ]
@@ -165,9 +168,10 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str, root: s
         app
     }
     remedy = (
-        f"(remove it from further_sites, run deploy.py, and then tasks/erase_site.py --data site={further_name})"
+        f"(remove it from further_sites, run {TaskHint('deploy')}, and then "
+        f"{TaskHint('erase_site', site=further_name)})"
         if (further_name := get_further_name(root))
-        else "(tasks/reset.py --data confirm=CLUSTER --data layer=vip,drupal), which also erases any further sites"
+        else f"({TaskHint('reset', confirm='CLUSTER', layer='vip,drupal')}), which also erases any further sites"
     )
     return [
         f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be "
@@ -185,8 +189,8 @@ def describe_exposed_installer(site: SiteState | None, is_denied: bool) -> str |
     if is_denied or site is None or site.app != "drupal" or not site.tables or site.installing:
         return None
     return (
-        "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, "
-        "then run deploy.py again"
+        "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, then "
+        f"run {TaskHint('deploy')} again"
     )
 
 
@@ -218,7 +222,7 @@ def describe_unmanaged_site(name: str, site: SiteState | None, database: str, ro
     ``is_managed`` means that there is other proof that the database is managed.
     """
     if site is None:
-        return [f"{name}: cannot read the docroot {root} and the database {database}: run tasks/status.py"]
+        return [f"{name}: cannot read the docroot {root} and the database {database}: run {TaskHint('status')}"]
     messages = []
     if site.mounted and (site.code == "foreign" or (site.code == "complete" and site.release is None)):
         messages.append(
@@ -226,8 +230,8 @@ def describe_unmanaged_site(name: str, site: SiteState | None, database: str, ro
         )
     elif site.mounted and site.settings == "foreign":
         messages.append(
-            f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: "
-            "save the site (tasks/export_site.py --data to=FOLDER), then move that file to another folder"
+            f"{name}: {root}/{APPS[site.app or 'drupal'].settings} is not from pyinfra-webha: save the site "
+            f"({TaskHint('export_site', to='FOLDER')}), then move that file to another folder"
         )
     if site.database and site.tables and not (site.made or is_managed):
         messages.append(

@@ -31,6 +31,7 @@ from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
 from webha.site.state import ReleaseState
 from webha_node.site.state_folders import TEMPORARY_DIR
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
 from webha_node.web import object_cache
@@ -94,8 +95,8 @@ def _build_git_release(site: ConfiguredSite, is_local: bool, volume: ReleaseStat
     running = re.match(r"git-([0-9a-f]+)-", volume.running or "") if volume else None
     if running and checkout.is_ancestor(origin.commit, running[1]):
         logger.warning(
-            "Warning: %sthe commit %s is older than the running commit %s, so this update takes the code back. "
-            "The database is not taken back; tasks/rollback.py does both.",
+            "Warning: %sthe commit %s is older than the running commit %s, so this update takes the code back. The "
+            f"database is not taken back; {TaskHint('rollback')} does both.",
             site.message_prefix,
             origin.commit[:10],
             running[1],

@@ -18,17 +18,19 @@ from webha_node import protocol
 from webha_node.site.apps import APPS
 from webha_node.site.ownership import list_inner_fences
 from webha_node.system import sites
+from webha_node.system.hints import TaskHint
 from webha_node.web.account import FENCE_MODE, WEB_SERVER_USER, Account
 
 _FIRST_USER = Account(sites.FIRST_SITE).user
 _REQUIRE_ACCOUNT_SCRIPT = (
-    'getent group "$1" >/dev/null || { echo "refused: the account $1 is missing: run tasks/apache.py" >&2; exit 1; }'
+    f'getent group "$1" >/dev/null || {{ echo "refused: the account $1 is missing: run {TaskHint("apache")}" >&2; '
+    "exit 1; }"
 )
 
 
 def _list_open_folders(paths: tuple[str, ...], user: str) -> list[str]:
     """Return those of ``paths`` that exist and are not fenced for ``user``."""
-    states = read_or_refuse(Directories, f"cannot read {paths[0]}: run tasks/status.py", paths=paths)
+    states = read_or_refuse(Directories, f"cannot read {paths[0]}: run {TaskHint('status')}", paths=paths)
     return [path for path in paths if states[path] not in (None, f"{FENCE_MODE:o} {WEB_SERVER_USER}:{user}")]
 
 
@@ -95,13 +97,13 @@ def further_site_folder(root: str) -> Commands:
         further_site_folder(root="/var/www/html/drupal/.webha-further/shop")
     """
     user, volume = Account(sites.get_site_name(root)).user, sites.get_volume_mount(root)
-    state = read_or_refuse(Directories, f"cannot read {root}: run tasks/status.py", paths=(root,))[root]
+    state = read_or_refuse(Directories, f"cannot read {root}: run {TaskHint('status')}", paths=(root,))[root]
     if state == f"{FENCE_MODE:o} {WEB_SERVER_USER}:{user}":
         host.noop(f"{root} is closed to other sites")
         return
     yield shell.build_script(
         f"{_REQUIRE_ACCOUNT_SCRIPT}\n"
-        'mountpoint -q "$2" || { echo "refused: the volume is not mounted at $2: run tasks/gluster.py" >&2; exit 1; }\n'
-        f'install -d -m 755 "${{3%/*}}"; install -d -m {FENCE_MODE:o} -o {WEB_SERVER_USER} -g "$1" "$3"',
+        f'mountpoint -q "$2" || {{ echo "refused: the volume is not mounted at $2: run {TaskHint("gluster")}" >&2; '
+        f'exit 1; }}\ninstall -d -m 755 "${{3%/*}}"; install -d -m {FENCE_MODE:o} -o {WEB_SERVER_USER} -g "$1" "$3"',
         *(user, volume, root),
     )

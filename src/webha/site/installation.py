@@ -27,6 +27,7 @@ from webha.site.state import (
     SiteState,
 )
 from webha_node.site.state_folders import REPLACEMENT_MARKER
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_further_name
 from webha_node.system.sql import hash_native_password
 from webha_node.web.account import APACHE_ACCOUNT, Account
@@ -42,7 +43,7 @@ def _validate_identifiers(*names: str) -> None:
             )
 
 
-_NO_PRIMARY_MESSAGE = "the database is not in a reachable primary component; run tasks/galera.py first"
+_NO_PRIMARY_MESSAGE = f"the database is not in a reachable primary component; run {TaskHint('galera')} first"
 
 
 def _describe_database_obstacle(site: SiteState, database: str, user: str, password_hash: str) -> str:
@@ -157,7 +158,7 @@ def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Comma
     """
     directories = to_tuple(paths)
     state = read_or_refuse(
-        Directories, f"cannot read the state of {', '.join(directories)}: run tasks/status.py", paths=directories
+        Directories, f"cannot read the state of {', '.join(directories)}: run {TaskHint('status')}", paths=directories
     )
     to_fix = [path for path in directories if state[path] != f"2775 {owner}:{owner}"]
     if not to_fix:
@@ -179,7 +180,7 @@ def template_cache(path: str) -> Commands:
 
         template_cache(path="/var/cache/webha-twig")
     """
-    state = read_or_refuse(Directories, f"cannot read the state of {path}: run tasks/status.py", paths=(path,))
+    state = read_or_refuse(Directories, f"cannot read the state of {path}: run {TaskHint('status')}", paths=(path,))
     if state[path] != "750 www-data:www-data":
         yield shell.build_command("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
     else:
@@ -269,7 +270,7 @@ def site(
         raise shell.RefusedError(
             verdict.reason
             if verdict.action == Action.REFUSE
-            else f"cannot read {desired_file.path}: run tasks/status.py"
+            else f"cannot read {desired_file.path}: run {TaskHint('status')}"
         )
     missing = [file for file in extra_files if not files[file.path].exists]
     yield from map(build_write_if_absent_command, missing)

@@ -10,6 +10,7 @@ from webha.ground.scripts import load_script
 from webha_node.site.apps import APPS
 from webha_node.site.code_repair import build_changed_files_script
 from webha_node.site.webroot import get_document_root
+from webha_node.system.hints import TaskHint
 
 # Drupal's settings for upload directories. Their values are relative to the served directory.
 UPLOAD_PATH_SETTINGS = "file_private_path file_public_path"
@@ -82,8 +83,8 @@ def describe_local_paths(paths: tuple[NodeLocalPath, ...], root: str) -> list[st
 def describe_changed_code(paths: tuple[NodeLocalPath, ...]) -> list[str]:
     """Return a warning if a file was added to or changed in this node's copy of the release."""
     return [
-        f"its code differs from the release, so the other nodes serve something else ({entry.leads}): "
-        "to set the changed files aside, run tasks/drupal.py"
+        f"its code differs from the release, so the other nodes serve something else ({entry.leads}): to set the "
+        f"changed files aside, run {TaskHint('drupal')}"
         for entry in paths
         if entry.kind == "code"
     ]

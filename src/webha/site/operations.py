@@ -57,6 +57,7 @@ from webha_node.site.file_list import FileList, decode_list
 from webha_node.site.layout import LOCAL_SUFFIX, LayoutError
 from webha_node.site.local_releases import get_list_path
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 
 RELEASE_CHANGE_TIMEOUT_SECONDS = 24 * 3600  # dumps and updates of a large database can take very long
 
@@ -259,7 +260,7 @@ def activate_first_release(
         raise shell.RefusedError(verdict.reason if verdict.action == Action.REFUSE else missing_message)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     if volumes.get(host.name) is None:
-        raise shell.RefusedError("cannot read the volume: run tasks/status.py")
+        raise shell.RefusedError(f"cannot read the volume: run {TaskHint('status')}")
     all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
 
     def activate_on_nodes() -> None:

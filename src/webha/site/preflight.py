@@ -12,6 +12,7 @@ from webha.settings.schema import Settings
 from webha.site.decisions import find_app_mismatches, find_data_conflicts
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.release_decisions import decide_import
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 
@@ -43,7 +44,7 @@ def require_site_in_releases(data: Settings) -> None:
     """Stop the run if the first site's code is at the top of the volume, where the other sites could read it."""
     message = (
         "further_sites needs a first site that pyinfra-webha deployed, but its code is at the top of the volume: "
-        "remove further_sites, set site_source, and run tasks/site.py first"
+        f"remove further_sites, set site_source, and run {TaskHint('site')} first"
     )
     survey.run_preflight_check(
         lambda volumes: [message] * any(volume is not None and volume.flat for volume in volumes.values()),
@@ -70,12 +71,13 @@ def require_clear_restore(data: Settings, requested: object, *, is_partial: bool
     is_bare = not any(state is not None and state.mounted and state.code != "none" for state in states)
     if is_bare and requested not in (None, ALL_SITES, FIRST_SITE):
         raise PyinfraError(
-            "the cluster has no first site, and cannot serve without it: restore all sites (--data site=all)"
+            "the cluster has no first site, and cannot serve without it: restore all sites "
+            f"({OptionHint('site', 'all')})"
         )
     if is_bare and requested == FIRST_SITE and data.further_sites:
         summary.add_final_note(
-            f"Not restored: {', '.join(data.further_sites)}. Run tasks/restore.py --data site=NAME for each before the "
-            "next deploy, which would install new, empty sites."
+            f"Not restored: {', '.join(data.further_sites)}. Run {TaskHint('restore', site='NAME')} for each before "
+            "the next deploy, which would install new, empty sites."
         )
     if is_partial or not is_bare:
         context.call_or_abort(partial(data.select_sites, allow_all=not is_partial), requested)

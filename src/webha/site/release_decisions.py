@@ -7,8 +7,9 @@ from webha.site.decisions import decide_unpack
 from webha.site.state import ReleaseState, SiteState
 from webha_node.site.apps import APPS
 from webha_node.site.layout import LOCAL_SUFFIX
+from webha_node.system.hints import OptionHint, TaskHint
 
-NO_ACTIVE_NODE_MESSAGE = "no node has the virtual IP, or several have it: run tasks/status.py"
+NO_ACTIVE_NODE_MESSAGE = f"no node has the virtual IP, or several have it: run {TaskHint('status')}"
 CHECKSUM_DIGITS = 8  # number of checksum digits in a release's name
 
 
@@ -23,22 +24,22 @@ def build_release_name(version: str | None, checksum: str, local: bool = False) 
 def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | None) -> str:  # noqa: PLR0911 (one return per case)
     """Return the reason why releases cannot be changed now, or an empty string."""
     if volume is None or site is None:
-        return "cannot read the volume: run tasks/status.py"
+        return f"cannot read the volume: run {TaskHint('status')}"
     if not volume.mounted:
-        return "the volume is not mounted at the docroot: run tasks/gluster.py first"
+        return f"the volume is not mounted at the docroot: run {TaskHint('gluster')} first"
     if site.code != "complete" or site.release is None:
         return (
-            "the volume has no release from pyinfra-webha: run tasks/drupal.py first (a site that somebody else put "
-            "there is left to its owner)"
+            f"the volume has no release from pyinfra-webha: run {TaskHint('drupal')} first (a site that somebody else "
+            "put there is left to its owner)"
         )
     if site.interruption:
         return site.interruption
     if not site.is_installed and not volume.unfinished:  # an interrupted rollback may have dropped all tables
-        return "the site is not installed: run tasks/drupal.py first"
+        return f"the site is not installed: run {TaskHint('drupal')} first"
     if site.settings == "foreign" and not site.included:
         return (
             "settings.php is your own and does not include settings.webha.php, so the site may use another database, "
-            "which would not be saved: add the lines that tasks/drupal.py prints at its end"
+            f"which would not be saved: add the lines that {TaskHint('drupal')} prints at its end"
         )
     return ""
 
@@ -62,7 +63,7 @@ def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | N
         return Verdict(Action.NOTHING, f"the release {release} is on the volume")
     verdict = decide_unpack(site, None)
     if verdict.action == Action.UNPACK and volume is None:
-        return refuse("cannot read the volume: run tasks/status.py")
+        return refuse(f"cannot read the volume: run {TaskHint('status')}")
     return Verdict(Action.NOTHING, verdict.reason) if verdict.action == Action.MARK else verdict
 
 
@@ -72,7 +73,7 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
     """Decide whether to activate ``release``. The change runs on the node that has the virtual IP."""
     unreadable_nodes = [name for name, volume in volumes.items() if volume is None]
     if unreadable_nodes:
-        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}: run tasks/status.py")
+        return refuse(f"cannot read the volume on {', '.join(unreadable_nodes)}: run {TaskHint('status')}")
     states = [volume for volume in volumes.values() if volume is not None]
     if obstacle := _describe_release_obstacle(states[0], site):
         return refuse(obstacle)
@@ -128,7 +129,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
         return refuse(
             f"the database has changed since {target}: going back restores it as it was when {target} was replaced, "
             "and discards what was written since (a dump of it stays beside the release): to go on, "
-            "repeat with --data confirm= and the cluster's name"
+            f"repeat with {OptionHint('confirm', 'CLUSTER')}, giving the cluster's name"
         )
     return Verdict(Action.RESTORE, f"the database goes back with the release {target}")
 
@@ -137,8 +138,8 @@ def _decide_rollback_without_dump(volume: ReleaseState, target: str) -> Verdict:
     if target in volume.same_program and target != volume.before:
         return Verdict(Action.CHANGE, "only static files differ")
     return refuse(
-        f"the database of the release {target} was not saved, so the site cannot be rolled back to it in one step. "
-        "Go back one release at a time, or deploy its code again with tasks/site.py, which keeps the current data"
+        f"the database of the release {target} was not saved, so the site cannot be rolled back to it in one step. Go "
+        f"back one release at a time, or deploy its code again with {TaskHint('site')}, which keeps the current data"
     )
 
 
@@ -166,21 +167,22 @@ def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[st
             messages.append(f"{name}: unknown, which release of the site runs")
         elif volume.mounted and volume.is_local_copy_missing:
             messages.append(
-                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, "
-                "or run tasks/site.py"
+                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, or "
+                f"run {TaskHint('site')}"
             )
         elif volume.mounted and volume.running is not None and volume.told != volume.running:
             messages.append(
-                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: "
-                "run tasks/site.py"
+                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: run "
+                f"{TaskHint('site')}"
             )
     if any(volume is not None and volume.unfinished for volume in volumes.values()):
         messages.append(
-            "an update of the site was interrupted: run tasks/site.py or tasks/rollback.py, which undo it first"
+            f"an update of the site was interrupted: run {TaskHint('site')} or {TaskHint('rollback')}, which undo it "
+            "first"
         )
     if any(volume is not None and volume.commands_due for volume in volumes.values()):
         messages.append(
-            "the commands in site_after_commands did not all succeed after the last update: run tasks/site.py"
+            f"the commands in site_after_commands did not all succeed after the last update: run {TaskHint('site')}"
         )
     return messages
 
@@ -202,23 +204,24 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     Each file is imported only once, and a dump only into an empty database.
     """
     if volume is None or site is None or site.code is None:
-        return refuse("cannot read the volume: run tasks/status.py")
+        return refuse(f"cannot read the volume: run {TaskHint('status')}")
     if checksum in volume.imported and (kind != "database" or (site.tables and not site.importing)):
         return Verdict(
             Action.NOTHING, "the files were already imported" if kind != "database" else "the dump was already imported"
         )
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
-            "the site has no code or no database to import into: run deploy.py with site_source and --data "
-            "drupal_install=False first"
+            f"the site has no code or no database to import into: run {TaskHint('deploy')} with site_source and "
+            "--data drupal_install=False first"
         )
     if kind == "database" and (not site.primary or site.tables is None):
         return refuse(
-            "cannot tell whether the database is empty: it is not in a reachable primary component. Run tasks/status.py"
+            "cannot tell whether the database is empty: it is not in a reachable primary component. Run "
+            f"{TaskHint('status')}"
         )
     if kind == "database" and site.installing:
         return refuse(
-            "the installation of a site has not finished: run tasks/drupal.py, or wait for the run that does it"
+            f"the installation of a site has not finished: run {TaskHint('drupal')}, or wait for the run that does it"
         )
     if kind == "database" and site.tables and not site.importing:
         return refuse(
@@ -227,7 +230,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
         )
     if kind == "database" and not site.privileges:
         return refuse(
-            "the site's account does not have all rights to its database, which a dump needs: run tasks/drupal.py"
+            f"the site's account does not have all rights to its database, which a dump needs: run {TaskHint('drupal')}"
         )
     return Verdict(Action.BRING, f"the {kind} of elsewhere")
 

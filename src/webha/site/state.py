@@ -6,12 +6,13 @@ from webha.ground.conversions import JsonSerializable
 from webha_node.site import layout
 from webha_node.site.apps import APPS
 from webha_node.site.transfer import importer
+from webha_node.system.hints import TaskHint
 
 INSTALLING_TABLE = importer.INSTALL_MARKER_TABLE  # marker table that exists while the installer runs
 IMPORTING_TABLE = importer.IMPORT_MARKER_TABLE  # marker table that exists while a dump is imported
 MARKER_TABLES = (INSTALLING_TABLE, IMPORTING_TABLE)
 IMPORT_INTERRUPTED_MESSAGE = (
-    "an import of the site was interrupted: run tasks/import_site.py again, with the same files"
+    f"an import of the site was interrupted: run {TaskHint('import_site')} again, with the same files"
 )
 NO_NATIVE_PASSWORD = "otherwise"  # replaces the hash if the account exists but has none
 

@@ -22,6 +22,7 @@ from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import get_release_dir
 from webha_node.site.model import Site
 from webha_node.site.tools import WP_CLI_BUNDLE
+from webha_node.system.hints import TaskHint
 
 
 def read_update_commands(data: Settings) -> UpdateCommands:
@@ -106,5 +107,5 @@ def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Si
     request = protocol.RunAfterCommands(commands.after_commands, commands.url, commands.wp_cli)
     yield from run_or_refuse(
         lambda: all_nodes.call_program(active[0], request),
-        "{}. The new release stays active. To repeat site_after_commands, run tasks/site.py".format,
+        f"{{}}. The new release stays active. To repeat site_after_commands, run {TaskHint('site')}".format,
     )

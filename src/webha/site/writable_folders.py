@@ -17,6 +17,7 @@ from webha_node import protocol
 from webha_node.site import writable
 from webha_node.site.apps import APPS
 from webha_node.site.layout import CURRENT_LINK
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_site_path
 
 _TIMEOUT_SECONDS = 3600  # a new folder starts with a copy of the release's files, which may be large
@@ -108,11 +109,11 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
         host.noop("the folders are linked")
         return
     if unreachable := [name for name, links in links_by_node.items() if links == "unreachable"]:
-        raise shell.RefusedError(f"{root} does not answer on {', '.join(unreachable)}: run tasks/status.py")
+        raise shell.RefusedError(f"{root} does not answer on {', '.join(unreachable)}: run {TaskHint('status')}")
     if "flat" in links_by_node.values():
         raise shell.RefusedError(
             "writable_folders needs a site that pyinfra-webha deployed, but the site was unpacked by hand: set "
-            "site_source, run tasks/site.py"
+            f"site_source, run {TaskHint('site')}"
         )
     all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS, root), WritableLinks()
 
@@ -121,6 +122,6 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
         all_nodes.call_program_on_all(links_by_node, protocol.ServeCurrentRelease())
         for name in links_by_node:
             if fact.parse_output(all_nodes.run(name, StringCommand(fact.command(root))).splitlines()) != desired:
-                raise ValueError(f"{name} has other writable folders than the settings: run tasks/apache.py first")
+                raise ValueError(f"{name} has other writable folders than the settings: run {TaskHint('apache')} first")
 
     yield from run_or_refuse(link_and_check)

@@ -9,6 +9,7 @@ from webha.machine.decisions import find_networkd_vip_problems
 from webha.status import front_page
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 from webha.vip import manifest as vip
+from webha_node.system.hints import TaskHint
 
 
 def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
@@ -59,7 +60,7 @@ def _find_access_problems(name: str, status: NodeStatus, expected: ExpectedStack
     accepted = (code,) if status.vip.held else (code, HTTPStatus.NOT_FOUND)  # 404 during a handover
     if expected.data.active_url_port and status.vip.held is not None and status.vip.health_url not in accepted:
         problems.append(
-            f"{name}: the health URL answers {status.vip.health_url or 'nothing'}, but {code.value} is expected on "
-            f"a node that is {role}: run tasks/apache.py"
+            f"{name}: the health URL answers {status.vip.health_url or 'nothing'}, but {code.value} is expected on a "
+            f"node that is {role}: run {TaskHint('apache')}"
         )
     return problems

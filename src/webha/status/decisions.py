@@ -28,6 +28,7 @@ from webha.status import active_node, diagnosis, hosts, keys, restore_points, si
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha.vip import manifest as vip
 from webha_node.monitor.fencing import find_fencing_faults
+from webha_node.system.hints import TaskHint
 
 # The layers that have a status line. The restore points come last, because the site works without them.
 LAYERS = tuple(
@@ -91,7 +92,11 @@ def _find_daemon_problems(name: str, status: NodeStatus, is_checked: Callable[[s
     for unit in filter(is_checked, status.system.daemons):
         unit_state = status.system.daemons[unit]
         if unit_state.active is False and not is_masked(unit_state.boot):
-            problem = f"does not run: systemctl start {unit}" if unit_state.boot else "is not there: run deploy.py"
+            problem = (
+                f"does not run: systemctl start {unit}"
+                if unit_state.boot
+                else f"is not there: run {TaskHint('deploy')}"
+            )
             problems.append(f"{name}: {unit} {problem}")
         if boot_problem := describe_boot_problem(unit, unit_state.boot):
             problems.append(f"{name}: {boot_problem}")
@@ -129,7 +134,7 @@ def _check_galera(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
         *describe_slow_nodes(members),
     ]
     problems += [
-        f"{name}: MariaDB was started with another configuration than the one on disk: run tasks/galera.py"
+        f"{name}: MariaDB was started with another configuration than the one on disk: run {TaskHint('galera')}"
         for name, member in members.items()
         if member is not None and member.needs_restart
     ]
@@ -166,9 +171,10 @@ def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     problems += [
         f"{name}: unknown, whether {APACHE_UNIT} is managed by Pacemaker"
         if status.apache.handed is None
-        else f"{name}: {APACHE_UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do "
-        "not rotate: "
-        "run tasks/apache.py"
+        else (
+            f"{name}: {APACHE_UNIT} is not managed by Pacemaker, so 'systemctl reload' or 'restart' fails and logs do "
+            f"not rotate: run {TaskHint('apache')}"
+        )
         for name, status in statuses.items()
         if not status.apache.handed
     ]
@@ -186,9 +192,9 @@ def _check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
 def _describe_health_response(response: str | None) -> str:
     """Explain the response of a health page that does not report ``ready``."""
     if response is not None and "<?php" in response:
-        return "Apache serves PHP source code, as its PHP module is off: run tasks/apache.py"
+        return f"Apache serves PHP source code, as its PHP module is off: run {TaskHint('apache')}"
     if response is not None and "503 Service Unavailable" in response:
-        return "Apache cannot reach PHP-FPM: systemctl status 'php*-fpm' 'webha-proxy*', or run tasks/apache.py"
+        return f"Apache cannot reach PHP-FPM: systemctl status 'php*-fpm' 'webha-proxy*', or run {TaskHint('apache')}"
     return response or "the health page does not answer"
 
 
@@ -309,7 +315,7 @@ def _find_glusterd_problems(state: GlusterNodeState | None, volume_name: str) ->
 
 def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> list[str]:
     if any(diagnosis.is_volume_quorum_off(volume, expected) for volume in volumes):
-        return [f"cluster.quorum-type of {volumes[0].name} is none, as after a recovery: run tasks/nodes.py"]
+        return [f"cluster.quorum-type of {volumes[0].name} is none, as after a recovery: run {TaskHint('nodes')}"]
     options = expected.data.gluster_options
     return list(dict.fromkeys(line for volume in volumes for line in gluster.describe_unsafe_options(volume, options)))
 
@@ -327,8 +333,8 @@ def _find_lost_brick_problems(statuses: Mapping[str, NodeStatus], expected: Expe
         ):
             problems.append(
                 f"{name}: {brick} is not the brick it was (it has no Gluster volume ID). Is its disk mounted "
-                "(findmnt, /etc/fstab)? If it was emptied, or is another disk: 'pyinfra inventory.py "
-                f"tasks/replace.py --data node={name}' has the others fill it"
+                "(findmnt, /etc/fstab)? If it was emptied, or is another disk: "
+                f"'{TaskHint('replace', node=name).line}' has the others fill it"
             )
     return problems
 

@@ -8,6 +8,7 @@ from webha.gluster.state import Volume
 from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
+from webha_node.system.hints import TaskHint
 
 # A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.
 _LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip")
@@ -44,8 +45,8 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
         return _diagnose_unreachable_nodes(statuses, unreachable) if unreachable else None
     cause = f"the machine of {' and '.join(new)} is new, and has not joined the cluster"
     if len(old_states) == 1:
-        return Diagnosis(cause, "switch the new machines off, then run tasks/recover.py", absent)
-    return Diagnosis(cause, "run tasks/nodes.py", absent)
+        return Diagnosis(cause, f"switch the new machines off, then run {TaskHint('recover')}", absent)
+    return Diagnosis(cause, f"run {TaskHint('nodes')}", absent)
 
 
 def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
@@ -67,14 +68,16 @@ def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
             missing = " and ".join(other for other in others if other not in statuses)
             step = f"prepare new machines for {missing} (docs/recovery.md), then run" if missing else "run"
             cause = f"{name} runs alone after a recovery, so there is no redundancy"
-            return Diagnosis(cause, f"{step} tasks/nodes.py", others, is_recovering=True)
+            return Diagnosis(cause, f"{step} {TaskHint('nodes')}", others, is_recovering=True)
     gluster_states = {name: status.gluster for name, status in statuses.items()}
     volume = identity.find_volume(expected.data.gluster_volume, gluster_states)
     if len(statuses) < len(expected.names) or volume is None or not is_volume_quorum_off(volume, expected):
         return None
     joining = tuple(name for name, state in gluster_states.items() if not (state and state.mounted))
     cause = "the volume has no quorum rule, as when new machines have not finished joining after a recovery"
-    return Diagnosis(cause, "run tasks/nodes.py", joining if len(joining) < len(statuses) else (), is_recovering=True)
+    return Diagnosis(
+        cause, f"run {TaskHint('nodes')}", joining if len(joining) < len(statuses) else (), is_recovering=True
+    )
 
 
 def is_volume_quorum_off(volume: Volume, expected: ExpectedStack) -> bool:
@@ -89,12 +92,14 @@ def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable:
     online = {node.name for view in views for node in view.nodes if node.online}
     if online >= set(unreachable):
         cause = f"this machine cannot log in to {names}, which the other nodes still see"
-        return Diagnosis(cause, "check the address and login in inventory.py, then run tasks/status.py", unreachable)
+        return Diagnosis(
+            cause, f"check the address and login in inventory.py, then run {TaskHint('status')}", unreachable
+        )
     if len(statuses) > len(unreachable) or any(view.quorate for view in views):
-        replace = f"tasks/replace.py --data node={unreachable[0]}" if len(unreachable) == 1 else "tasks/nodes.py"
+        replace = str(TaskHint("replace", node=unreachable[0])) if len(unreachable) == 1 else str(TaskHint("nodes"))
         step = f"switch {names} on; if lost for good, prepare a new machine and run {replace}"
         return Diagnosis(f"{names} does not answer", step, unreachable)
-    way_out = "run tasks/recover.py" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
+    way_out = f"run {TaskHint('recover')}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
     cause = f"{names} do not answer, and without a majority the site is not served"
     return Diagnosis(cause, f"switch {names} on; if lost for good, {way_out}", unreachable)
 
@@ -130,7 +135,7 @@ def diagnose_problems(layers: Mapping[str, LayerStatus], names: Collection[str])
     layer, cause, advice = min(
         in_first_layer, key=lambda entry: (not entry[2], bool(_SYMPTOM_PATTERN.search(entry[1])))
     )
-    fallback = "run deploy.py, which starts what is stopped" if layer in _LAYERS_WITH_DAEMONS else ""
+    fallback = f"run {TaskHint('deploy')}, which starts what is stopped" if layer in _LAYERS_WITH_DAEMONS else ""
     return Diagnosis(cause, advice or fallback or "see docs/troubleshooting.md")
 
 

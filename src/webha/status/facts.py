@@ -50,6 +50,7 @@ from webha_node.failover import eviction, slow_node
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import MONITORED_DIRS, parse_failed_units
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 STATUS_TIMEOUT_SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
@@ -354,7 +355,7 @@ def _describe_link_problem(answers: probe.Answers) -> str:
     if "public link" not in answers:
         return ""
     answer = answers["public link"]
-    return answer.text.strip() if answer.ok else "unknown, cannot check the public link: run tasks/vip.py"
+    return answer.text.strip() if answer.ok else f"unknown, cannot check the public link: run {TaskHint('vip')}"
 
 
 def _has_query_failed(query: str, answers: probe.Answers) -> bool:

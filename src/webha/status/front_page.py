@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from webha.cluster.state import PageResponse
 from webha.status.state import ExpectedStack, NodeStatus
+from webha_node.system.hints import TaskHint
 
 _MAINTENANCE_MESSAGE = "the site is in maintenance mode: visitors get its maintenance page until you turn that off"
 
@@ -37,8 +38,8 @@ def _describe_response(page: PageResponse | None, site: str) -> str:
         return "answers"
     if page.status and page.site != site:
         return (
-            f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, "
-            "then tasks/apache.py"
+            f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, then "
+            f"{TaskHint('apache')}"
         )
     if page.state == "overloaded":
         return f"answers {page.status}: no PHP worker was free"

@@ -6,6 +6,7 @@ from itertools import combinations
 from webha.machine.decisions import describe_unfinished_upgrade, find_reboot_collisions
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha_node.system.hints import TaskHint
 
 DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and Gluster need free space
 
@@ -40,7 +41,7 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
         problems.append(f"{hindrance.cause}: {hindrance.step}")
         unreachable = [name for name in unreachable if name not in hindrance.absent]
     problems += [
-        f"if the machine of {name} is dead, replace it: tasks/replace.py --data node={name}" for name in unreachable
+        f"if the machine of {name} is dead, replace it: {TaskHint('replace', node=name)}" for name in unreachable
     ]
     slow = [
         f"{name} slowly ({status.system.pace:.1f} s for 'date')"

@@ -13,6 +13,7 @@ from webha.secrets.decisions import (
     find_site_certificate_problems,
 )
 from webha.status.state import ExpectedStack, NodeStatus
+from webha_node.system.hints import TaskHint
 
 
 def find_galera_tls_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
@@ -25,9 +26,9 @@ def find_galera_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expec
     problems = find_tls_mismatches(members, encrypted=expected.data.galera_tls)
     if expected.data.galera_tls:
         chains = {name: member.certificates for name, member in members.items()}
-        problems += find_node_certificate_problems(chains, "tasks/galera.py", time.time())
+        problems += find_node_certificate_problems(chains, str(TaskHint("galera")), time.time())
         problems += [
-            f"{name}: MariaDB still uses older TLS keys than those on disk: run tasks/galera.py"
+            f"{name}: MariaDB still uses older TLS keys than those on disk: run {TaskHint('galera')}"
             for name, member in members.items()
             if member.tls_mode not in (None, "off") and member.keys is not None and member.keys != member.keys_taken
         ]
@@ -48,7 +49,7 @@ def find_site_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expecte
         {name: status.apache.certificate for name, status in statuses.items()}, time.time()
     )
     problems += [
-        f"{name}: Apache serves another certificate than the one on disk: run tasks/apache.py"
+        f"{name}: Apache serves another certificate than the one on disk: run {TaskHint('apache')}"
         for name, status in statuses.items()
         if status.apache.certificate
         and status.apache.served
@@ -68,7 +69,7 @@ def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[str]:
     stored = [status.apache.certificate[0] for status in statuses.values() if status.apache.certificate]
     newest = max(stored, key=lambda certificate: certificate.begins, default=None)
     if newest is None:
-        return [*problems, "no node has a certificate for the site: run tasks/apache.py"]
+        return [*problems, f"no node has a certificate for the site: run {TaskHint('apache')}"]
     problems += [
         f"{name}: Apache does not serve the newest certificate; if that lasts for a minute: journalctl -u webha-acme"
         for name, status in statuses.items()
@@ -113,16 +114,17 @@ def find_gluster_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expe
     """
     gluster_states = {name: status.gluster for name, status in statuses.items() if status.gluster is not None}
     problems = [
-        f"{problem}: run tasks/gluster.py"
+        f"{problem}: run {TaskHint('gluster')}"
         for problem in describe_tls_mismatches(
             gluster_states, expected.data.gluster_volume, tls=expected.data.gluster_tls
         )
     ]
     if expected.data.gluster_tls:
         chains = {name: state.certificates for name, state in gluster_states.items()}
-        problems += find_node_certificate_problems(chains, "tasks/gluster.py", time.time())
+        problems += find_node_certificate_problems(chains, str(TaskHint("gluster")), time.time())
         problems += [
-            f"{name}: Gluster's {', '.join(state.stale)} runs with older keys than those on disk: run tasks/gluster.py"
+            f"{name}: Gluster's {', '.join(state.stale)} runs with older keys than those on disk: run "
+            f"{TaskHint('gluster')}"
             for name, state in gluster_states.items()
             if state.stale
         ]

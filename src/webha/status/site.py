@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
 from webha.apache import folder_guards
-from webha.settings.further_sites import SITE_TASKS
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_site_problems
 from webha.site.served_files import describe_code_files
 from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
 from webha_node.site.htaccess import describe_ignored_directives
+from webha_node.system.hints import SITE_TASKS, TaskHint
 from webha_node.system.sites import add_label
 from webha_node.web.fpm import SITE_UNIT
 
@@ -74,7 +74,7 @@ def _check_site_or_empty_staging(statuses: Mapping[str, NodeStatus], expected: E
 
 def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[str]:
     if status.is_running is False:
-        yield f"its PHP-FPM does not run: systemctl start {add_label(SITE_UNIT, name)}, or run deploy.py"
+        yield f"its PHP-FPM does not run: systemctl start {add_label(SITE_UNIT, name)}, or run {TaskHint('deploy')}"
     elif status.is_running is None or status.page_failure is None:
         yield "unknown, whether it is served"
     elif status.page_failure:

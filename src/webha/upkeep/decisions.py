@@ -5,13 +5,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from webha.cluster.state import ClusterNodeState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
+from webha_node.system.hints import OptionHint, TaskHint
 
 
 def validate_node_name(node: str | None, names: Sequence[str]) -> str:
     """Return the node name that the user gave. Raise ValueError if it is missing or not in ``names``."""
     if node is None or node not in names:
-        problem = "say which node" if node is None else f"{node} is not in the inventory"
-        raise ValueError(f"{problem}: --data node=NAME, one of {', '.join(names)}")
+        problem = (
+            f"say which node with {OptionHint('node', 'NAME')}" if node is None else f"{node} is not in the inventory"
+        )
+        raise ValueError(f"{problem}: name one of {', '.join(names)}")
     return node
 
 
@@ -22,7 +25,7 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
     """
     status = next((peer.status for peer in peers.values() if peer is not None and peer.status is not None), None)
     if status is None:
-        return refuse("Pacemaker does not answer on any node; run tasks/status.py")
+        return refuse(f"Pacemaker does not answer on any node; run {TaskHint('status')}")
     standby_nodes = [member.name for member in status.nodes if member.standby]
     if node in standby_nodes:
         if node in status.get_active_nodes(WEB_RESOURCE):  # an interrupted run has not waited for Apache to stop
@@ -30,8 +33,8 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
         return Verdict(Action.NOTHING, f"{node} is out of service")
     if standby_nodes:
         return refuse(
-            f"{standby_nodes[0]} is out of service: bring it back first (tasks/back.py --data "
-            f"node={standby_nodes[0]}), one node at a time"
+            f"{standby_nodes[0]} is out of service: bring it back first ({TaskHint('back', node=standby_nodes[0])}), "
+            "one node at a time"
         )
     return Verdict(Action.LEAVE, f"{node} is in service")
 

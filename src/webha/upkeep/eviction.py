@@ -18,6 +18,7 @@ from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, 
 from webha.upkeep import jobs
 from webha_node import protocol
 from webha_node.failover.eviction import READ_MARKER_COMMAND
+from webha_node.system.hints import TaskHint
 
 CHECK_SECONDS = 10.0  # a file that is being written may briefly look incomplete
 
@@ -68,7 +69,7 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
             with suppress(PyinfraError):
                 jobs.run_action_on_all(all_nodes, names, protocol.ReadmitNode())
             raise PyinfraError(
-                f"{error}. The eviction was undone and {node} was let in again; run tasks/status.py"
+                f"{error}. The eviction was undone and {node} was let in again; run {TaskHint('status')}"
             ) from error
 
     yield from run_or_refuse(shut_out)
@@ -98,7 +99,7 @@ def _require_complete_copies(all_nodes: NodeRunner, names: Sequence[str], node: 
             return
         if time.monotonic() > deadline:
             raise NodeRefusedError(
-                f"{node} is not evicted, because the other nodes could not go on alone: {'; '.join(obstacles)}. "
-                "Run tasks/status.py"
+                f"{node} is not evicted, because the other nodes could not go on alone: {'; '.join(obstacles)}. Run "
+                f"{TaskHint('status')}"
             )
         gevent.sleep(1)

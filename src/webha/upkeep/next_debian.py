@@ -23,6 +23,7 @@ from webha.upkeep.operations import wait_until_healthy
 from webha.upkeep.rolling import HEAL_TIMEOUT_SECONDS, run_on_nodes_in_order
 from webha_node import protocol
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 
 # No services start during this repair, because the interrupted upgrade also left its policy-rc.d in place.
 _REPAIR_PACKAGES_SCRIPT = f"""
@@ -168,7 +169,7 @@ def upgrade_debian_release(
             jobs.run_job(all_nodes, name, protocol.FinishReleaseUpgrade())
         wait_until_healthy(all_nodes, names, seconds=HEAL_TIMEOUT_SECONDS)
         summary.add_final_note(
-            f"all nodes run Debian {release_checks.VERSION_BY_CODENAME[to]}. Next: pyinfra inventory.py deploy.py"
+            f"all nodes run Debian {release_checks.VERSION_BY_CODENAME[to]}. Next: {TaskHint('deploy').line}"
         )
 
     yield from run_or_refuse(upgrade_all_nodes)

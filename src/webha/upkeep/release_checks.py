@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.source.feed import MIN_PHP_BY_DRUPAL, parse_drupal_version
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.upkeep.sources import PREVIOUS_RELEASE
 
 VERSION_BY_CODENAME = {"bookworm": 12, "trixie": 13}
@@ -74,8 +75,8 @@ def decide_release_upgrade(
         reasons += _find_drupal_version_problems(drupal, to)
         if not safe:
             reasons.append(
-                "backup_target is None, so there will be no restore point, and there is no way back: "
-                f"set it, or confirm with --data confirm={cluster}"
+                "backup_target is None, so there will be no restore point, and there is no way back: set it, or "
+                f"confirm with {OptionHint('confirm', cluster)}"
             )
     return refuse("; ".join(reasons)) if reasons else Verdict(Action.MOVE, ", ".join(older) or "all nodes have it")
 
@@ -115,16 +116,16 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
     if state.newer:
         problems.append(
             f"{name} has {len(state.newer)} pending package updates for its current Debian release: run "
-            "tasks/upgrade.py without release first"
+            f"{TaskHint('upgrade')} without release first"
         )
     if state.kept is None and not begun:
-        problems.append(f"{name}: MariaDB does not answer: tasks/status.py says more")
+        problems.append(f"{name}: MariaDB does not answer: {TaskHint('status')} says more")
     elif state.kept is not None and state.kept <= state.hour and not begun:
         problems.append(
             f"{name}: Galera keeps {state.kept >> 20} MB of writes for a node that is away, "
             f"and {state.hour >> 20} MB are written in an hour; a full copy "
-            f'from another version may fail: set wsrep_provider_options = {{"gcache.size": '
-            f'"{max(1, 2 * state.hour >> 30)}G"}} and run tasks/galera.py'
+            'from another version may fail: set wsrep_provider_options = {"gcache.size": '
+            f'"{max(1, 2 * state.hour >> 30)}G"}} and run {TaskHint("galera")}'
         )
     return problems
 
@@ -132,8 +133,8 @@ def _find_node_problems(name: str, state: NodeUpgradeState, to: str, *, begun: b
 def _find_drupal_version_problems(drupal: Iterable[str | None], to: str) -> list[str]:
     versions = {number for text in drupal if text and (number := parse_drupal_version(text))}
     return [
-        f"Drupal {number} does not support the PHP of Debian {VERSION_BY_CODENAME[to]}: "
-        "update the site first (tasks/site.py)"
+        f"Drupal {number} does not support the PHP of Debian {VERSION_BY_CODENAME[to]}: update the site first "
+        f"({TaskHint('site')})"
         for number in sorted(versions)
         if number.major in MIN_PHP_BY_DRUPAL and number[:2] < MIN_DRUPAL_VERSION[to]
     ]

@@ -4,6 +4,7 @@ from webha.secrets import credentials, keys, status_page
 from webha.secrets.htpasswd import STAGING_PASSWORD_NAME, STAGING_USER
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 _ROW_BREAK = f"\n{'':12}"
 
@@ -44,15 +45,15 @@ def _describe_login(site: ConfiguredSite) -> str:
 
 
 def _describe_imported_login(site: ConfiguredSite) -> str:
-    option = f" --data site={site.name}" if site.account.label else ""
-    return f"with the site's own accounts (if it is still empty, run tasks/import_site.py{option})"
+    command = TaskHint("import_site", site=site.name if site.account.label else "")
+    return f"with the site's own accounts (if it is still empty, run {command})"
 
 
 def _describe_other_urls(settings: Settings, secure_url: str) -> str:
     text = {
         "off": "",
         "self-signed": f" and {secure_url}/ (browsers warn; CA: {keys.SECRETS_DIR / keys.CA_CERTIFICATE_FILE})",
-        "acme": f", {secure_url}/ (self-signed until DNS points here; tasks/status.py shows the certificate)",
+        "acme": f", {secure_url}/ (self-signed until DNS points here; {TaskHint('status')} shows the certificate)",
         "files": f", {secure_url}/",
     }[settings.https]
     if settings.vip6:

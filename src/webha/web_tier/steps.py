@@ -16,6 +16,7 @@ from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
+from webha_node.system.hints import TaskHint
 
 
 def run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
@@ -61,7 +62,7 @@ def start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int
         for _, part in host.loop(list_site_parts(name)):  # type: ignore[no-untyped-call]
             remove_part(name=f"Apache: {part.name} removed", part=part)
         summary.add_final_note(
-            f"The site {name} is no longer served. Its data stays until you run tasks/erase_site.py --data site={name}"
+            f"The site {name} is no longer served. Its data stays until you run {TaskHint('erase_site', site=name)}"
         )
 
     site_files = []

@@ -18,6 +18,7 @@ from webha_node.acme.bundle import Bundle, format_bundle, parse_bundle, read_bun
 from webha_node.acme.schedule import OrderState
 from webha_node.system import files, vip
 from webha_node.system.commands import run
+from webha_node.system.hints import TaskHint
 from webha_node.web import apache
 
 LOCAL_BUNDLE_PATH = Path("/var/lib/webha/acme/site.pem")
@@ -64,7 +65,7 @@ class CertificateManager:
     def renew_now(self) -> Bundle:
         """Order a certificate whatever the schedule says, and return it. Raises OrderError or OSError."""
         if not self._has_site():
-            raise dehydrated.OrderError("the site's volume is not available: run tasks/status.py")
+            raise dehydrated.OrderError(f"the site's volume is not available: run {TaskHint('status')}")
         with _lock_certificate():
             previous = self._exchange_bundles()
             state = self._order_if_possible(previous, replace(self._read_state(), error=""), force=True)

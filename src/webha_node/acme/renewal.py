@@ -14,6 +14,7 @@ from webha_node.acme.program import Values
 from webha_node.protocol import RenewCertificate
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
+from webha_node.system.hints import TaskHint
 from webha_node.web import apache
 
 FINGERPRINT_PREFIX = "fingerprint "
@@ -24,7 +25,7 @@ def main(values: Values) -> None:
     """Run the request on standard input."""
     fingerprint = RenewCertificate(**json.load(sys.stdin)).fingerprint
     if run("systemctl", "-q", "is-active", "webha-acme.service").returncode:
-        sys.exit("webha-acme is not running: run tasks/apache.py")
+        sys.exit(f"webha-acme is not running: run {TaskHint('apache')}")
     if fingerprint:
         if not wait_until(lambda: _is_served(values, fingerprint), DISTRIBUTION_TIMEOUT_SECONDS, 1):
             sys.exit("Apache does not serve the new certificate yet: journalctl -u webha-acme")

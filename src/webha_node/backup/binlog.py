@@ -14,6 +14,7 @@ from pathlib import Path
 
 from webha_node.backup import coordinator, locks, repository
 from webha_node.backup.staging import BACKUP_WORK_DIR, get_binlog_dir, run_query
+from webha_node.system.hints import TaskHint
 
 BINLOG_BASENAME = "webha-bin"  # base name of the logs in MariaDB's data directory
 BINLOG_STAGING_DIR = BACKUP_WORK_DIR / "logs"
@@ -52,7 +53,7 @@ def _upload_binlogs(values: coordinator.Values, started_at: float) -> None:
     # that was committed earlier is in the logs.
     if run_query("SET SESSION wsrep_sync_wait=1; SELECT @@log_bin").strip() != "1":
         raise repository.BackupError(
-            "MariaDB on this node keeps no binary logs: set galera_binlog and run tasks/galera.py"
+            f"MariaDB on this node keeps no binary logs: set galera_binlog and run {TaskHint('galera')}"
         )
     stage_binlogs(BINLOG_STAGING_DIR)
     repository.save_snapshot(

@@ -18,6 +18,7 @@ from webha_node.site.model import Site, select_site
 from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE, is_importing
 from webha_node.system import sites, vip
 from webha_node.system.disk_space import NoSpaceError
+from webha_node.system.hints import TaskHint
 from webha_node.web.account import find_account
 
 MAX_START_SPREAD_SECONDS = 60.0  # the timers of all nodes fire within this time
@@ -226,7 +227,7 @@ def _prepare_repository(control_dir: Path) -> None:
         raise BackupError(
             f"{repository.read_environment().get('RESTIC_REPOSITORY')} has no backup repository: is the disk or share "
             "mounted? To start a new repository, set another backup_target. If no backup was ever made, run "
-            "tasks/backup.py"
+            f"{TaskHint('backup')}"
         )
     repository.remove_stale_locks()
 
@@ -242,14 +243,14 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             break
     else:
         raise BackupError(
-            "the site's release kept changing while its files were copied: "
-            "run tasks/backup.py again when the update has finished"
+            f"the site's release kept changing while its files were copied: run {TaskHint('backup')} again when the "
+            "update has finished"
         )
     backup_record, inconsistency = staging_area.write_metadata(values.cluster, snapshot), snapshot.inconsistency
     if not tags and (unfinished := replacement.read_marker(staging_area.root)):
         raise BackupError(f"{values.site.message_prefix}{unfinished.describe()}")
     if IMPORT_MARKER_TABLE in backup_record.rows and not tags:
-        raise BackupError("an import or a copy into the site is unfinished: finish it, then run tasks/backup.py")
+        raise BackupError(f"an import or a copy into the site is unfinished: finish it, then run {TaskHint('backup')}")
     unverified_flags = [
         flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
     ]
@@ -310,7 +311,7 @@ def wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]
         if time.monotonic() > deadline:
             raise BackupError(
                 f"a change of the site's release was interrupted ({release_state[1]}), so no restore point is made. "
-                "Run tasks/site.py or tasks/rollback.py again"
+                f"Run {TaskHint('site')} or {TaskHint('rollback')} again"
             )
         time.sleep(2)
     return release_state

@@ -16,6 +16,7 @@ from webha_node.gluster.brick_changes import BrickChanges, watch_brick
 from webha_node.site import apps, own_settings, replacement, writable
 from webha_node.site.layout import RELEASES_DIR
 from webha_node.system.disk_space import require_free_space, round_to_blocks
+from webha_node.system.hints import TaskHint
 from webha_node.trees.comparison import Comparison, Differences
 from webha_node.trees.copying import copy_to_volume, run_rsync
 from webha_node.trees.paths import TOP, Exclusions
@@ -170,8 +171,8 @@ def locate_on_volume(path: str, root: Path, app: apps.App) -> str:
 def require_restorable_path(source: Path, target: Path) -> None:
     if not os.path.lexists(source):
         raise BackupRefusedError(
-            f"{target} is not in that restore point. Check the path, or choose another point. Single files of the code "
-            "cannot be restored: use tasks/site.py or tasks/rollback.py"
+            f"{target} is not in that restore point. Check the path, or choose another point. Single files of the "
+            f"code cannot be restored: use {TaskHint('site')} or {TaskHint('rollback')}"
         )
     if os.path.realpath(target.parent) != str(target.parent) or target.is_symlink():
         raise BackupRefusedError(

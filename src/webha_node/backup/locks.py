@@ -16,6 +16,7 @@ from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.system import sites
 from webha_node.system.commands import wait_until
+from webha_node.system.hints import TaskHint
 
 MOUNT_CACHE_SECONDS = 1.5  # a node's mount may show a file this long after another node has replaced it
 
@@ -68,7 +69,7 @@ def hold_lock(lock: Lock, root: Path, timeout: float = 900.0) -> Generator[None]
     prepare_control_dir(root)
     with lock.locate(root).open("a") as file:
         if not wait_until(lambda: try_lock(file), timeout, 0.5):
-            raise RepositoryBusyError(f"{lock.activity}: try again when that has finished (tasks/status.py)")
+            raise RepositoryBusyError(f"{lock.activity}: try again when that has finished ({TaskHint('status')})")
         yield
 
 

@@ -33,7 +33,7 @@ from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
 from webha_node.sql import database
 from webha_node.system.disk_space import require_free_space
-from webha_node.system.hints import format_task_hint
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.trees.copying import copy_to_volume
 from webha_node.web import object_cache
 
@@ -142,12 +142,14 @@ def _require_complete_result(values: Values, request: Restore) -> None:
         return
     unfinished = replacement.read_marker(values.staging_area.root)
     if unfinished and (request.table or request.path or request.part != unfinished.part):
-        raise BackupRefusedError(f"{unfinished.describe()}. While a node is down, restore with --data part=all")
+        raise BackupRefusedError(
+            f"{unfinished.describe()}. While a node is down, restore with {OptionHint('part', 'all')}"
+        )
     _, update_phase = values.staging_area.read_release_state()
     if update_phase == "updating" and (request.table or request.part == "database"):
         raise BackupRefusedError(
             "an update of the site was interrupted, and its rollback would overwrite the restored data. Restore the "
-            f"whole site, or first run {format_task_hint('rollback', site=values.site.name)}"
+            f"whole site, or first run {TaskHint('rollback', site=values.site.name)}"
         )
 
 
@@ -228,8 +230,8 @@ def _save_if_requested(values: Values, request: Restore, earlier_point: str = ""
         point_id = save_current_state(values, BEFORE_RESTORE_TAG)
     except BackupError as error:
         raise BackupError(
-            f"nothing was restored, because the current state could not be saved first: {error}. "
-            "To go on without saving it, add --data before=False"
+            f"nothing was restored, because the current state could not be saved first: {error}. To go on without "
+            f"saving it, add {OptionHint('before', False)}"
         ) from error
     if point_id := earlier_point or point_id:
         print(f"{SAVED_PREFIX}{point_id}", flush=True)
@@ -242,7 +244,9 @@ def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -
     notes = [] if os.path.lexists(root / path) else [NOTHING_REPLACED]
     _save_if_requested(values, request)
     if kept := ", ".join(file_restore.keep_managed_settings(extracted.files, root, extracted.app)):
-        notes.append(f"{kept} was kept, because it has the current database password: deploy.py writes that file")
+        notes.append(
+            f"{kept} was kept, because it has the current database password: {TaskHint('deploy')} writes that file"
+        )
     settings = own_settings.read_shared_settings(root, extracted.app)
     is_folder = (extracted.files / path).is_dir()
     current = healing.find_readable_copy(values.staging_area.brick, root) if is_folder else root
@@ -274,7 +278,7 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
     """Replace the database, the uploads or the whole site, which is closed until that has succeeded."""
     root, app = values.staging_area.root, extracted.app
     options = {"point": extracted.point.id, **request.selection, "until": request.until, "confirm": values.cluster}
-    command = format_task_hint("restore", site=values.site.name, **options)
+    command = TaskHint("restore", site=values.site.name, **options).line
     had_site, settings = (root / app.shared).exists(), own_settings.read_shared_settings(root, app)
     with ExitStack() as stack:
         plan, brick = None, values.staging_area.brick
@@ -297,7 +301,10 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
             plan.apply()
         if request.part == "files":
             if lost := ", ".join(file_restore.restore_lost_settings(extracted.files, root, app)):
-                print(f"{lost} had been deleted, and came back too: run deploy.py if the password has changed since")
+                print(
+                    f"{lost} had been deleted, and came back too: run {TaskHint('deploy')} if the password has "
+                    "changed since"
+                )
             importer.forget_imports(root, "files", "private")
         if request.part != "files":
             database.restore_database(values.database, extracted.dump, values.user)

@@ -11,6 +11,7 @@ from webha_node.backup.repository import (
     RestorePoint,
     format_utc_time,
 )
+from webha_node.system.hints import OptionHint
 from webha_node.system.sites import FIRST_SITE
 
 LATEST = "latest"
@@ -67,7 +68,7 @@ def _select_latest(points: Sequence[RestorePoint]) -> RestorePoint:
     if not regular:
         raise BackupRefusedError(
             "the site has no regular restore point, only some that were saved before a restore and may be damaged: "
-            f"{_format_points(points)}. To restore one of them, add --data point=ID"
+            f"{_format_points(points)}. To restore one of them, add {OptionHint('point', 'ID')}"
         )
     now = time.time() + MAX_CLOCK_SKEW_SECONDS
     trusted = [point for point in regular if point.timestamp < now and UNVERIFIED_TAG not in point.tags]
@@ -92,5 +93,5 @@ def _describe_missing_site(points: Sequence[RestorePoint], site: str) -> str:
         return message
     return (
         f"{message}. If the site had another name, use that name in further_sites. Restore the other sites one at a "
-        "time, with --data site=NAME"
+        f"time, with {OptionHint('site', 'NAME')}"
     )

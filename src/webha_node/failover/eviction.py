@@ -12,6 +12,7 @@ from pathlib import Path
 
 from webha_node.system import attributes, files
 from webha_node.system.commands import run
+from webha_node.system.hints import TaskHint
 
 MARKER_PATH = Path("/run/webha/evicted")  # holds the evicted node's name
 READ_MARKER_COMMAND = f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"
@@ -79,4 +80,4 @@ def read_evicted_node() -> str:
 
 def describe_evicted_node(name: str) -> tuple[str, str]:
     """Return the problem and the command that helps."""
-    return f"{name} is evicted, and its copies fall behind", f"pyinfra inventory.py tasks/back.py --data node={name}"
+    return f"{name} is evicted, and its copies fall behind", TaskHint("back", node=name).line

@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.system import files
+from webha_node.system.hints import TaskHint
 from webha_node.system.reachability import GLUSTERD_PORT
 
 REPORT_PATH = Path("/run/webha/slow-node")  # holds the node's name, and is rewritten in every round
@@ -92,4 +93,4 @@ def read_slow_node() -> str:
 
 def describe_slow_node(name: str) -> tuple[str, str]:
     """Return the problem and the command that helps."""
-    return f"{name} is so slow that all writes wait for it", f"pyinfra inventory.py tasks/evict.py --data node={name}"
+    return f"{name} is so slow that all writes wait for it", TaskHint("evict", node=name).line

@@ -34,6 +34,7 @@ from pathlib import Path
 from webha_node.gluster import former_port, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.system import commands, maintenance, vip
+from webha_node.system.hints import TaskHint
 from webha_node.values import NODE_CONFIG_PATH
 
 TIMER_UNIT = "webha-docroot.timer"
@@ -203,7 +204,7 @@ class DocrootKeeper:
     def force_start_volume(self, reason: str) -> None:
         """Make glusterd start those processes of the volume that are not running on this node."""
         if REPLACEMENT_MARKER_PATH.exists():
-            print(f"{reason}, but this node's replacement is unfinished: run tasks/nodes.py")
+            print(f"{reason}, but this node's replacement is unfinished: run {TaskHint('nodes')}")
             return
         result = self.run_gluster("volume", "start", self.values.volume, "force")
         output = " ".join((result.stdout + result.stderr).split())
@@ -280,7 +281,9 @@ class DocrootKeeper:
         has_id = self.has_volume_id()
         if brick_pids and not has_id:
             self.run_command("kill", *brick_pids)
-            print(f"{brick} has lost the volume's id, so its brick is stopped: tasks/status.py says how to heal it")
+            print(
+                f"{brick} has lost the volume's id, so its brick is stopped: {TaskHint('status')} says how to heal it"
+            )
         lacks_port = bool(brick_pids and has_id) and self.is_brick_port_missing(brick_pids[-1])
         if update_failure_counter("port", lacks_port) >= FAILED_CHECK_LIMIT:
             self.run_command("kill", *brick_pids)

@@ -11,6 +11,7 @@ from webha_node.gluster import verification
 from webha_node.gluster.heal_info import DISCONNECTED_BRICK, BrickHealCounts, parse_heal_counts, parse_heal_summary
 from webha_node.system import sites
 from webha_node.system.commands import run
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError
 
 HEAL_TIMEOUT_SECONDS = 900.0  # time to wait for pending heals to finish
@@ -119,7 +120,8 @@ def wait_until_healed(
             raise LocalBrickError(problem)
         if elapsed > timeout:
             raise (LocalBrickError if brick.is_catching_up() else HealError)(
-                f"{problem}: this brick may be out of date, so no restore point is made from it; see tasks/status.py"
+                f"{problem}: this brick may be out of date, so no restore point is made from it; see "
+                f"{TaskHint('status')}"
             )
         time.sleep(_POLL_SECONDS)
 

@@ -12,6 +12,7 @@ from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
+from webha_node.system.hints import TaskHint
 from webha_node.system.readiness import ReadinessReport
 
 MIN_FREE_RATIO = 0.05  # Galera and Gluster need free disk space to keep working.
@@ -20,7 +21,7 @@ CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS  # Time before expiry. The status
 MAX_DRILL_AGE_SECONDS = 8 * DAY_SECONDS  # Drills run weekly; one more day is allowed.
 MAX_UPGRADE_DELAY_SECONDS = 3 * DAY_SECONDS  # One skipped day is not a problem yet.
 HOUR_SECONDS, FLAPPING_FAILOVER_COUNT = 3600.0, 4  # This many failovers within an hour are not a coincidence.
-_STATUS_COMMAND = "pyinfra inventory.py tasks/status.py"
+_STATUS_COMMAND = TaskHint("status").line
 # Maps each check of webha-ready to its layer, its problem code and a command that shows more on that node.
 _READINESS_PROBLEMS = {
     "volume": ("gluster", "volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
@@ -155,7 +156,7 @@ def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
 
 
 def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
-    threshold, help_command = CERTIFICATE_WARNING_SECONDS, "pyinfra inventory.py tasks/apache.py"
+    threshold, help_command = CERTIFICATE_WARNING_SECONDS, TaskHint("apache").line
     if facts.acme is not None:
         threshold, help_command = min(threshold, facts.acme.lifetime / 4 or threshold), "journalctl -u webha-acme"
         if facts.acme.problem:
@@ -251,16 +252,16 @@ def _find_backup_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
     measurements, backup_record = facts.seen, facts.points or {}
     if isinstance(failed := backup_record.get("failed"), Mapping):
         message = f"the last backup failed: {failed.get('why')}"
-        yield Problem("backup-failed", "backup", message, "pyinfra inventory.py tasks/backup.py")
+        yield Problem("backup-failed", "backup", message, TaskHint("backup").line)
     if "begun" in backup_record and not backup_record.keys() & {"last", "failed"}:
-        yield Problem("backup-none", "backup", "no restore point was made yet", "pyinfra inventory.py tasks/backup.py")
+        yield Problem("backup-none", "backup", "no restore point was made yet", TaskHint("backup").line)
     if measurements.restore_point_age is not None and measurements.restore_point_age > facts.point_age:
         message = f"the last restore point is {measurements.restore_point_age / 3600:.0f} hours old"
-        yield Problem("backup-old", "backup", message, "pyinfra inventory.py tasks/backup.py")
+        yield Problem("backup-old", "backup", message, TaskHint("backup").line)
     drill = backup_record.get("drill")
     if isinstance(drill, Mapping) and drill.get("why"):
         message = f"the last restore point could not be restored on trial: {drill['why']}"
-        yield Problem("drill-failed", "backup", message, "pyinfra inventory.py tasks/drill.py")
+        yield Problem("drill-failed", "backup", message, TaskHint("drill").line)
     elif measurements.drill_age is not None and measurements.drill_age > MAX_DRILL_AGE_SECONDS:
         message = f"no restore point was tried for {measurements.drill_age / DAY_SECONDS:.0f} days"
-        yield Problem("drill-old", "backup", message, "pyinfra inventory.py tasks/drill.py")
+        yield Problem("drill-old", "backup", message, TaskHint("drill").line)

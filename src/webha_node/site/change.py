@@ -19,6 +19,7 @@ from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
 from webha_node.site.release_store import differs_in_static_files_only
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
@@ -56,7 +57,7 @@ def change_release(
         convert_flat_layout(root, entry)
     old = layout.get_current_release(root)
     if old is None:
-        raise ChangeError("there is no code on the volume to run the site from: run tasks/site.py")
+        raise ChangeError(f"there is no code on the volume to run the site from: run {TaskHint('site')}")
     previous = journal.read_entry(root)
     changes_schema = bool(check.updates or commands.database_commands)
     entry = Journal(

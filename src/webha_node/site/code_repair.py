@@ -13,6 +13,7 @@ from shlex import quote
 
 from webha_node.site import file_list, hard_links, layout, local_releases, web_server, writable
 from webha_node.site.webroot import LINK_DIRS_NAME
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_site_path
 
 SET_ASIDE_DIR = Path("/var/lib/webha/changed-code")
@@ -96,7 +97,7 @@ def _iter_stored_members(root: Path, release: str) -> Iterator[tuple[Path, tarfi
     """Yield the local path of each of the release's entries, with the member and the archive that store it."""
     *changes, full_archive = local_releases.list_archives(root, release)
     if not full_archive.exists():
-        raise layout.LayoutError(f"{full_archive} is missing, so the code cannot be repaired: run tasks/site.py")
+        raise layout.LayoutError(f"{full_archive} is missing, so the code cannot be repaired: run {TaskHint('site')}")
     entries = file_list.read_list(local_releases.get_list_path(root, release)) if changes else {}
     for archive_path in (full_archive, *changes):
         with tarfile.open(archive_path, "r:gz") as archive:

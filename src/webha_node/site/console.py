@@ -42,8 +42,6 @@ def main(first_site: Site) -> None:
             command.argv, cwd=command.cwd, env=command.env, stdin=stdin, start_new_session=not has_terminal
         )
     except (ChangeError, layout.LayoutError, OSError) as error:
-        # Only webha starts this program, but the output does not pass through its translation of hints.
-        error.args = (str(error).replace("tasks/site.py", "webha update").replace("deploy.py", "webha deploy"),)
         exit_with_error(error)
 
     def stop_tool() -> None:

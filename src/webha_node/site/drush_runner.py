@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import layout
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web.account import Account, find_account
 
@@ -12,8 +13,8 @@ from webha_node.web.account import Account, find_account
 # that includes drush.php. Composer's wrappers in vendor/bin come first: they tell Drush where the autoloader is.
 DRUSH_PATHS = ("vendor/bin/drush.php", "vendor/bin/drush", "vendor/drush/drush/drush.php", "vendor/drush/drush/drush")
 DRUSH_MISSING_MESSAGE = (
-    "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), "
-    "then run tasks/site.py"
+    "the site has no drush (vendor/bin/drush): add it where the site is built (composer require drush/drush), then "
+    f"run {TaskHint('site')}"
 )
 MAX_ERROR_CHARS = 600  # how much of the end of drush's output is shown
 

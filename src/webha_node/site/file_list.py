@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from webha_node.site.layout import LayoutError
+from webha_node.system.hints import TaskHint
 
 FORMAT = 3  # the storage format of releases that introduced this list
 SUFFIX = ".files.gz"
@@ -62,7 +63,9 @@ def decode_list(data: bytes) -> FileList:
             f"a release's list of files is damaged ({error}): restore it, or deploy another release"
         ) from error
     if version != FORMAT:
-        raise LayoutError(f"a release has the storage format {version}: upgrade pyinfra-webha, and run deploy.py")
+        raise LayoutError(
+            f"a release has the storage format {version}: upgrade pyinfra-webha, and run {TaskHint('deploy')}"
+        )
     if outside := next((path for path in entries if path.startswith("/") or "/../" in f"/{path}/"), None):
         raise LayoutError(f"{outside} in a release's list of files is outside the release")
     return entries

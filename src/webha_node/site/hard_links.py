@@ -12,6 +12,7 @@ from pathlib import Path
 from webha_node.site import file_list, layout, writable
 from webha_node.site.file_list import Entry
 from webha_node.site.layout import LayoutError
+from webha_node.system.hints import TaskHint
 
 
 def get_local_list_path(root: Path, release: str) -> Path:
@@ -75,8 +76,8 @@ def build_tree(
                     candidates = (open_source(source) / path for source in sources)
                     if not (found := next((file for file in candidates if file_list.is_intact(file, entry)), None)):
                         raise LayoutError(
-                            f"{path} is missing from the release's archives, or has another checksum there: "
-                            "run tasks/site.py again"
+                            f"{path} is missing from the release's archives, or has another checksum there: run "
+                            f"{TaskHint('site')} again"
                         )
                     found.rename(target)
     return symlinks

@@ -12,6 +12,7 @@ from pathlib import Path
 from posixpath import dirname
 
 from webha_node.site.apps import PHP, WORDPRESS, App
+from webha_node.system.hints import TaskHint
 
 FILE_NAME = ".htaccess"
 METADATA_KEY = "unread"  # JSON key in a release's metadata
@@ -190,7 +191,8 @@ def describe_ignored_directives(files: Iterable[str]) -> str:
     """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
     file_list = ", ".join(files)
     return (
-        f'Apache ignores rules in {file_list}: set htaccess = "all" and run deploy.py (docs/sites.md, .htaccess)'
+        f'Apache ignores rules in {file_list}: set htaccess = "all" and run {TaskHint("deploy")} (docs/sites.md, '
+        ".htaccess)"
         if file_list
         else ""
     )

@@ -29,6 +29,7 @@ from webha_node.site import file_list, hard_links, layout, progress
 from webha_node.site.file_list import FileList
 from webha_node.site.layout import LOCAL_SUFFIX, RELEASES_DIR, LayoutError
 from webha_node.system import files
+from webha_node.system.hints import TaskHint
 
 PACK_COMMAND = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
 PROGRESS_FILE = Path("/run/webha/release.percent")  # exists while a release is being unpacked here
@@ -195,8 +196,8 @@ def _install_from_volume(root: Path, release: str) -> None:
     *changes, archive = list_archives(root, release)
     if not archive.exists():
         raise LayoutError(
-            f"{archive} is missing, and the site's release {release} is not on this node's disk: run tasks/site.py "
-            "with its archive"
+            f"{archive} is missing, and the site's release {release} is not on this node's disk: run "
+            f"{TaskHint('site')} with its archive"
         )
     partial_dir, release_dir = layout.get_local_dir(root) / f".{release}.part", layout.get_local_dir(root) / release
     partial_dir.mkdir()

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.system import sites
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeRefusedError
 
 DESCRIPTION_FILE = "site.json"  # in a further site's configuration directory
@@ -48,7 +49,7 @@ def select_site(first: Site, name: str) -> Site:
     try:
         return _read_site(sites.CONFIG_DIR / name / DESCRIPTION_FILE)
     except FileNotFoundError:
-        raise ChangeRefusedError(f"the site {name} is not set up on this node: run deploy.py") from None
+        raise ChangeRefusedError(f"the site {name} is not set up on this node: run {TaskHint('deploy')}") from None
 
 
 def list_further_sites() -> list[Site]:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from webha_node.site import drush_runner, layout
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeRefusedError
 from webha_node.system.sites import get_site_path
 from webha_node.system.sql import SOCKET_PATH
@@ -47,7 +48,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
     elif program == "wp":
         script = str(release_dir / OWN_WP_CLI) if (release_dir / WP_CLI_BUNDLE).is_file() else wp_cli
         if not Path(script).is_file():
-            raise ChangeRefusedError("wp-cli is neither in the site's code nor on this node: run tasks/site.py")
+            raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
         argv = (
             *account.run_as,
             "php",
@@ -68,4 +69,4 @@ def _read_database_password(path: Path) -> str:
     try:
         return path.read_text(encoding="utf-8").partition("\n")[2].removesuffix("\n")
     except FileNotFoundError:
-        raise ChangeRefusedError(f"{path} is missing: run deploy.py") from None
+        raise ChangeRefusedError(f"{path} is missing: run {TaskHint('deploy')}") from None

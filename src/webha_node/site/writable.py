@@ -18,6 +18,7 @@ from webha_node.site import layout
 from webha_node.site.apps import App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, LayoutError
 from webha_node.site.state_folders import STATE_DIR
+from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_site_path
 from webha_node.web.account import find_account
 
@@ -136,7 +137,7 @@ def _locate_link(release_dir: Path, served_dir: Path, folder: str) -> Path:
     if not is_inside or link.is_file():
         raise LayoutError(
             f"writable_folders has {folder}, which is {'a file' if is_inside else 'not a folder inside the project'} "
-            f"in the site's release {release_dir.name}: correct the setting, then run deploy.py"
+            f"in the site's release {release_dir.name}: correct the setting, then run {TaskHint('deploy')}"
         )
     return link
 

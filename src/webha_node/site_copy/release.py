@@ -10,6 +10,7 @@ from pathlib import Path
 
 from webha_node.site import file_list, hard_links, layout, local_releases, own_settings, release_store, writable
 from webha_node.site.model import Site
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError
 
 _SCRATCH_DIR = "/var/tmp"  # noqa: S108 (tempfile creates the file)
@@ -44,7 +45,9 @@ def copy_release(source: Site, release: str, target: Site) -> str:
             return name
         if _list_checksums(target_root, name) == (code, settings):
             return name
-    raise ChangeError(f"{target.name} has other code under the name {name}: check tasks/status.py for changed files")
+    raise ChangeError(
+        f"{target.name} has other code under the name {name}: check {TaskHint('status')} for changed files"
+    )
 
 
 def _list_checksums(root: Path, release: str) -> tuple[dict[str, str], dict[str, str]]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 from webha_node.sql import database
 from webha_node.system.commands import run
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sql import build_client_command, hash_native_password
 from webha_node.web.account import Account
@@ -46,7 +47,7 @@ def open_temporary_login(account: str, runner: Account) -> Generator[Login]:
     )
     if not existing_hashes:
         raise ChangeError(
-            f"MariaDB's account {account}@localhost has no password set, but needs one: run tasks/drupal.py"
+            f"MariaDB's account {account}@localhost has no password set, but needs one: run {TaskHint('drupal')}"
         )
     password = secrets.token_hex(20)
     _set_password_hashes(account, (*existing_hashes, hash_native_password(password)))

@@ -1,15 +1,144 @@
-"""Complete command lines for messages. They are in pyinfra's form, which ``webha`` translates."""
+"""The commands and options that messages suggest, written in the form in which the user started the run.
 
+``webha`` passes its style to pyinfra in the environment, and a run passes it to the node programs in the same way.
+"""
+
+import json
+import os
 import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, replace
+
+STYLE_VARIABLE = "_WEBHA_HINT_STYLE"
+DEFAULT_INVENTORY = "inventory.py"
+SITE_TASKS = ("site", "rollback", "import_site", "export_site")  # with several sites, these need the option site
+STEPS = (
+    *("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "drupal", "backups"),
+    *("watch", "metrics", "vip", "fencing", "cloud"),
+)
+# The options that a webha command takes without their names.
+POSITIONAL_OPTIONS = {
+    **dict.fromkeys(("back", "evict", "maintenance", "replace"), ("node",)),
+    **dict.fromkeys(("copy_site", "promote"), ("origin", "to")),
+    "drush": ("run",),
+}
 
 
-def format_task_hint(task: str, **options: str) -> str:
-    """Return a task's file with a ``--data`` option for each of the ``options`` that is not empty."""
-    assignments = [f"--data {key}={_quote_value(value)}" for key, value in options.items() if value]
-    return " ".join([f"tasks/{task}.py", *assignments])
+@dataclass(frozen=True)
+class HintStyle:
+    """The way in which the user started the run."""
+
+    is_webha: bool = True  # False for pyinfra's own command
+    inventory: str = DEFAULT_INVENTORY
+    site: str = ""  # the site that the run concerns
+    options: Sequence[str] | None = None  # the options of the running command, if they are known
+
+    def encode(self) -> str:
+        return json.dumps(asdict(self))
 
 
-def _quote_value(value: str) -> str:
+def _read_environment() -> HintStyle | None:
+    """Return the style that the calling program has passed. That may be another version, with other fields."""
+    try:
+        return HintStyle(**json.loads(os.environ[STYLE_VARIABLE]))
+    except (KeyError, TypeError, ValueError):
+        return None
+
+
+PASSED_STYLE = _read_environment()
+_styles = [PASSED_STYLE or HintStyle(is_webha=False)]
+
+
+def get_style() -> HintStyle:
+    return _styles[-1]
+
+
+@contextmanager
+def use_style(style: HintStyle) -> Iterator[None]:
+    _styles.append(style)
+    try:
+        yield
+    finally:
+        _styles.pop()
+
+
+def set_inventory(path: str) -> None:
+    """Make all further hints name this inventory."""
+    _styles[-1] = replace(get_style(), inventory=path)
+
+
+@dataclass(frozen=True)
+class OptionHint:
+    """An option to add to the running command."""
+
+    key: str
+    value: str | bool
+
+    def __str__(self) -> str:
+        style = get_style()
+        if style.is_webha and (style.options is None or self.key in style.options):
+            return _format_option(self.key, self.value)
+        return format_assignment(self.key, self.value)
+
+
+class TaskHint:
+    """A task to run, by the name of its file, such as ``TaskHint("back", node="web2")``. Empty options are left out."""
+
+    def __init__(self, task: str, /, **options: str | int) -> None:
+        self.task = task
+        self.options = {key: value for key, value in options.items() if value != ""}
+
+    def __str__(self) -> str:
+        """Return the hint for use in a sentence. In pyinfra's form, it begins with the task's file."""
+        style, options = get_style(), self.options
+        if style.site and self.task in SITE_TASKS:
+            options = {"site": style.site, **options}
+        if not style.is_webha:
+            file = "deploy.py" if self.task == "deploy" else f"tasks/{self.task}.py"
+            return " ".join([file, *(format_assignment(key, value) for key, value in options.items())])
+        words = ["webha", get_command_name(self.task)]
+        if style.inventory != DEFAULT_INVENTORY:
+            words.append(_format_option("inventory", style.inventory))
+        if self.task in STEPS:
+            words.append(_format_option("step", self.task))
+        for key, value in options.items():
+            is_positional = key in POSITIONAL_OPTIONS.get(self.task, ())
+            words.append(_quote_value(value) if is_positional else _format_option(key, value))
+        return " ".join(words)
+
+    @property
+    def line(self) -> str:
+        """The complete command line."""
+        style = get_style()
+        return str(self) if style.is_webha else f"pyinfra {shlex.quote(style.inventory)} {self}"
+
+
+def get_command_name(task: str) -> str:
+    """Return the ``webha`` command that runs a task."""
+    if task in STEPS:
+        return "deploy"
+    return "update" if task == "site" else task.removesuffix("_site")
+
+
+def format_assignment(key: str, value: str | int) -> str:
+    """Return the option that sets a task's option or a setting, in the form that both programs accept."""
+    return f"--data {key}={_quote_value(value)}"
+
+
+def format_limit_advice() -> str:
+    """Return the end of a sentence that advises against ``--limit``, which only pyinfra has."""
+    return "" if get_style().is_webha else ", and run without --limit"
+
+
+def _format_option(key: str, value: str | int) -> str:
+    name = key.replace("_", "-")
+    if isinstance(value, bool):
+        return f"--{name}" if value else f"--no-{name}"
+    return f"--{name} {_quote_value(value)}"
+
+
+def _quote_value(value: str | int) -> str:
     """Quote a value for the shell, also if its last character could be taken for the end of a sentence."""
-    quoted = shlex.quote(value)
+    quoted = shlex.quote(str(value))
     return f"'{quoted}'" if quoted.endswith((".", ",", ":")) else quoted

@@ -8,6 +8,7 @@ show what is left to do.
 import json
 from dataclasses import dataclass
 
+from webha_node.system.hints import OptionHint
 from webha_node.upkeep import boot_loader, node_standby, outdated, pacemaker, packages, postponed_upgrades, services
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -89,6 +90,6 @@ def finish_reboot(values: Values) -> str:
     if problem := outdated.describe_old_kernel():
         raise UpkeepError(
             f"the node is back in service, but after the reboot {problem}: check GRUB_DEFAULT in /etc/default/grub "
-            "and run update-grub. To keep the old kernel, remove the new one or pass --data reboot=False"
+            f"and run update-grub. To keep the old kernel, remove the new one or pass {OptionHint('reboot', False)}"
         )
     return ""

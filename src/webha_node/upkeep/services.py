@@ -7,6 +7,7 @@ from pathlib import Path
 
 from webha_node.galera import grastate
 from webha_node.system.commands import capture_stdout, run
+from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
 from webha_node.web import fpm, proxy
@@ -138,7 +139,7 @@ def stop_database_cleanly() -> None:
                 raise UpkeepError(
                     f"{error}. If MariaDB cannot recover, finish the package installation (dpkg --configure -a; "
                     "apt-get --fix-broken install), move the contents of /var/lib/mysql away, and let "
-                    "tasks/replace.py --data node=NAME copy the database from another node"
+                    f"{TaskHint('replace', node='NAME')} copy the database from another node"
                 ) from error
         stop_units(DATABASE_UNIT)
         if _read_unit_property(DATABASE_UNIT, "Result") == "success":

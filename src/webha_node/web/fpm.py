@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.system import sites
+from webha_node.system.hints import TaskHint
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
@@ -47,7 +48,7 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
         connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
         response = connection.makefile("rb").read()
     if b"\r\n\r\nreset" not in response:
-        raise OSError(f"PHP-FPM did not empty its opcache: run tasks/apache.py ({response[8:200]!r})")
+        raise OSError(f"PHP-FPM did not empty its opcache: run {TaskHint('apache')} ({response[8:200]!r})")
 
 
 def _list_site_workers(master: int) -> list[int]:

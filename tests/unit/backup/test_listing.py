@@ -9,14 +9,13 @@ from dataclasses import replace
 import pytest
 
 from webha.backup import listing, restore_plan
-from webha.cli.hints import translate_hints
 from webha.console import points, ssh
 from webha.console.cluster import Cluster
 from webha.settings.schema import Settings
 from webha_node.backup import repository
 from webha_node.backup.repository import RestorePoint
 from webha_node.protocol import Restore
-from webha_node.system.hints import format_task_hint
+from webha_node.system.hints import HintStyle, TaskHint, use_style
 
 NOW = 1_800_000_000.0
 POINT = RestorePoint("0a1b2c3d", "", "ha", ("webha", "at=1800000000.000"))
@@ -50,9 +49,10 @@ def test_sites_that_have_points_but_are_not_in_the_settings_are_named():
     "path", ["a.jpg", "my file (1).jpg", "it's $HOME", 'say "a"', "año/ends.", "a,", "x/deploy.py"]
 )
 def test_command_that_undoes_a_restore_has_the_exact_path(path):
-    hint = f"pyinfra inventory.py {format_task_hint('restore', path=path, table='', confirm='ha')}"
-    assert shlex.split(hint)[3:] == ["--data", f"path={path}", "--data", "confirm=ha"]
-    words = shlex.split(translate_hints(hint, "tasks/restore.py"))
+    hint = TaskHint("restore", path=path, table="", confirm="ha")
+    assert shlex.split(hint.line)[3:] == ["--data", f"path={path}", "--data", "confirm=ha"]
+    with use_style(HintStyle()):
+        words = shlex.split(hint.line)
     assert words == ["webha", "restore", "--path", path, "--confirm", "ha"]
 
 

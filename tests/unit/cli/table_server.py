@@ -13,6 +13,8 @@ import traceback
 from importlib import import_module
 from pathlib import Path
 
+from webha_node.system.hints import STYLE_VARIABLE, HintStyle, use_style
+
 os.environ["XDG_CACHE_HOME"] = "cache"  # in the cluster's folder; the package reads it when it is imported
 
 from types import SimpleNamespace
@@ -34,10 +36,11 @@ from webha.ground import render
 from webha.programs.archive import build_zipapp
 
 
-def run_runner(_program: str, arguments: list[str]) -> None:
-    """Stand in for ``os.execv``, by which ``webha`` starts its runner."""
+def run_runner(_program: str, arguments: list[str], environment: dict[str, str]) -> None:
+    """Stand in for ``os.execve``, by which ``webha`` starts its runner."""
     sys.argv = arguments[arguments.index(runner.__name__) :]
-    runner.main()
+    with use_style(HintStyle(**json.loads(environment[STYLE_VARIABLE]))):
+        runner.main()
 
 
 def run_command(folder: str, fault: str, program: str, *arguments: str) -> int:
@@ -46,7 +49,7 @@ def run_command(folder: str, fault: str, program: str, *arguments: str) -> int:
     os.environ.update({} if Fault(*fields).state else SECRETS, HOME=folder, WEBHA_SSH_KEY=str(Path(folder, "key")))
     Nodes(Fault(*fields), runs_program).install()
     ssh.shutil = SimpleNamespace(which=lambda _: None)  # only pyinfra reaches these nodes, so drush runs its task
-    sys.argv, os.execv = [program, *arguments], run_runner
+    sys.argv, os.execve = [program, *arguments], run_runner
     try:
         run_webha() if program == "webha" else run_pyinfra()
     except SystemExit as ending:

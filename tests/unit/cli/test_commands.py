@@ -9,12 +9,13 @@ import pytest
 from click.testing import CliRunner
 from pyinfra_cli.util import parse_cli_arg
 
-from webha.cli import catalog, console, options, tasks
+from webha.cli import catalog, console, options
 from webha.cli.commands import cli
 from webha.console import tools
 from webha.settings import folder
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import TASK_OPTION_NAMES, VALIDATORS
+from webha_node.system.hints import STEPS
 
 from ..stubs import ROOT
 
@@ -29,7 +30,7 @@ def translate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Translate:
     folder.create_project_folder(tmp_path)
     monkeypatch.chdir(tmp_path)
     executed: list[list[str]] = []
-    monkeypatch.setattr("os.execv", lambda _program, arguments: executed.append(arguments))
+    monkeypatch.setattr("os.execve", lambda _program, arguments, _environment: executed.append(arguments))
 
     def translate_line(line: str) -> list[str]:
         result = CliRunner().invoke(cli, shlex.split(line))
@@ -105,7 +106,7 @@ def test_every_webha_command_line_in_the_documentation_is_valid(translate: Trans
 
 
 def test_every_task_file_is_available_as_a_webha_command_or_a_deploy_step() -> None:
-    files = {task.file for task in TASKS} | {f"tasks/{step}.py" for step in tasks.list_steps()}
+    files = {task.file for task in TASKS} | {f"tasks/{step}.py" for step in STEPS}
     files.add("tasks/sbd.py")  # a part of the step fencing
     assert {f"tasks/{path.name}" for path in ROOT.glob("tasks/*.py")} | {"deploy.py"} == files
 

@@ -1,11 +1,10 @@
 """Under ``webha``, hints are ``webha`` commands. Under pyinfra, they keep pyinfra's form."""
 
 import ast
-import io
+import json
 import re
 import shlex
 from collections.abc import Iterator
-from contextlib import redirect_stderr, redirect_stdout
 from functools import cache
 from pathlib import Path
 
@@ -14,70 +13,45 @@ import pytest
 from click.testing import CliRunner
 
 from webha.cli.commands import cli
-from webha.cli.hints import translate_hints, translate_output
-from webha.ground.manifest import MANAGED_HEADER
+from webha_node.system.hints import STEPS, STYLE_VARIABLE, HintStyle, OptionHint, TaskHint, use_style
 
 from ..lock.control import Control
 from ..stubs import ROOT
 from .test_commands import KNOWN_KEYS
 from .test_runs import run_deploy
 
-HINT = re.compile(r"(?<![\w/])(?:tasks/\w+\.py|deploy\.py)(?: --data \w+=[^\s')]*[^\s').,;:])*")
-# Without those that name files, or put hints together.
-SOURCE_FILES = sorted(
-    path
-    for path in (*ROOT.glob("src/**/*.py"), *ROOT.glob("tasks/*.py"))
-    if path.parent.name != "cli" and path.name not in ("deploys.py", "folder.py", "hints.py", "html_page.py")
-)
+SOURCE_FILES = sorted((*ROOT.glob("src/**/*.py"), *ROOT.glob("tasks/*.py")))
 
 
 @pytest.mark.parametrize(
-    ("text", "expected"),
+    ("hint", "for_pyinfra", "for_webha"),
     [
-        ("it differs: run tasks/site.py.", "it differs: run webha update."),
-        ("run deploy.py, or tasks/galera.py first", "run webha deploy, or webha deploy --step galera first"),
-        (
-            "then: pyinfra inventory.py tasks/recover.py --data confirm=hacloud --data off=web2,web3",
-            "then: webha recover --confirm hacloud --off web2,web3",
-        ),
-        ("'pyinfra inventory.py tasks/replace.py --data node=web2' does it", "'webha replace web2' does it"),
-        ("(tasks/upgrade.py --data reboot=False)", "(webha upgrade --no-reboot)"),
-        ("tasks/restart.py --data reboot=False", "webha restart --data reboot=False"),
-        (
-            "tasks/site.py --data site_code=local --data site_keep=3",
-            "webha update --site-code local --data site_keep=3",
-        ),
-        ("repeat with --data confirm=hacloud; or not", "repeat with --confirm hacloud; or not"),
-        ("repeat with --data confirm= and the name", "repeat with --confirm and the name"),
-        ("if it is dead: --data takeover=True", "if it is dead: --data takeover=True"),
-        ("import them by --data files=ARCHIVE", "import them by webha import --files ARCHIVE"),
-        ('say what to run: --data run="cache:rebuild"', 'say what to run: webha drush "cache:rebuild"'),
-        ("check inventory.py, and run without --limit", "check inventory.py"),
+        (TaskHint("site"), "tasks/site.py", "webha update"),
+        (TaskHint("deploy"), "deploy.py", "webha deploy"),
+        (TaskHint("galera"), "tasks/galera.py", "webha deploy --step galera"),
+        (TaskHint("recover", off="a,b", confirm=""), "tasks/recover.py --data off=a,b", "webha recover --off a,b"),
+        (TaskHint("replace", node="web2"), "tasks/replace.py --data node=web2", "webha replace web2"),
+        (TaskHint("upgrade", reboot=False), "tasks/upgrade.py --data reboot=False", "webha upgrade --no-reboot"),
+        (OptionHint("confirm", "hacloud"), "--data confirm=hacloud", "--confirm hacloud"),
+        (OptionHint("revert", "vip"), "--data revert=vip", "--data revert=vip"),  # this command lacks the option
     ],
 )
-def test_pyinfra_command_in_a_message_is_rewritten_as_a_webha_command(text: str, expected: str) -> None:
-    assert translate_hints(text, "tasks/restore.py") == expected
+def test_hint_has_the_form_in_which_the_run_was_started(hint, for_pyinfra, for_webha) -> None:
+    assert str(hint) == for_pyinfra
+    with use_style(HintStyle(options=["confirm"])):
+        assert str(hint) == for_webha
 
 
-def test_suggested_webha_command_includes_the_custom_inventory_file_of_the_run() -> None:
-    assert translate_hints("run tasks/nodes.py", "deploy.py", "test.py") == "run webha nodes --inventory test.py"
+def test_suggested_command_includes_the_custom_inventory_file_of_the_run() -> None:
+    with use_style(HintStyle(inventory="test.py")):
+        assert TaskHint("nodes").line == "webha nodes --inventory test.py"
+    with use_style(HintStyle(is_webha=False, inventory="test.py")):
+        assert TaskHint("nodes").line == "pyinfra test.py tasks/nodes.py"
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        'File "tasks/site.py", line 3',
-        "/srv/cluster/tasks/site.py",
-        "pyinfra error in deploy.py line 3",
-        "Starting operation: tasks/galera.py | Galera: packages",
-        "Loading: deploy.py",
-        f"# {MANAGED_HEADER} (tasks/galera.py)",
-        "deploy.py.new",
-        "tasks/my_own.py",
-    ],
-)
-def test_task_file_name_in_a_traceback_or_log_line_is_not_rewritten_as_a_webha_command(text: str) -> None:
-    assert translate_hints(text, "deploy.py") == text
+def test_hints_know_the_steps_of_a_deploy_in_order() -> None:
+    included = re.findall(r'tasks/(\w+)\.py"', (ROOT / "deploy.py").read_text())
+    assert (*included, "fencing", "cloud") == STEPS  # tasks/vip.py includes the last two
 
 
 def list_strings(node: ast.AST) -> Iterator[str]:
@@ -86,15 +60,13 @@ def list_strings(node: ast.AST) -> Iterator[str]:
         yield "".join(str(part.value) if isinstance(part, ast.Constant) else "13" for part in node.values)
     elif isinstance(node, ast.Constant):
         yield str(node.value)
-    elif not (isinstance(node, ast.Expr) and re.match(r"""['"]|local\.include""", ast.unparse(node))):
+    elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
         for child in ast.iter_child_nodes(node):
             yield from list_strings(child)
 
 
 def describe_parse_error(line: str) -> str:
-    program, *words = shlex.split(line)
-    if program != "webha":
-        return "not translated"
+    words = shlex.split(line)[1:]
     try:
         cli.commands[words[0]].make_context(words[0], words[1:])
     except click.UsageError as error:
@@ -103,52 +75,65 @@ def describe_parse_error(line: str) -> str:
 
 
 @cache
-def list_messages() -> list[tuple[str, str]]:
-    """Return the path and text of each string in the source that may have a hint."""
-    return [
-        (str(path.relative_to(ROOT)), re.sub(r"(pyinfra-webha|13) \(tasks/\w+\.py\)", "", text))  # a file's header
-        for path in SOURCE_FILES
-        if re.search(r"tasks/|deploy\.py|--data ", source := path.read_text())
-        for text in list_strings(ast.parse(source))
-    ]
+def parse_sources() -> ast.Module:
+    return ast.Module([statement for path in SOURCE_FILES for statement in ast.parse(path.read_text()).body], [])
+
+
+def list_calls(name: str) -> Iterator[tuple[str, dict]]:
+    """Yield the first argument and the options of each call in the source. A variable's value becomes ``13``."""
+    for call in ast.walk(parse_sources()):
+        if (
+            isinstance(call, ast.Call)
+            and getattr(call.func, "id", "") == name
+            and isinstance(call.args[0], ast.Constant)
+        ):
+            values = {option.arg: option.value for option in call.keywords if option.arg}
+            yield (
+                call.args[0].value,
+                {key: value.value if isinstance(value, ast.Constant) else "13" for key, value in values.items()},
+            )
 
 
 def test_every_pyinfra_data_key_that_a_message_suggests_is_a_known_setting_or_option() -> None:
-    keys = {key for _, text in list_messages() for key in re.findall(r"--data (\w+)", text)}
+    keys = {key for text in list_strings(parse_sources()) for key in re.findall(r"--data ([a-z]\w+)=", text)}
+    keys |= {key for key, _ in list_calls("OptionHint")}
     assert {"confirm", "takeover"} <= keys <= KNOWN_KEYS
 
 
 def test_every_command_suggested_in_a_message_is_a_valid_webha_command_line() -> None:
-    hints = {(path, hint) for path, text in list_messages() for hint in HINT.findall(text)}
-    assert len(hints) > 80
-    errors = {(path, hint): describe_parse_error(translate_hints(hint)) for path, hint in hints}
-    rejected = [f"{path}: {hint}: {error}" for (path, hint), error in errors.items() if error]
-    assert not rejected, "\n".join(rejected)
+    with use_style(HintStyle()):
+        lines = [TaskHint(task, **options).line for task, options in list_calls("TaskHint")]
+    assert len(lines) > 80
+    assert not {line: error for line in set(lines) if (error := describe_parse_error(line))}
+
+
+def test_no_message_spells_out_a_task_file() -> None:
+    assert not [text for text in list_strings(parse_sources()) if re.search(r" (tasks/\w+|deploy)\.py", text)]
 
 
 RUN_WITH_HINTS = """
 from webha.run import summary
-summary.set_summary_rows(at_risk="see tasks/status.py")
-summary.add_final_note("then run tasks/backup.py")
+from webha_node.system.hints import TaskHint
+summary.add_final_note(f"then run {TaskHint('backup')}")
+summary.add_final_note("your file deploy.py has --data site=x in it")
 if host.name == "nodoha":
-    print("the screen says: run tasks/galera.py")
+    print(f"the screen says: run {TaskHint('galera')}")
 """
-FAILURE_WITH_HINT = 'says(name="A step", command="echo run tasks/site.py >&2; false")\n'
+FAILURE_WITH_HINT = """says(name="A step", command=f"echo run {TaskHint('site')} >&2; false")\n"""
 
 
 @pytest.mark.parametrize("options", [[], ["-v"]])
-def test_webha_shows_suggested_pyinfra_commands_as_webha_commands_in_output_summary_and_errors(
-    tmp_path: Path, options: list[str]
-) -> None:
+def test_webha_suggests_its_own_commands_and_leaves_the_users_text_as_it_is(tmp_path: Path, options: list[str]) -> None:
     control = Control(tmp_path / "control", tmp_path / "nodes")
-    output = run_deploy(control, RUN_WITH_HINTS + ("" if options else FAILURE_WITH_HINT), "-y", *options)[1]
+    output = run_deploy(control, RUN_WITH_HINTS + FAILURE_WITH_HINT, "-y", *options)[1]
     assert "says: run webha deploy --step galera\n" in output
     assert "then run webha backup\n" in output
-    assert ("at risk     see webha status\n" if options else "] run webha update\n") in output
+    assert "your file deploy.py has --data site=x in it\n" in output
+    assert " run webha update\n" in output
     assert "tasks/" not in output
 
 
-def test_run_started_with_pyinfra_does_not_rewrite_suggested_commands_as_webha_commands(tmp_path: Path) -> None:
+def test_run_started_with_pyinfra_suggests_task_files(tmp_path: Path) -> None:
     run = Control(tmp_path / "control", tmp_path / "nodes").run(RUN_WITH_HINTS + FAILURE_WITH_HINT)
     assert "then run tasks/backup.py\n" in run.err
     assert run.err.endswith("run tasks/site.py\n")
@@ -160,16 +145,19 @@ def test_setting_descriptions_and_help_suggest_webha_commands_instead_of_task_fi
 
 
 @pytest.mark.parametrize(
-    ("task", "hint", "expected"),
+    ("line", "hint", "expected"),
     [
-        ("site", "tasks/site.py or tasks/rollback.py", "webha update --site shop or webha rollback --site shop"),
-        ("site", "tasks/site.py --data site=main", "webha update --site main"),
-        ("site", "tasks/status.py", "webha status"),
-        ("erase_site", "tasks/site.py", "webha update"),
+        ("update --site shop", TaskHint("rollback"), "webha rollback --site shop"),
+        ("update --data site=shop", TaskHint("site"), "webha update --site shop"),
+        ("update --site shop", TaskHint("site", site="main"), "webha update --site main"),
+        ("update --site shop", TaskHint("status"), "webha status"),
+        ("erase --site shop", TaskHint("site"), "webha update"),
     ],
 )
-def test_hints_repeat_the_site_that_the_command_line_named(task, hint, expected):
-    with redirect_stdout(io.StringIO()) as output, redirect_stderr(io.StringIO()):
-        translate_output(["inventory.py", f"tasks/{task}.py", "--data", 'site="shop"'])
-        print(hint, end="")
-    assert output.getvalue() == expected
+def test_hints_repeat_the_site_that_the_command_line_named(monkeypatch, line, hint, expected):
+    passed = {}
+    monkeypatch.chdir(ROOT)
+    monkeypatch.setattr("os.execve", lambda _program, _arguments, environment: passed.update(environment))
+    CliRunner().invoke(cli, line.split())
+    with use_style(HintStyle(**json.loads(passed[STYLE_VARIABLE]))):
+        assert str(hint) == expected

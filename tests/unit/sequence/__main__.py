@@ -8,6 +8,7 @@ import sys
 
 from tests.sequence.plan import parse_plan
 from tests.sequence.steps import Sequence
+from webha_node.system.hints import HintStyle, use_style
 
 from .local_driver import open_driver
 from .sandbox import open_workspace
@@ -15,7 +16,7 @@ from .state_machine import run_random_sequences
 
 
 def main() -> None:
-    with open_workspace() as workspace:
+    with use_style(HintStyle()), open_workspace() as workspace:
         if not sys.argv[1:]:
             run_random_sequences(workspace)
             return

@@ -14,7 +14,6 @@ from unittest.mock import patch
 from tests.sequence.driver import REFUSED, Result
 from tests.sequence.model import LIVE
 from webha.backup import restore_plan
-from webha.cli.hints import translate_hints
 from webha.ground.verdict import Action, Verdict
 from webha.settings.schema import Settings
 from webha.site import copy_decisions, release_decisions
@@ -23,7 +22,7 @@ from webha_node.backup import consistency, point_in_time, record, repository, re
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.model import Site
 from webha_node.system.files import compute_sha256
-from webha_node.system.hints import format_task_hint
+from webha_node.system.hints import TaskHint
 
 from . import wordpress
 from .node import CLUSTER, NAME, CommandError, call_program, read_releases, read_site_state
@@ -101,7 +100,7 @@ class Command:
             self._require_confirmation()
         request = self._plan_copy()
         confirm = CLUSTER if is_live else ""
-        command = format_task_hint("copy_site", origin=request.source, to=self._site.name, confirm=confirm)
+        command = TaskHint("copy_site", origin=request.source, to=self._site.name, confirm=confirm).line
         release = self._send(request)[-1]
         self._send(protocol.FetchRelease(release))
         point = self._send(protocol.SaveBeforeCopy())[-1]
@@ -197,8 +196,8 @@ class Command:
         return output.splitlines()
 
     def _set_undo(self, task: str, confirm: str = CLUSTER, **options: str) -> None:
-        hint = format_task_hint(task, site=self._site.name, **options, confirm=confirm)
-        self._undo = tuple(shlex.split(translate_hints(hint))[1:])
+        hint = TaskHint(task, site=self._site.name, **options, confirm=confirm).line
+        self._undo = tuple(shlex.split(hint)[1:])
 
 
 def _needs_action(verdict: Verdict) -> bool:

@@ -17,7 +17,6 @@ import pytest
 from tests.sequence.driver import Result
 from tests.sequence.model import LIVE, STAGING, Content, Release, Tables
 from tests.sequence.repository import Repository
-from webha.cli.hints import translate_hints
 from webha.site.release_decisions import find_release_problems
 from webha_node import protocol
 from webha_node.site import layout
@@ -89,7 +88,7 @@ class LocalDriver:
     def read_advice(self, site: str) -> tuple[str, ...]:
         release_problems = find_release_problems({node.NAME: node.read_releases(self._sites[site])})
         problems = node.read_site_state(self._sites[site]).interruption or "\n".join(release_problems)
-        advice = re.search(r"run webha (.+?)(?: or |$)", translate_hints(problems), re.MULTILINE)
+        advice = re.search(r"run webha (.+?)(?: or |$)", problems, re.MULTILINE)
         assert advice, f"the status names no command for {site}: {problems}"
         return tuple(shlex.split(advice[1]))
 

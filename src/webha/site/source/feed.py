@@ -15,6 +15,7 @@ from webha.ground.php_versions import PHP_BY_DEBIAN
 from webha.settings.schema import Settings
 from webha.site.source.archive import Release, ReleaseError
 from webha_node.site.apps import DRUPAL, App
+from webha_node.system.hints import TaskHint
 
 FEED_HOST = "updates.drupal.org"
 # The minimum PHP version of each major Drupal version (core's composer.json,
@@ -178,8 +179,8 @@ def choose_fallback_release(request: ReleaseSettings, reason: str, today: date) 
     number = _parse_version_from_filename(release.archive)
     if is_known_insecure(number):
         notes.append(
-            f"Drupal {number} is INSECURE (www.drupal.org/sa-core-2026-019): "
-            "update the site now with tasks/site.py --data drupal_archive=FILE, a newer release that you fetched"
+            f"Drupal {number} is INSECURE (www.drupal.org/sa-core-2026-019): update the site now with "
+            f"{TaskHint('site')} --data drupal_archive=FILE, a newer release that you fetched"
         )
     return release, notes
 

@@ -13,6 +13,7 @@ from webha.site.source.download import download_release
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease
 from webha_node.site.file_list import FileList
+from webha_node.system.hints import TaskHint
 
 
 @dataclass(frozen=True)
@@ -42,8 +43,8 @@ def prepare_upload(requested: RequestedRelease, base: str, base_files: FileList,
     contents = find_application_root(archive, release.app)
     if upload_links := find_upload_links(contents, release.app):
         add_final_note(
-            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: "
-            "import them by --data files=ARCHIVE"
+            f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: import them by "
+            f"{TaskHint('import_site', files='ARCHIVE')}"
         )
     if base_files:
         difference = pack_difference(contents, upload_links, base_files, CACHE_DIR / name)

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha.site.source.archive import ReleaseError
+from webha_node.system.hints import OptionHint
 
 
 @dataclass(frozen=True)
@@ -24,6 +25,7 @@ def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:
     """Return the paths of the files to import, with None for unset ones. Raises ReleaseError if all are unset."""
     if not any(paths):
         raise ReleaseError(
-            "no dump or archive was given; say what to import: --data database=DUMP, --data files=ARCHIVE, or both"
+            f"no dump or archive was given; say what to import: {OptionHint('database', 'DUMP')}, "
+            f"{OptionHint('files', 'ARCHIVE')}, or both"
         )
     return tuple(Path(str(path)).expanduser() if path else None for path in paths)

@@ -14,6 +14,7 @@ from webha.run.node_progress import show_progress
 from webha.run.progress import Progress
 from webha.run.remote import NodeRunner
 from webha_node.system.files import compute_sha256
+from webha_node.system.hints import OptionHint
 from webha_node.system.progress import format_progress
 
 _DOWNLOAD_CHUNK_BYTES = 16 << 20
@@ -56,7 +57,7 @@ def download_files(all_nodes: NodeRunner, name: str, remote_paths: Sequence[str]
         folder.rmdir()
         raise PyinfraError(
             f"{folder.parent} on the control machine has {free / 1e6:.0f} MB free, but the export has "
-            f"{total / 1e6:.0f} MB: free some space, or name another folder with --data to=FOLDER"
+            f"{total / 1e6:.0f} MB: free some space, or name another folder with {OptionHint('to', 'FOLDER')}"
         )
     for remote_path, size in sizes.items():
         path = folder / Path(remote_path).name

@@ -32,6 +32,7 @@ from webha_node import protocol
 from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 from webha_node.site.unpacking import MAX_BUFFER_BYTES
+from webha_node.system.hints import OptionHint, TaskHint
 
 # Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
 # dies is detected earlier.
@@ -126,9 +127,11 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     site = read_site_state(where)
     folder = Path(into or f"export-{name_of}-{time.strftime('%Y%m%d-%H%M%S')}").expanduser()
     if site is None or site.code != "complete" or not site.is_installed:
-        raise shell.RefusedError("there is no site to export: run tasks/status.py")
+        raise shell.RefusedError(f"there is no site to export: run {TaskHint('status')}")
     if folder.exists():
-        raise shell.RefusedError(f"{folder} already exists on the control machine: name another one, --data to=FOLDER")
+        raise shell.RefusedError(
+            f"{folder} already exists on the control machine: name another one, {OptionHint('to', 'FOLDER')}"
+        )
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def export_and_download() -> None:

@@ -15,6 +15,7 @@ from webha.formats.unsupported_sites import reject_updraft_part
 from webha.site.source.archive import ReleaseError, compute_file_checksum, compute_text_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
+from webha_node.system.hints import OptionHint
 
 UPLOAD_DIR_NAMES = ("files", "uploads")  # Drupal's and WordPress's
 _PACK_COMMAND = (
@@ -93,7 +94,7 @@ def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
             if parts.sites and parts.sites[0].app is not PHP:
                 raise ReleaseError(
                     f"{archive.path} contains a site, not only uploads (it has {parts.sites[0]}), and that site has no "
-                    f"uploads: leave out --data files, or {_PACK_HINT}"
+                    f"uploads: leave out {OptionHint('files', 'ARCHIVE')}, or {_PACK_HINT}"
                 ) from None
             raise
         require_single_candidate(archive.path, folders, "folders of uploads", f"unpack it, and {_PACK_HINT}")

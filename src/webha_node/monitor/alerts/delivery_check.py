@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from webha_node.monitor.alerts import channels
 from webha_node.monitor.alerts.message import Message
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import RefusedError, exit_with_error
 
 
@@ -27,7 +28,7 @@ def main(values: Values) -> None:
         exit_with_error(error)
     names = (*configured.names, *(["alive"] if configured.alive else []))
     if not names:
-        exit_with_error(RefusedError("no mail address and no webhook is set on this node: run tasks/watch.py"))
+        exit_with_error(RefusedError(f"no mail address and no webhook is set on this node: run {TaskHint('watch')}"))
     now = time.time()
     message = Message(
         id=f"{values.name}-{now:.0f}-test",

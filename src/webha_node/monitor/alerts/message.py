@@ -20,6 +20,7 @@ from webha_node.monitor.alerts.events import (
     ClusterView,
     Issue,
 )
+from webha_node.system.hints import TaskHint
 
 JSON_FORMAT_VERSION = 1
 DELAY_NOTICE_SECONDS = 120.0  # a message sent later than this says that it was delayed
@@ -104,7 +105,7 @@ def compose_message(
         if issues:
             lines += ["", title] if title else [""]
             lines += [line for issue in issues for line in _format_issue_lines(issue)]
-    lines += ["", f"{view.name}, {_format_local_time(now)}. More: pyinfra inventory.py tasks/status.py"]
+    lines += ["", f"{view.name}, {_format_local_time(now)}. More: {TaskHint('status').line}"]
     return Message(
         id=f"{view.name}-{now:.0f}",
         kind="problem" if update.begin else "over",

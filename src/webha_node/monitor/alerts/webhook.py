@@ -5,10 +5,11 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from webha_node.monitor.alerts.message import Message, build_webhook_payload
+from webha_node.system.hints import TaskHint
 
 # Limits from each service's API documentation. Discord counts UTF-16 code units.
 DISCORD_MAX_CHARS, GOOGLE_CHAT_MAX_CHARS = 2000, 4000
-_CUT_NOTICE = "\n… More: pyinfra inventory.py tasks/status.py"
+_CUT_NOTICE = f"\n… More: {TaskHint('status').line}"
 _TEAMS_HOSTS = (".logic.azure.com", ".powerplatform.com", ".webhook.office.com")
 # The first character of a mention (@all, <!channel>, <@U1>, <users/all>) or of a labelled link (<url|a>, [a](url)).
 _MARKUP_START = re.compile(r"(?<![A-Za-z0-9])@(?=\w)|<(?=[!@#]|\w+[:/])|\](?=\()")

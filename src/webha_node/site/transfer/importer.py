@@ -22,6 +22,7 @@ from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
+from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web import object_cache
 from webha_node.web.account import find_account
@@ -99,7 +100,7 @@ def import_database(
     """
     if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
         raise ChangeRefusedError(
-            f"the installation of a site into the database {database_name} has not finished: run tasks/drupal.py"
+            f"the installation of a site into the database {database_name} has not finished: run {TaskHint('drupal')}"
         )
     if _count_tables(database_name) > 0 and not is_importing(database_name):
         raise ChangeRefusedError(
