@@ -563,7 +563,7 @@ wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli
 wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
 # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-# None: "local" for a new site, while an existing one keeps its location. Run tasks/site.py to move the code.
+# None: "local" for a new site, while an existing one keeps its location. Run webha update to move the code.
 site_code = None
 
 # Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed

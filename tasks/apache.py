@@ -65,14 +65,14 @@ if context.is_cluster_node():
     certificate = files.load_site_certificate(data)
     custom_chain = parse_pem_certificates(certificate) if certificate and data.https == "files" else []
     if context.is_first_node() and (warning := describe_missing_issuer(custom_chain)):
-        summary.add_final_note(warning)
+        summary.add_deploy_note(warning)
     if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
-        summary.add_final_note(warning)
+        summary.add_deploy_note(warning)
     status_password = files.render_status_password(data) if data.status_page else None
     web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
     mail = context.call_or_abort(read_mail_settings, data)
     if warning := describe_sender_problem(mail):
-        summary.add_final_note(warning)
+        summary.add_deploy_note(warning)
 
     validation.validate_config(
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)

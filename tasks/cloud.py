@@ -12,7 +12,7 @@ data = context.get_settings()
 cloud_name = data.openstack_cloud
 
 if cloud_name is None:
-    summary.add_final_note("openstack_cloud is None: the OpenStack step is skipped.")
+    summary.add_deploy_note("openstack_cloud is None: the OpenStack step is skipped.")
 else:
     context.require_control_host()
     desired = build_desired_cloud(data, context.load_inventory_nodes())

@@ -128,6 +128,6 @@ if context.is_cluster_node():
     )
 
     if not data.is_fencing_enabled:
-        summary.set_summary_rows(
+        summary.set_deploy_rows(
             at_risk="no fencing: a network fault can give two nodes the virtual IP (docs/fencing.md)"
         )

@@ -12,9 +12,8 @@ from pyinfra.context import host
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
-from webha.run import context, summary
+from webha.run import context
 from webha.upkeep import decisions, eviction
-from webha_node.system.hints import TaskHint
 
 if context.is_cluster_node():
     names = [member.name for member in context.load_inventory_nodes()]
@@ -34,5 +33,3 @@ if context.is_cluster_node():
             others=[name for name in names if name != node],
             _if=context.is_first_node,
         )
-
-        summary.set_summary_rows(next=f"when {node} is fast again, run {TaskHint('back', node=node)}")

@@ -41,7 +41,7 @@ if context.is_cluster_node():
     else:
         operations.remove_firewall(name="Firewall: rules removed")
 
-        summary.add_final_note(
+        summary.add_deploy_note(
             "firewall = False: everybody on the nodes' network reaches the database, the volume and the cluster, "
             "and can run PHP on the site."
         )

@@ -45,7 +45,7 @@ if context.is_cluster_node():
         operations.exporter_services(name="Metrics: exporters run with their drop-ins", exporters=exporters)
 
         if data.firewall and not data.metrics_sources:
-            summary.add_final_note(
+            summary.add_deploy_note(
                 "metrics_sources is empty: no Prometheus reaches the exporters. Set it to your Prometheus' address, "
                 f"then run {TaskHint('firewall')}"
             )

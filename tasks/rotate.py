@@ -51,5 +51,5 @@ if context.is_cluster_node():
                     local.include(f"tasks/{step}.py")
 
             rotation.commit_stage(
-                name=f"Rotate: {stage.folder.name} on all nodes", stage=stage.folder, _if=context.is_first_node
+                name=f"Rotate: stage {stage.folder.name} is complete", stage=stage.folder, _if=context.is_first_node
             )

@@ -5,6 +5,7 @@ The exit code is 0 only if every layer is healthy.
 Options:
     --data report=FILE    also write the status as JSON
     --data html=FILE      also write the status as an HTML page
+    --data recheck=True   compare the tables and search the code now, instead of using the nodes' last results
 """
 
 import time
@@ -15,11 +16,12 @@ from pyinfra.context import host
 from webha.deployment import run as deployment
 from webha.run import context, survey
 from webha.site.served_files import list_served_writable_folders
+from webha.status import slow_checks
 from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
 from webha.status.screen import print_report_and_exit, require_writable_files
-from webha.status.site_queries import add_further_sites
+from webha.status.site_queries import add_further_sites, list_sites_to_recheck, repeat_slow_checks
 from webha.status.state import ExpectedStack
 from webha_node.monitor.page.markup import render_status_page
 
@@ -51,11 +53,14 @@ node_states = survey.collect_from_nodes(
     acme=data.https == "acme",
     folders=list_served_writable_folders(data),
     peers=True,
+    max_age=slow_checks.MAX_AGE_SECONDS,
 )
 
 if node_states is not None:
     node_states = add_further_sites(node_states, data)
     expected = ExpectedStack(tuple(node.name for node in nodes), data)
+    for site_name in list_sites_to_recheck(build_report(node_states, expected), data):
+        node_states = repeat_slow_checks(node_states, data.by_site[site_name])
     status_report = build_report(node_states, expected)
     if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe
         Path(data.html).write_text(

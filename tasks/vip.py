@@ -146,7 +146,7 @@ if context.is_cluster_node():
     if data.shared_sites:
         report_idle_nodes(name="VIP: other nodes render pages", address=data.active_address)
 
-    summary.set_summary_rows(
+    summary.set_deploy_rows(
         **build_site_rows(data),
         next="webha status; see docs/operations.md and docs/troubleshooting.md",
     )

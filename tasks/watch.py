@@ -10,6 +10,7 @@ from webha.machine import operations as machine
 from webha.programs.daemons import build_daemon_unit
 from webha.programs.values import build_program_files
 from webha.run import context, summary
+from webha.status.inspection import build_inspection_files
 from webha_node.monitor.alerts import channels
 
 if context.is_cluster_node():
@@ -20,6 +21,7 @@ if context.is_cluster_node():
         name="Watch: files",
         files=[
             *build_program_files(nodes),
+            *build_inspection_files(data),
             machine.File(
                 str(channels.CHANNELS_FILE), context.call_or_abort(alerts.render_channels_file, data), mode="600"
             ),
@@ -38,4 +40,4 @@ if context.is_cluster_node():
     machine.daemon(name="Watch: service", unit=WATCH_UNIT, program="watch")
 
     if not (data.alert_mail or data.alert_url):
-        summary.add_final_note(alerts.ALERTS_DISABLED_MESSAGE)
+        summary.add_deploy_note(alerts.ALERTS_DISABLED_MESSAGE)

@@ -40,7 +40,7 @@ KEEPALIVED = """vrrp_instance x {
 def read_problems(layer: str) -> str:
     """Return the problems that the status reports for a layer."""
     REPORT.unlink(missing_ok=True)
-    run = pyinfra("tasks/status.py", "--data", f"report={REPORT}")
+    run = pyinfra("tasks/status.py", "--data", "recheck=True", "--data", f"report={REPORT}")
     assert REPORT.exists(), run.text
     return "\n".join(json.loads(REPORT.read_text())["layers"][layer]["problems"])
 

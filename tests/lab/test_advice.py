@@ -129,7 +129,7 @@ STOPPED_DAEMONS = {
 
 def read_report(file: Path, *options: str) -> dict[str, Any]:
     file.unlink(missing_ok=True)
-    run = nodes.pyinfra("tasks/status.py", "--data", f"report={file}", *options)
+    run = nodes.pyinfra("tasks/status.py", "--data", "recheck=True", "--data", f"report={file}", *options)
     assert file.exists(), run.text
     return dict(json.loads(file.read_text()))
 

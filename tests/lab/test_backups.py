@@ -58,7 +58,7 @@ def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> No
     }
     assert client["failed"] == 0
     assert client["longest_s"] < 2
-    assert status()["problems"] == ["no restore point was ever tested: run tasks/drill.py"]
+    assert status()["notes"] == ["no restore point was ever tested: run tasks/drill.py"]
     rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
     assert set(client["saved"]) - set(client["gone"]) - rows == set()
     for point_id in point_ids:

@@ -123,7 +123,7 @@ def test_point_in_time_restore_is_refused_if_the_binary_logs_cannot_be_replayed(
     now = on("nodoha", "sleep 2; date '+%F %T'; sleep 1")
     output = expect_refusal("tasks/restore.py", *options, f"until={now}")
     assert "'ALTER TABLE drupal.dropped ADD b INT' from a session in another database" in output, output[-900:]
-    assert status(binlog_options)["problems"] == ["no restore point was ever tested: run tasks/drill.py"]
+    assert status(binlog_options)["notes"] == ["no restore point was ever tested: run tasks/drill.py"]
 
 
 @pytest.mark.long

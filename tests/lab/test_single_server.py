@@ -71,7 +71,7 @@ def fetch(path: str, *options: str) -> str:
 
 
 def read_layer(tmp_path: Path, layer: str, *data: str) -> dict[str, list[str]]:
-    pyinfra("tasks/status.py", *WORDPRESS, *data, "--data", f"report={tmp_path / 'report'}")
+    pyinfra("tasks/status.py", *WORDPRESS, *data, "--data", "recheck=True", "--data", f"report={tmp_path / 'report'}")
     return json.loads((tmp_path / "report").read_text())["layers"][layer]
 
 

@@ -22,7 +22,10 @@ from tests.lab.nodes import (
     on,
     wait_for_healthy_cluster,
 )
+from webha.firewall.state import NFT_TABLE, SSH_UNIT, UNIT
+from webha.galera.facts import TLS_KEY_PAIR_PATH
 from webha.status.facts import FIRST_RETRY_SECONDS, STATUS_TIMEOUT_SECONDS
+from webha_node.monitor.inspection import FINDINGS_PATH, INSPECTION_UNIT, parse_findings
 
 pytestmark = pytest.mark.needs("deployed")
 
@@ -31,12 +34,12 @@ StatusRunner = Callable[[], StatusResult]
 MAX_SLOWDOWN = 6  # relative to the status of a healthy cluster; about 15 s in total
 
 
-def time_status(file: Path) -> tuple[float, StatusResult]:
+def time_status(file: Path, *options: str) -> tuple[float, StatusResult]:
     """Run the status with its report in ``file``, and return the duration and the result."""
     file.unlink(missing_ok=True)
     start_time = time.monotonic()
     result = subprocess.run(
-        ["script/lab", "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}"],
+        ["script/lab", "run", "pyinfra", "inventory.py", "tasks/status.py", "--data", f"report={file}", *options],
         cwd=ROOT, capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL, timeout=scale_timeout(60),
     )  # fmt: skip
     seconds = time.monotonic() - start_time
@@ -114,9 +117,11 @@ def test_status_of_a_healthy_cluster_reports_every_component_as_healthy(
     assert all(layer["healthy"] and not layer["problems"] for layer in report["layers"].values())
     layers, rest = screen.splitlines()[: len(report["layers"])], screen.splitlines()[len(report["layers"]) :]
     assert [line.split()[1] for line in layers] == ["healthy"] * len(layers)
+    if report["slow_checks_age"]:
+        assert rest.pop(0).startswith("checked")
     assert rest[0] == "lock     free"
     assert report["lock"] == {"held": [], "unknown": []}
-    assert [line.split()[0] for line in rest[1:]] == ["journal"] * len(report["journal"])
+    assert [line.split()[0] for line in rest[1:]] == ["journal"]
     assert 1 <= len(report["journal"]) <= 3
 
 
@@ -195,3 +200,49 @@ def test_status_does_not_hang_and_reports_a_node_as_unreachable_if_its_sshd_hang
         on(passive, "systemctl kill -s CONT ssh")
     assert code == 1
     assert f"{passive}: unknown, the node was not reached" in get_problems(report, "hosts")
+
+
+def inspect_node(node: str) -> set[str]:
+    """Return the codes that a new inspection finds. The first start may only wait for one that is running."""
+    start = f"systemctl start {INSPECTION_UNIT}"
+    return {problem.code for problem in parse_findings(on(node, f"{start}; {start} && cat {FINDINGS_PATH}"))}
+
+
+# The commands that cause and repair a fault, by its code. The site keeps working with all of them.
+LATENT_FAULTS = {
+    "unit-stopped": ("systemctl stop webha-galera-keeper", "systemctl start webha-galera-keeper"),
+    "unit-disabled": ("systemctl disable webha-watch", "systemctl enable webha-watch"),
+    "firewall-open": (f"nft delete table {NFT_TABLE}", f"systemctl restart {UNIT} {SSH_UNIT}"),
+    "web-configuration": ("echo Unknown > /etc/apache2/conf-enabled/x.conf", "rm /etc/apache2/conf-enabled/x.conf"),
+    "database-unsafe": tuple(f"mariadb -e 'SET GLOBAL innodb_flush_log_at_trx_commit={value}'" for value in (2, 1)),
+    "table-unsuitable": ("mariadb drupal -e 'CREATE TABLE keyless (a INT)'", "mariadb drupal -e 'DROP TABLE keyless'"),
+    "node-certificate": (
+        f"mv {TLS_KEY_PAIR_PATH} /root/kept.pem && faked=$(openssl x509 -in /root/kept.pem -signkey /root/kept.pem "
+        f'-days 0) && echo "$faked" > {TLS_KEY_PAIR_PATH}',
+        f"mv /root/kept.pem {TLS_KEY_PAIR_PATH}",
+    ),
+}
+
+
+@pytest.mark.core
+def test_nodes_find_by_themselves_the_latent_faults_that_the_status_reports(tmp_path: Path) -> None:
+    wait_for_healthy_cluster()
+    node = find_active_node()
+    assert inspect_node(node) == set()
+    causes, repairs = zip(*LATENT_FAULTS.values(), strict=True)
+    with temporary_fault(node, "; ".join(causes), "; ".join(repairs)):
+        assert inspect_node(node) == LATENT_FAULTS.keys()
+        _, (_, report, screen) = time_status(tmp_path / "report.json")
+        codes = {finding["code"] for layer in report["layers"].values() for finding in layer["findings"]}
+        assert codes >= LATENT_FAULTS.keys(), screen
+    assert inspect_node(node) == set()
+
+
+@pytest.mark.any_release
+def test_recheck_finds_rows_that_differ_and_a_plain_status_sees_their_repair(tmp_path: Path) -> None:
+    diverge = "CREATE TABLE copies (id INT PRIMARY KEY); SET wsrep_on=OFF; INSERT INTO copies VALUES (1)"
+    with temporary_fault("nodoha2", f"mariadb drupal -e '{diverge}'", "mariadb drupal -e 'DROP TABLE copies'"):
+        _, (_, report, screen) = time_status(tmp_path / "report.json", "--data", "recheck=True")
+        assert report["diagnosis"]["code"] == "table-differs", screen
+    _, (code, _, screen) = time_status(tmp_path / "report.json")
+    assert code == 0, screen

@@ -36,7 +36,7 @@ WEBROOT = "/var/lib/webha/site/www"
 
 
 def read_problems(tmp_path: Path, layer: str) -> list[str]:
-    pyinfra("tasks/status.py", "--data", f"report={tmp_path / 'report'}")
+    pyinfra("tasks/status.py", "--data", "recheck=True", "--data", f"report={tmp_path / 'report'}")
     return json.loads((tmp_path / "report").read_text())["layers"][layer]["problems"]
 
 

@@ -8,6 +8,7 @@ from pyinfra.api.exceptions import FactProcessError
 from webha.cluster.state import PageResponse
 from webha.firewall.decisions import find_firewall_problems
 from webha.galera import facts as galera
+from webha.ground.problem import list_messages
 from webha.hosts.decisions import BEGIN_MARKER
 from webha.machine import facts as node
 from webha.reset.decisions import LAYERS, Leftovers, find_foreign_data_problems
@@ -271,7 +272,7 @@ def test_systemd_unit_is_reported_as_stale_if_its_drop_in_has_not_been_loaded(su
 @on_converged
 def test_firewall_query_finds_the_listening_ports_and_no_problems_on_a_deployed_node(suite):
     state = parse_capture(suite, "firewall")
-    assert find_firewall_problems(state, enabled=True) == []
+    assert list_messages(find_firewall_problems(state, enabled=True)) == []
     assert (state.ssh, state.others) == ((22,), ())
     assert {listener.port for listener in state.listeners} >= {22, 80, 3306, 4567, 5405, 24007}
 
@@ -280,7 +281,7 @@ def test_firewall_query_finds_the_listening_ports_and_no_problems_on_a_deployed_
 def test_firewall_query_reports_no_rules_loaded_before_the_first_deploy(suite):
     state = parse_capture(suite, "firewall")
     assert (state.rules, state.loaded, state.in_force, state.unit, state.ssh) == (None, False, None, "", (22,))
-    assert find_firewall_problems(state, enabled=False) == []
+    assert list_messages(find_firewall_problems(state, enabled=False)) == []
     assert [(connection.port, connection.peer) for connection in parse_capture(suite, "connections")] == [
         (22, "10.0.0.1")
     ]

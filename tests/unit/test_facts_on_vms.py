@@ -6,6 +6,7 @@ import pytest
 from pyinfra.api.exceptions import FactProcessError
 
 from webha.firewall.decisions import find_firewall_problems
+from webha.ground.problem import list_messages
 
 from .captured_facts import CAPTURED_ON_VMS, VM_FACTS
 
@@ -57,5 +58,5 @@ def test_status_output_recorded_on_a_deployed_vm_is_parsed_as_a_healthy_cluster_
     assert status.gluster.mounted == "fuse.glusterfs"
     assert status.apache.health == "ready"
     assert status.system.failed == ()
-    assert find_firewall_problems(status.firewall, enabled=True) == []
+    assert list_messages(find_firewall_problems(status.firewall, enabled=True)) == []
     assert not status.machine.vip_link.can_drop_address

@@ -1,13 +1,14 @@
 """The files and units that the monitoring step (tasks/watch.py) installs on every node."""
 
 from webha.ground.manifest import Component
-from webha_node.monitor import state
+from webha_node.monitor import inspection, state
 from webha_node.monitor.alerts import channels, outbox
 from webha_node.monitor.page import live
 from webha_node.monitor.watch import failovers
 from webha_node.system import readiness
 
 WATCH_UNIT = "webha-watch.service"
+INSPECTION_SCRIPT = "/etc/webha/inspection.sh"
 
 WATCH_PART = Component(
     "watch",
@@ -21,4 +22,10 @@ WATCH_PART = Component(
         str(live.STATUS_PAGE_PATH),
     ),
     units=(WATCH_UNIT,),
+)
+INSPECTION_PART = Component(
+    "inspection",
+    files=(INSPECTION_SCRIPT, str(inspection.RESULTS_DIR)),
+    companions=(inspection.INSPECTION_UNIT,),
+    stop=f"systemctl stop {inspection.INSPECTION_UNIT} 2>/dev/null || :",
 )

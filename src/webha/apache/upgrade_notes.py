@@ -23,7 +23,7 @@ def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -
         )
     if files is None or not files.is_complete:
         notes.append(
-            f"Not all .htaccess files could be read. After this run, {TaskHint('status')} names the closed folders."
+            f"Not all .htaccess files could be read. After this run, {TaskHint('status')} -v names the closed folders."
         )
     if files is not None:
         # Earlier releases applied no access rules in the application's own directories.

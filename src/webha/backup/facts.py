@@ -17,6 +17,7 @@ from webha.ground.volume import build_enter_script
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import CHECKSUMS_FILE_NAME, STATE_FILE_NAME
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR, STAGING_LOCK_FILE
+from webha_node.monitor.watch.checks import JOB_PATTERN
 from webha_node.system.disk_space import compute_reserve
 from webha_node.system.sites import get_site_path
 
@@ -48,7 +49,8 @@ class RestorePoints(Probe[BackupState]):
         state = (
             f"{enter_volume}; [ ! -e {CONTROL_DIR_NAME}/{STATE_FILE_NAME} ] || cat {CONTROL_DIR_NAME}/{STATE_FILE_NAME}"
         )
-        installed = f"( {_build_scratch_script(root)} ); [ -e {UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)} ]"
+        timer = f"{UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)}"
+        installed = f"( {_build_scratch_script(root)} ); stat -c 'scheduled %Y' {timer} 2>/dev/null"
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
             return probe.build_script(
                 {
@@ -84,7 +86,7 @@ class RestorePoints(Probe[BackupState]):
             logs={name: _build_dataclass(BinlogBackup, entry) for name, entry in stored_state.get("logs", {}).items()},
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
-            **_parse_scratch(answers["installed"].lines),
+            **_parse_local_state(answers["installed"].lines),
         )
 
 
@@ -93,18 +95,23 @@ def _build_scratch_script(root: str) -> str:
     return (
         f'[ ! -e {lock} ] || flock -ns {lock} true || echo "activity $(cat {lock})"; '
         f"[ ! -e {checksums} ] || echo staged; "
-        "! pgrep -f 'node[.]pyz (backup|copy)' >/dev/null || exit 0; "  # a running job's data would count twice
+        f"! pgrep -f '{JOB_PATTERN}' >/dev/null || exit 0; "  # a running job's data would count twice
         f"stat -f -c 'disk %S %b %a' {BACKUP_WORK_DIR} {BACKUP_WORK_DIR.parent} 2>/dev/null | head -n 1"
     )
 
 
-def _parse_scratch(lines: Iterable[str]) -> dict[str, Any]:
+def _parse_local_state(lines: Iterable[str]) -> dict[str, Any]:
     fields = dict(line.partition(" ")[::2] for line in lines)
     usable_bytes = None
     if "disk" in fields:
         block_bytes, total_blocks, free_blocks = map(int, fields["disk"].split())
         usable_bytes = free_blocks * block_bytes - compute_reserve(total_blocks * block_bytes)
-    return {"activity": fields.get("activity", ""), "usable_bytes": usable_bytes, "is_staged": "staged" in fields}
+    return {
+        "activity": fields.get("activity", ""),
+        "usable_bytes": usable_bytes,
+        "is_staged": "staged" in fields,
+        "scheduled_at": float(fields.get("scheduled", 0)),
+    }
 
 
 class RepositoryListing(Probe[Listing]):

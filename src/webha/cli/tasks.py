@@ -40,12 +40,15 @@ def build_command(task: TaskCommand) -> click.Command:
         parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
     if task.asks and not any(option.key == "dry" for option in task_options):
         parameters.append(click.Option(["--dry", "is_preview"], is_flag=True, help="Only show what would change."))
-    if task.name != "status":
+    verbose_help = "Show pyinfra's full output; repeat for more detail."
+    if task.name == "status":
+        verbose_help = "Also show details, and notes that need no action; repeat for pyinfra's full output."
+    else:
         wait_help = "If another run holds the cluster's lock, wait this long for it."
         parameters.append(click.Option(["--wait"], type=click.IntRange(0), metavar="SECONDS", help=wait_help))
     parameters += [
         click.Option(["-y", "--yes"], is_flag=True, hidden=not task.asks, help="Do not ask before changing anything."),
-        click.Option(["-v", "--verbose"], count=True, help="Show pyinfra's full output; repeat for more detail."),
+        click.Option(["-v", "--verbose"], count=True, help=verbose_help),
         options.build_data_option(),
         options.build_inventory_option(),
     ]
@@ -65,6 +68,8 @@ def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[s
     step, inventory, verbosity = data.pop("step", None), data.pop("inventory"), data.pop("verbose")
     skips_question = data.pop("yes") or not task.asks or data.get("dry")
     flags = ["--dry"] if data.pop("is_preview", False) else ["-y"] if skips_question else []
+    if task.name != "status":  # there, the first -v adds details; elsewhere, it only selects pyinfra's own output
+        verbosity -= 1
     assignments = list(data.pop("data"))
     for key, value in data.items():
         if value is not None:  # as JSON, so that pyinfra does not turn a text such as "007" into a number
@@ -73,7 +78,7 @@ def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[s
         inventory,
         f"tasks/{step}.py" if step else task.file,
         *flags,
-        *["-v"] * (verbosity - 1),
+        *["-v"] * verbosity,
         *(word for assignment in assignments for word in ("--data", assignment)),
     ]
 
@@ -93,7 +98,8 @@ def run_task(task: TaskCommand, **values: Any) -> None:
     if not Path(file).is_file():
         raise FolderError(f"this folder has no {file}. 'webha refresh' adds the tasks of the installed version.")
     # A new interpreter, because gevent must patch the standard library before anything else imports it.
-    output = "full" if values["verbose"] else "compact"
+    compact_levels = (0, 1) if task.name == "status" else (0,)
+    output = "full" if values["verbose"] not in compact_levels else "compact"
     environment = {**os.environ, hints.STYLE_VARIABLE: _build_hint_style(task, values).encode()}
     command = [sys.executable, "-P", "-m", "webha.cli.runner", output, *arguments]
     os.execve(sys.executable, command, environment)  # noqa: S606 (the program is this interpreter)

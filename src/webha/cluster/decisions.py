@@ -15,6 +15,7 @@ from webha.cluster.corosync_conf import (
 )
 from webha.cluster.state import ClusterNodeState, ClusterNodeStates, CrmStatus
 from webha.ground.inventory import CHANGE_NODES_COMMAND, Node
+from webha.ground.problem import DEPLOY_HINT, SHOW_RESOURCES, Problem, build_problem
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip import manifest as vip
 from webha_node.system.hints import TaskHint
@@ -28,33 +29,34 @@ class ClusterVerdict(Verdict):
     differing: tuple[str, ...] = ()
 
 
-def find_placement_problems(status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple[str, ...]) -> list[str]:
+def find_placement_problems(
+    status: CrmStatus, cloned_id: str, singleton_id: str, names: tuple[str, ...]
+) -> list[Problem]:
     """Describe why the resources are not running where they should; return [] if they are.
 
     The clone ``cloned_id`` must be active on all nodes in ``names``, and ``singleton_id`` on exactly one node.
     """
     problems = [
-        f"{resource_id} is configured nowhere: run {TaskHint('vip')}"
+        build_problem("resource-missing", f"{resource_id} is configured nowhere", TaskHint("vip"))
         for resource_id in (singleton_id, cloned_id)
         if not status.get_instances(resource_id)
     ]
     if problems:
         return problems
-    active_nodes = sorted(status.get_active_nodes(singleton_id))
+    active_nodes, advice = sorted(status.get_active_nodes(singleton_id)), f"see {SHOW_RESOURCES}"
     if len(active_nodes) != 1:
-        problems.append(
-            f"{singleton_id} runs {'on ' + ' and '.join(active_nodes) if active_nodes else 'nowhere'}, but must run "
-            "on exactly one node: see crm_mon -1rf"
-        )
+        place = f"on {' and '.join(active_nodes)}" if active_nodes else "nowhere"
+        text = f"{singleton_id} runs {place}, but must run on exactly one node"
+        problems.append(build_problem("resource-missing", text, SHOW_RESOURCES, advice, active_nodes))
     missing = [name for name in names if name not in status.get_active_nodes(cloned_id)]
     if missing:
-        problems.append(f"{cloned_id} does not run on {', '.join(missing)}: see crm_mon -1rf")
-    problems += [
-        f"{instance.id} {'is blocked' if instance.blocked else 'has failed'} on "
-        f"{', '.join(instance.nodes) or 'a node'}: crm_mon -1rf"
-        for instance in status.get_instances(singleton_id) + status.get_instances(cloned_id)
-        if instance.failed or instance.blocked
-    ]
+        text = f"{cloned_id} does not run on {', '.join(missing)}"
+        problems.append(build_problem("resource-missing", text, SHOW_RESOURCES, advice, missing))
+    for instance in status.get_instances(singleton_id) + status.get_instances(cloned_id):
+        if instance.failed or instance.blocked:
+            condition = "is blocked" if instance.blocked else "has failed"
+            text = f"{instance.id} {condition} on {', '.join(instance.nodes) or 'a node'}"
+            problems.append(build_problem("resource-failed", text, SHOW_RESOURCES, nodes=instance.nodes))
     return problems
 
 
@@ -263,7 +265,7 @@ def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], node
             names_by_nodelist.setdefault(parse_nodelist(peer.running_configuration), []).append(name)
     return problems + [
         f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has "
-        f"{_format_nodes(inventory_nodes)}: correct inventory.py, or run '{CHANGE_NODES_COMMAND}': "
+        f"{_format_nodes(inventory_nodes)}: correct inventory.py, or run '{CHANGE_NODES_COMMAND.line}': "
         "it adds new machines, and removes unlisted ones that are switched off"
         for running_nodes, names in names_by_nodelist.items()
         if running_nodes and set(running_nodes) != set(inventory_nodes)
@@ -305,23 +307,26 @@ def describe_unknown_nodes(status: CrmStatus | None, names: tuple[str, ...]) -> 
     return [f"{node.name} is not in the inventory" for node in crm_nodes if node.name not in names]
 
 
-def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
+def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -> list[Problem]:
     """Describe why the nodes in ``names`` do not form one quorate cluster without other members."""
     if status is None:
-        return ["Pacemaker does not answer"]
+        return [build_problem("pacemaker", "Pacemaker does not answer", DEPLOY_HINT, "")]
+    online = {node.name for node in status.nodes if node.online}
     problems = [
-        f"{name} is not online" for name in names if not any(node.name == name and node.online for node in status.nodes)
+        build_problem("node-away", f"{name} is not online", DEPLOY_HINT, "", [name])
+        for name in names
+        if name not in online
     ]
-    problems += describe_unknown_nodes(status, names)
+    problems += [
+        build_problem("node-unlisted", text, SHOW_RESOURCES, "") for text in describe_unknown_nodes(status, names)
+    ]
     if not status.quorate:
-        problems.append("no quorum")
+        problems.append(build_problem("no-quorum", "no quorum", DEPLOY_HINT, ""))
     if status.is_running_alone:
-        problems.append(
-            f"one node runs alone after a recovery, so there is no redundancy: run {TaskHint('nodes')} with new "
-            "machines"
-        )
+        text, command = "one node runs alone after a recovery, so there is no redundancy", TaskHint("nodes")
+        problems.append(build_problem("recovery-unfinished", text, command, f"run {command} with new machines"))
     if status.dc is None:
-        problems.append("Pacemaker has no coordinator (DC) yet")
+        problems.append(build_problem("pacemaker", "Pacemaker has no coordinator (DC) yet", DEPLOY_HINT, ""))
     return problems
 
 

@@ -22,6 +22,7 @@ from webha.cluster.manifest import BACK_UP_CIB_COMMAND
 from webha.cluster.online import DIAGNOSTICS_COMMAND, build_online_wait_command
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.problem import list_messages
 from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands
@@ -133,7 +134,7 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
         line
         for peer in peers.values()
         if peer is not None
-        for line in decisions.find_membership_problems(peer.status, names)
+        for line in list_messages(decisions.find_membership_problems(peer.status, names))
     ]:
         raise shell.RefusedError(
             f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key, so the Corosync key "
@@ -283,7 +284,7 @@ def wait_for_nodes_online(nodes: Iterable[str], seconds: int = 120, wait: bool =
     """
     names = to_tuple(nodes)
     peer = host.get_fact(Cluster)
-    problems = decisions.find_membership_problems(peer.status if peer else None, names)
+    problems = list_messages(decisions.find_membership_problems(peer.status if peer else None, names))
     if not problems:
         host.noop("all nodes are online with quorum")
         return
@@ -353,7 +354,7 @@ def wait_for_resources(everywhere: str, once: str, nodes: Iterable[str], seconds
     peer = host.get_fact(Cluster)
     if peer is None or peer.status is None:
         raise shell.RefusedError(f"Pacemaker does not answer; run {TaskHint('cluster')} first")
-    overrides = admin_overrides.describe_overrides(peer, (everywhere, f"{everywhere}-clone", once))
+    overrides = list_messages(admin_overrides.describe_overrides(peer, (everywhere, f"{everywhere}-clone", once)))
     for line in overrides:
         summary.add_final_note(line)
     if not decisions.find_placement_problems(peer.status, everywhere, once, names):

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from webha.cluster.state import CrmStatus
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem
 from webha_node.system.hints import TaskHint
 
 _SPLIT_BRAIN_PROPERTIES = {
@@ -19,7 +20,9 @@ def build_cluster_properties(stonith_enabled: bool | None, other_properties: Map
     return {**fencing, **other_properties}
 
 
-def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str], has_sbd: bool = False) -> list[str]:
+def find_unsafe_properties(
+    status: CrmStatus | None, desired: Mapping[str, str], has_sbd: bool = False
+) -> list[Problem]:
     """Describe the split-brain properties that differ from ``desired``, and fencing without a device.
 
     With fencing enabled but no fencing device, Pacemaker starts no resources. Diskless SBD needs no device.
@@ -29,21 +32,15 @@ def find_unsafe_properties(status: CrmStatus | None, desired: Mapping[str, str],
     problems = []
     for name, meaning in _SPLIT_BRAIN_PROPERTIES.items():
         current = status.properties.get(name)
-        task = (
-            str(TaskHint("deploy")) if desired.get(name) == "true" else str(TaskHint("cluster"))
-        )  # devices are checked first
-        if (
-            name in desired
-            and current is not None
-            and _LEGACY_VALUES.get(current, current) != _LEGACY_VALUES.get(desired[name], desired[name])
-        ):
-            problems.append(
-                f"Pacemaker's property {name} is {current}, but the settings say {desired[name]} ({meaning}): run "
-                f"{task}, or correct the setting"
-            )
+        if name not in desired or current is None:
+            continue
+        if _LEGACY_VALUES.get(current, current) != _LEGACY_VALUES.get(desired[name], desired[name]):
+            task = DEPLOY_HINT if desired[name] == "true" else TaskHint("cluster")  # devices are checked first
+            code = "fence-setting" if name == "stonith-enabled" else "settings-differ"
+            text = f"Pacemaker's property {name} is {current}, but the settings say {desired[name]} ({meaning})"
+            problems.append(build_problem(code, text, task, f"run {task}, or correct the setting"))
     if status.properties.get("stonith-enabled") == "true" and not (status.fencing or has_sbd):
-        problems.append(
-            "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing: configure one, or "
-            "crm configure property stonith-enabled=false"
-        )
+        text = "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing"
+        command = "crm configure property stonith-enabled=false"
+        problems.append(build_problem("fence-device", text, command, f"configure one, or {command}"))
     return problems

@@ -9,6 +9,7 @@ from webha.deployment.record import Author, Record
 from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
 from webha.ground.version import is_newer
+from webha.settings.commands import INVENTORY_FIELDS, SOURCE_KEYS
 from webha.settings.schema import Settings
 from webha_node.system.hints import OptionHint
 
@@ -50,7 +51,7 @@ class Comparison:
 
     def list_deploy_changes(self) -> list[str]:
         """Return the paths that a deploy changes. It does not take back the code that another folder has deployed."""
-        updated = [path for path in self.list_outdated() if flat.has_key(path, flat.SOURCE_KEYS)]
+        updated = [path for path in self.list_outdated() if flat.has_key(path, SOURCE_KEYS)]
         kept = [path for path in updated if not self._is_site_added_or_removed(path)]
         return [path for path in self.list_differences() if path not in kept]
 
@@ -121,7 +122,7 @@ class Comparison:
         return path not in self.folder and flat.has_key(path, ("backup_*", "alert_*"))
 
     def can_use_deployed_value(self, path: str) -> bool:
-        if path in _IDENTITY_PATHS or flat.has_key(path, (*flat.CONTROL_KEYS, *flat.INVENTORY_FIELDS)):
+        if path in _IDENTITY_PATHS or flat.has_key(path, (*flat.CONTROL_KEYS, *INVENTORY_FIELDS)):
             return False
         return flat.has_key(path, flat.FILE_KEYS) or not has_hidden_part(self.record.values.get(path))
 

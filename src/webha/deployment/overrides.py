@@ -11,6 +11,7 @@ from webha.deployment import values as flat
 from webha.deployment.values import Values
 from webha.run import context
 from webha.settings import further_sites
+from webha.settings.commands import INVENTORY_FIELDS
 from webha.settings.schema import VALIDATORS, Settings
 
 
@@ -20,7 +21,7 @@ def read_folder_values() -> dict[str, Any]:
     for node in context.get_cluster_hosts():
         with ctx_host.use(node):
             settings[node.name] = context.get_settings()
-        data[node.name] = {field: node.data.get(field) for field in flat.INVENTORY_FIELDS}
+        data[node.name] = {field: node.data.get(field) for field in INVENTORY_FIELDS}
     return flat.collect_values(settings, data)
 
 

@@ -20,6 +20,7 @@ from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.version import get_package_version
 from webha.secrets import credentials, keys, mail
 from webha.settings import folder, further_sites
+from webha.settings.commands import INVENTORY_FIELDS, SOURCE_KEYS
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import VALIDATORS, Settings, find_invalid_value_problems
 
@@ -27,7 +28,7 @@ _FILE_NAMES = {"apache_rules": "files/apache-rules{}.conf", "mariadb_repository_
 _MACHINE_KEYS = ("fencing", "sbd_nodes", "stonith_enabled")  # on other machines, these would switch off the wrong ones
 _LOCAL_PATH_KEYS = ("site_source", "drupal_archive", "wp_cli_phar", "https_certificate", "https_key")
 _DESTINATION_KEYS = (
-    *flat.INVENTORY_FIELDS,
+    *INVENTORY_FIELDS,
     *("backup_target", "alert_*", "site_mail_relay", "acme_directory", "mariadb_repository", "fencing", "floating_ip"),
 )
 
@@ -64,7 +65,7 @@ def plan_folder(record: Record, overrides: Values, new_nodes: Sequence[Inventory
     for path, value in {**record.values, **overrides}.items():
         _require_known_path(path)
         if new_nodes and (path.startswith(f"{flat.NODES}/") or path in _MACHINE_KEYS):
-            if not flat.has_key(path, flat.INVENTORY_FIELDS):
+            if not flat.has_key(path, INVENTORY_FIELDS):
                 tasks.append(
                     f"{path} is left out. For the lost machines, it was {flat.format_value(record.values, path)}."
                 )
@@ -88,7 +89,7 @@ def plan_folder(record: Record, overrides: Values, new_nodes: Sequence[Inventory
 def _collect_node_values(nodes: Sequence[InventoryEntry]) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for node in nodes:
-        fields = zip(flat.INVENTORY_FIELDS, (node.address, node.ssh_host, node.ssh_port), strict=True)
+        fields = zip(INVENTORY_FIELDS, (node.address, node.ssh_host, node.ssh_port), strict=True)
         values |= {f"{flat.NODES}/{node.name}/{field}": value for field, value in fields if value}
     return values
 
@@ -98,7 +99,7 @@ def _require_known_path(path: str) -> None:
     keys_by_group = {
         None: VALIDATORS,
         flat.SITES: further_sites.SITE_KEYS,
-        flat.NODES: (*flat.INVENTORY_FIELDS, *VALIDATORS),
+        flat.NODES: (*INVENTORY_FIELDS, *VALIDATORS),
     }
     if match is None or match[2] not in keys_by_group.get(match[1], ()):
         raise ValueError(f"the record has the unknown setting {path!r}: install a later version of pyinfra-webha")
@@ -166,7 +167,7 @@ def list_remaining_tasks(plan: FolderPlan) -> list[str]:
         if is_local_path and not os.path.exists(os.path.expanduser(value)):  # noqa: PTH110, PTH111 (they never raise)
             advice = " Only an update needs it, and webha export downloads the running code."
             tasks.append(
-                f"{path} names {value!r}, which is not on this machine.{advice * flat.has_key(path, flat.SOURCE_KEYS)}"
+                f"{path} names {value!r}, which is not on this machine.{advice * flat.has_key(path, SOURCE_KEYS)}"
             )
     nodes = tuple(Node(node.name, node.address, node.name) for node in plan.nodes)
     problems = find_inventory_problems(nodes, settings.vip, int(settings.vip_netmask), settings.vip_interface)

@@ -10,9 +10,9 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.deployment import decisions, overrides, scopes
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
-from webha.deployment.scopes import Scope
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.settings.commands import SOURCE_KEYS, Scope
 from webha.settings.further_sites import ALL_SITES
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
@@ -32,7 +32,7 @@ def review_deploy(comparison: Comparison) -> list[str]:
     paths = comparison.list_deploy_changes()
     steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
     _show_changes(comparison, [path for path in paths if comparison.is_applied(path, steps)])
-    if any(flat.has_key(path, flat.SOURCE_KEYS) for path in paths) and "drupal" in steps:
+    if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
         logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
     # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
     risks = {
@@ -73,9 +73,9 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
     def is_applied(path: str) -> bool:
         if flat.get_site(path) in new_sites:
             return True
-        if path in given and flat.has_key(path, flat.SOURCE_KEYS):
+        if path in given and flat.has_key(path, SOURCE_KEYS):
             return False  # a rebuilt folder must follow the branch, not stay at the commit of the last CI job
-        if flat.has_key(path, (*flat.SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")):
+        if flat.has_key(path, (*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")):
             return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 

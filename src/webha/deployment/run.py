@@ -26,6 +26,7 @@ from webha.ground.version import get_package_version
 from webha.lock.state import JournalEntry
 from webha.run import changes, command_line, context, deploy_lock, summary
 from webha.secrets import credentials, keys
+from webha.settings.commands import find_scope
 from webha_node.system.hints import OptionHint, TaskHint
 
 
@@ -95,7 +96,7 @@ class _Run:
     def __init__(self) -> None:
         unreachable = context.list_unreachable_nodes()
         self.nodes = Nodes([node.name for node in context.get_run_hosts() if node.name not in unreachable])
-        self.scope = scopes.find_scope(command_line.get_deploy_files())
+        self.scope = find_scope(command_line.get_deploy_files())
         identity = changes.create_run_record((), ())
         author = Author(identity.who, identity.folder, identity.since)
         self.comparison = Comparison(Record(), overrides.read_folder_values(), author)

@@ -1,47 +1,9 @@
-"""The tables of the settings that each command takes from its folder, and of the steps that apply each setting."""
+"""The table of the steps that apply each setting."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from webha.deployment import values as flat
-
-
-@dataclass(frozen=True)
-class Scope:
-    """The rules for a command other than a deploy. It works with the deployed value of all but its ``inputs``."""
-
-    inputs: tuple[str, ...] = ()  # shell patterns for the settings and secrets that it is the command's job to apply
-    is_emergency: bool = False  # it also runs from an older package, and with an outdated inventory
-
-
-_BACKUP = Scope(("backup_target", "backup_host_key", "backup_s3_*"), is_emergency=True)
-_FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
-_MEMBERSHIP = Scope((*flat.INVENTORY_FIELDS, *_FENCING, "ssh_sources", "vip_netmask", "mariadb_*", "*_packages"))
-SCOPES = {
-    "alert.py": Scope(("alert_*", "site_mail_*")),
-    "back.py": Scope(is_emergency=True),
-    "backup.py": _BACKUP,
-    "copy_site.py": Scope(),
-    "drill.py": Scope(),
-    "drush.py": Scope(),
-    "erase_site.py": Scope(),
-    "evict.py": Scope(is_emergency=True),
-    "export_site.py": Scope(),
-    "import_site.py": Scope(),
-    "maintenance.py": Scope(is_emergency=True),
-    "nodes.py": _MEMBERSHIP,
-    "promote.py": Scope(),
-    "recover.py": Scope(_FENCING, is_emergency=True),
-    "replace.py": _MEMBERSHIP,
-    "reset.py": Scope(("*",)),
-    "restart.py": Scope(),
-    "restore.py": _BACKUP,
-    "rollback.py": Scope(is_emergency=True),
-    "rotate.py": Scope(("drupal_db_password*",)),
-    "site.py": Scope((*flat.SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")),
-    "status.py": Scope(is_emergency=True),
-    "upgrade.py": Scope(),
-}
+from webha.settings.commands import INVENTORY_FIELDS, SCOPES
 
 UPDATE_STEP = "update"  # tasks/site.py counts as a step, because it applies settings
 LAST_STEP = "vip"
@@ -49,7 +11,7 @@ MAIN_STEPS = ("galera", "apache", "cluster", "gluster", "drupal", LAST_STEP)  # 
 # The steps that apply a setting. The first row that matches counts.
 _STEPS_BY_KEYS = (
     (SCOPES["site.py"].inputs, ("drupal", UPDATE_STEP)),
-    (flat.INVENTORY_FIELDS, ("galera", "cluster", "gluster")),
+    (INVENTORY_FIELDS, ("galera", "cluster", "gluster")),
     (("backup_*",), ("backups",)),
     (("alert_*",), ("watch",)),
     (("site_mail_*",), ("apache", "watch")),
@@ -67,14 +29,6 @@ _STEPS_BY_KEYS = (
     ),
     (("*",), ("apache", "drupal")),
 )
-
-
-def find_scope(files: Sequence[str]) -> Scope | None:
-    """Return the rules for a run of these deploy files, or None if it is a deploy."""
-    if not files or not SCOPES.keys() >= set(files):
-        return None
-    inputs = tuple(pattern for file in files for pattern in SCOPES[file].inputs)
-    return Scope(inputs, all(SCOPES[file].is_emergency for file in files))
 
 
 def list_requested_steps(files: Sequence[str]) -> set[str]:

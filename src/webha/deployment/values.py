@@ -12,19 +12,14 @@ from pathlib import Path
 from typing import Any
 
 from webha.deployment.redaction import hide_secrets
+from webha.settings.commands import SOURCE_KEYS
 from webha.settings.schema import VALIDATORS, Settings
 from webha_node.system.sites import FIRST_SITE
 
 Values = Mapping[str, Any]
 
 SITES, NODES = "further_sites", "nodes"
-INVENTORY_FIELDS = ("address", "ssh_hostname", "ssh_port")
 FILE_KEYS = ("apache_rules", "mariadb_repository_key")  # their value here is the file's content
-# These say which code an update deploys, and how.
-SOURCE_KEYS = (
-    *("site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands"),
-    *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
-)
 # The control machine acts on these. A run never takes them from a node, and their secrets are never sent to one.
 CONTROL_KEYS = (
     *SOURCE_KEYS,

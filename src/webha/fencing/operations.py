@@ -20,7 +20,7 @@ from webha.ground.scripts import load_script
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, build_write_command, managed_files
 from webha.run.fact_cache import operation, read_or_refuse
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 
 
 def _build_agent_command(script: str, device: FenceDevice, action: str) -> StringCommand:
@@ -104,7 +104,9 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
         switch_off_nodes(devices=[FenceDevice("web2", "fence_ipmilan", {"ip": "192.0.2.102"})])
     """
     for device in devices:
-        yield _build_agent_command(load_script("fencing/switch_off"), device, "off")
+        yield _build_agent_command(
+            load_script("fencing/switch_off", OFF_OPTION=OptionHint("off", "NAME,NAME")), device, "off"
+        )
 
 
 @operation()

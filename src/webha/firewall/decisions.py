@@ -5,6 +5,7 @@ from collections.abc import Iterable, Sequence
 from webha.firewall.state import RULES_FILE, SSH_UNIT, UNIT, AllowRule, Connection, Firewall, parse_networks
 from webha.ground.inventory import Node
 from webha.ground.ports import PORTLESS_PROTOCOLS, Port, parse_allow_rule
+from webha.ground.problem import Problem, build_problem, build_unknown
 from webha_node.system.hints import TaskHint
 from webha_node.system.ssh_ports import SSH_SERVER_NAMES
 
@@ -120,53 +121,50 @@ def describe_blocked_listeners(firewall: Firewall, allow_rules: Iterable[AllowRu
     ]
 
 
-def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[str]:
-    """Return a message for each problem with a node's firewall.
+def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[Problem]:
+    """Return each problem with a node's firewall.
 
     If the firewall is disabled in the settings, the only check is that its table is no longer loaded.
     """
+    step = TaskHint("firewall")
     if firewall is None:
-        return ["unknown, cannot read its firewall rules: check nft list ruleset"]
+        return [build_unknown("cannot read its firewall rules", "nft list ruleset")]
     if not enabled:
-        return (
-            [f"the firewall is on, but the setting firewall is False: run {TaskHint('firewall')}"]
-            if firewall.loaded
-            else []
-        )
+        text = "the firewall is on, but the setting firewall is False"
+        return [build_problem("settings-differ", text, step)] if firewall.loaded else []
     if firewall.rules is None or not firewall.loaded:
         cause = "" if firewall.rules is None else ", since its rules were flushed from the kernel (nft flush ruleset?)"
-        return [f"its database, volume and cluster are open to the whole network{cause}: run {TaskHint('firewall')}"]
+        return [
+            build_problem(
+                "firewall-open", f"its database, volume and cluster are open to the whole network{cause}", step
+            )
+        ]
     problems = []
     if firewall.in_force is None:
-        problems.append(
-            f"unknown, whether the kernel has the firewall rules of {RULES_FILE}: run {TaskHint('firewall')}"
-        )
+        problems.append(build_unknown(f"whether the kernel has the firewall rules of {RULES_FILE}", step))
     elif not firewall.in_force:
-        problems.append(f"somebody changed the firewall's rules: run {TaskHint('firewall')} to restore them")
+        text = "somebody changed the firewall's rules"
+        problems.append(build_problem("firewall-rules", text, step, f"run {step} to restore them"))
     if firewall.unit != "enabled":
-        problems.append(f"the firewall will not start at the next boot: systemctl enable {UNIT}")
+        text = "the firewall will not start at the next boot"
+        problems.append(build_problem("unit-disabled", text, f"systemctl enable {UNIT}"))
     return problems + _find_blocked_service_problems(firewall)
 
 
-def _find_blocked_service_problems(firewall: Firewall) -> list[str]:
-    """Return a message for each SSH server or portless protocol listener that the rules block.
+def _find_blocked_service_problems(firewall: Firewall) -> list[Problem]:
+    """Return a problem for each SSH server or portless protocol listener that the rules block.
 
     Portless protocols such as VRRP matter because two routers that cannot hear each other both take the address.
     """
-    rules, problems = firewall.rules or "", []
+    rules, step, problems = firewall.rules or "", TaskHint("firewall"), []
     for listener in firewall.listeners:
-        if (
-            listener.process in SSH_SERVER_NAMES
-            and listener.protocol == "tcp"
-            and f"tcp dport {listener.port} accept" not in rules
-        ):
-            problems.append(
-                f"the firewall blocks {listener.process} at port {listener.port}: systemctl restart {SSH_UNIT}"
-            )
+        is_ssh = listener.process in SSH_SERVER_NAMES and listener.protocol == "tcp"
+        if is_ssh and f"tcp dport {listener.port} accept" not in rules:
+            text = f"the firewall blocks {listener.process} at port {listener.port}"
+            problems.append(build_problem("firewall-rules", text, f"systemctl restart {SSH_UNIT}"))
         if listener.port == 0 and f"l4proto {PORTLESS_PROTOCOLS[listener.protocol]} accept" not in rules:
-            problems.append(
-                f"{listener.process or 'a program'} listens for the protocol {listener.protocol}, which the "
-                f'firewall blocks: put "{listener.protocol} from ADDRESS" into firewall_open and run '
-                f"{TaskHint('firewall')}, or stop it"
-            )
+            program = listener.process or "a program"
+            text = f"{program} listens for the protocol {listener.protocol}, which the firewall blocks"
+            advice = f'put "{listener.protocol} from ADDRESS" into firewall_open and run {step}, or stop it'
+            problems.append(build_problem("firewall-rules", text, step, advice))
     return problems

@@ -12,7 +12,7 @@ from webha_node.system.ssh_ports import SHOW_SSH_CONFIG_SCRIPT, SSH_SERVER_NAMES
 
 FILE_EXISTS_STATUS = 3  # the probe's exit status if the rules file exists
 _LIST_TABLE_COMMAND = f"nft -s -t list table {NFT_TABLE}"  # omits the contents of sets, which change
-_TABLE_LOADED_SCRIPT = (
+TABLE_LOADED_SCRIPT = (
     "command -v nft >/dev/null || exit 1; tables=$(nft list tables) || exit 2; "
     f"printf '%s\\n' \"$tables\" | grep -qx 'table {NFT_TABLE}'"
 )
@@ -55,7 +55,7 @@ class FirewallState(Probe[Firewall]):
             {
                 "installed": "command -v nft",
                 "text": f"[ ! -e {RULES_FILE} ] || {{ cat {RULES_FILE} && exit {FILE_EXISTS_STATUS}; }}",
-                "loaded": _TABLE_LOADED_SCRIPT,
+                "loaded": TABLE_LOADED_SCRIPT,
                 "in force": (
                     f"meant=$({_LIST_EXPECTED_COMMAND}) && is=$({_LIST_TABLE_COMMAND}) || exit 2; "
                     '[ "$meant" = "$is" ] || exit 1'

@@ -22,7 +22,7 @@ from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember, MemberKind
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
 from webha_node.sql.dump import DumpError
-from webha_node.system.hints import OptionHint
+from webha_node.system.hints import TaskHint
 
 CHUNK_BYTES = 1 << 20
 ARCHIVE_READ_ERRORS = (
@@ -50,8 +50,8 @@ _OTHER_FILE_TYPES = {
     b"LZIP": ("compressed with lzip", "unpack it (lzip -d FILE) and use the tar archive in it"),
     b"!<arch>": ("a Debian package", "name a tar archive of the site"),
     b"version https://git-lfs": ("a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
-    b"-- ": ("a database dump", f"give it as {OptionHint('database', 'FILE')}"),
-    b"/*": ("a database dump", f"give it as {OptionHint('database', 'FILE')}"),
+    b"-- ": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
+    b"/*": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
     b"<?php": ("a PHP file", "pack the whole folder with tar -czf"),
     b"<": ("a web page (an error or a login page)", "download the archive itself again"),
     b"{": ("a JSON response (an error from the server)", "download the archive itself again"),
@@ -81,7 +81,9 @@ def translate_archive_errors(path: Path) -> Generator[None]:
     try:
         yield
     except DumpError as error:
-        raise ReleaseError(f"{path} is a database dump: give it as {OptionHint('database', path.name)}") from error
+        raise ReleaseError(
+            f"{path} is a database dump: import it with {TaskHint('import_site', database=path.name)}"
+        ) from error
     except ARCHIVE_READ_ERRORS as error:
         raise ReleaseError(
             f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"

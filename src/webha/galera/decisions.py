@@ -7,8 +7,14 @@ from webha.galera.datadir import DATADIR, describe_local_data_at_risk
 from webha.galera.recovery import describe_recovery_options, describe_unknown_age_problem
 from webha.galera.state import GaleraNodeState, GaleraNodeStates
 from webha.ground.inventory import CHANGE_NODES_COMMAND
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem, build_unknown
 from webha.ground.verdict import Action, Verdict, refuse
 from webha_node.system.hints import TaskHint
+
+SHOW_DATABASE_LOG = "journalctl -u mariadb -u webha-galera-keeper"
+_UNLOCK_ROOT_COMMAND = (
+    "runuser -u mysql -- mariadb -u mysql -e 'ALTER USER root@localhost IDENTIFIED VIA unix_socket ACCOUNT UNLOCK'"
+)
 
 
 def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # one return per case
@@ -58,12 +64,10 @@ def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
     """
     if member is None or member.shut_out is None:
         return ""
-    statement = "ALTER USER root@localhost IDENTIFIED VIA unix_socket ACCOUNT UNLOCK"
     return (
         f"root cannot log in to MariaDB through the socket on {name} ({member.shut_out}), so nothing here can check "
-        "or repair it; the database itself may be healthy. On that node: runuser -u mysql -- mariadb -u mysql -e "
-        f"'{statement}', or run that statement after 'mariadb -p' (answer yes where mysql_secure_installation asks "
-        "about unix_socket)"
+        f"or repair it; the database itself may be healthy. On that node: {_UNLOCK_ROOT_COMMAND}, or run that "
+        "statement after 'mariadb -p' (answer yes where mysql_secure_installation asks about unix_socket)"
     )
 
 
@@ -151,28 +155,32 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
     return Verdict(Action.RESTART, f"the configuration of {name} changed since mariadbd started")
 
 
-def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list[str]:
+def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list[Problem]:
     """Describe why the nodes do not form one healthy cluster; return [] if they do.
 
     With ``sizes=False``, a node may report a cluster size other than the number of nodes queried.
     """
     split_brain = describe_split_brain(members)
-    problems = [split_brain] if split_brain else []
+    problems = [build_problem("database-split", split_brain, SHOW_DATABASE_LOG, "")] if split_brain else []
     for name, member in sorted(members.items()):
         if member is None:
-            problems.append(f"{name}: state unknown")
-        elif message := describe_root_lockout(name, member):
-            problems.append(f"{name}: {message}")
+            problem = build_unknown("MariaDB did not report its state")
+        elif lockout := describe_root_lockout(name, member):
+            problem = build_problem("database-login", lockout, _UNLOCK_ROOT_COMMAND, "")
         elif not member.is_synced:
-            problems.append(
-                f"{name}: MariaDB is not Synced in a primary component ({member.unit}, "
-                f"{member.status.get('wsrep_local_state_comment', 'no answer')})"
-            )
+            state = member.status.get("wsrep_local_state_comment", "no answer")
+            text = f"MariaDB is not Synced in a primary component ({member.unit}, {state})"
+            problem = build_problem("database", text, DEPLOY_HINT, "")
         elif sizes and not split_brain and member.cluster_size != len(members):
-            problems.append(f"{name}: Galera sees {member.cluster_size} of {len(members)} nodes")
+            text = f"Galera sees {member.cluster_size} of {len(members)} nodes"
+            problem = build_problem("database-size", text, DEPLOY_HINT, "")
+        else:
+            continue
+        problems.append(problem.found_on(name))
     uuids = {member.uuid for member in members.values() if member is not None and member.uuid}
     if len(uuids) > 1 and not split_brain:
-        problems.append(f"the database nodes form more than one cluster: {', '.join(sorted(uuids))}")
+        text = f"the database nodes form more than one cluster: {', '.join(sorted(uuids))}"
+        problems.append(build_problem("database-split", text, SHOW_DATABASE_LOG, ""))
     return problems
 
 
@@ -243,7 +251,7 @@ def _describe_cluster_mismatch(
     if inventory_addresses and running_addresses and running_addresses | {addresses[node_name]} != inventory_addresses:
         return (
             f"mariadbd runs in a cluster of {', '.join(sorted(running_addresses))}, but the inventory has "
-            f"{', '.join(sorted(inventory_addresses))}: correct inventory.py, or run '{CHANGE_NODES_COMMAND}'"
+            f"{', '.join(sorted(inventory_addresses))}: correct inventory.py, or run '{CHANGE_NODES_COMMAND.line}'"
         )
     return ""
 

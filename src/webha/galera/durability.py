@@ -8,43 +8,52 @@ the settings that guarantee this.
 from collections.abc import Iterator, Mapping
 
 from webha.galera.state import GaleraNodeStates
+from webha.ground.problem import (
+    Problem,
+    assign_node,
+    build_problem,
+)
 
+# The same conditions as in _find_risky_variables, for the nodes' own inspection.
+RISK_CONDITION = (
+    "@@innodb_flush_log_at_trx_commit NOT IN (1, 3) OR (@@log_bin AND @@sync_binlog <> 1) OR NOT @@global.wsrep_on "
+    "OR @@global.wsrep_osu_method = 'RSU'"
+)
 _REMOVE_SETTING_ADVICE = "take it out of the files under /etc/mysql"
 
 
-def _describe_risky_variables(variables: Mapping[str, str]) -> Iterator[str]:
-    """Yield a message, with its fix, for each server variable that puts writes at risk."""
-    flush_variable = "innodb_flush_log_at_trx_commit"  # 3 is like 1, with one extra flush
-    if variables.get(flush_variable, "1") not in ("1", "3"):
-        yield (
-            f"{flush_variable} is {variables[flush_variable]}: nodes that crash one after the other lose acknowledged "
-            f"writes: mariadb -e 'SET GLOBAL {flush_variable}=1' there, and {_REMOVE_SETTING_ADVICE}"
-        )
+def _build_risk(text: str, assignment: str, further_advice: str) -> Problem:
+    command = f"mariadb -e 'SET GLOBAL {assignment}'"
+    return build_problem("database-unsafe", text, command, f"{command} there, {further_advice}")
+
+
+def _find_risky_variables(variables: Mapping[str, str]) -> Iterator[Problem]:
+    """Yield a problem for each server variable that puts writes at risk."""
+    loss = "nodes that crash one after the other lose acknowledged writes"
+    flush = "innodb_flush_log_at_trx_commit"  # 3 is like 1, with one extra flush
+    if variables.get(flush, "1") not in ("1", "3"):
+        yield _build_risk(f"{flush} is {variables[flush]}: {loss}", f"{flush}=1", f"and {_REMOVE_SETTING_ADVICE}")
     # With a binary log, crash recovery keeps only the commits that are in that log, and InnoDB rolls back the rest.
     if variables.get("log_bin", "OFF") != "OFF" and variables.get("sync_binlog", "1") != "1":
-        yield (
-            f"log_bin is ON and sync_binlog {variables['sync_binlog']}: nodes that crash one after the other lose "
-            "acknowledged writes: mariadb -e 'SET GLOBAL sync_binlog=1' there, and add sync_binlog=1 to the file "
-            "under /etc/mysql that sets log_bin, or remove log_bin"
-        )
+        advice = "and add sync_binlog=1 to the file under /etc/mysql that sets log_bin, or remove log_bin"
+        yield _build_risk(f"log_bin is ON and sync_binlog {variables['sync_binlog']}: {loss}", "sync_binlog=1", advice)
     if variables.get("wsrep_on", "ON") != "ON":
-        yield (
-            "wsrep_on is OFF: what is written there stays on that node, and no other one ever gets it: mariadb -e "
-            f"'SET GLOBAL wsrep_on=ON' there, {_REMOVE_SETTING_ADVICE}, and compare that node's data with the others'"
+        text = "wsrep_on is OFF: what is written there stays on that node, and no other one ever gets it"
+        yield _build_risk(
+            text, "wsrep_on=ON", f"{_REMOVE_SETTING_ADVICE}, and compare that node's data with the others'"
         )
     if variables.get("wsrep_osu_method", "TOI") == "RSU":
-        yield (
-            "wsrep_OSU_method is RSU: tables that are altered there are not altered on the other nodes: "
-            f"mariadb -e 'SET GLOBAL wsrep_OSU_method=TOI' there, {_REMOVE_SETTING_ADVICE}, and compare the tables"
-        )
+        text = "wsrep_OSU_method is RSU: tables that are altered there are not altered on the other nodes"
+        yield _build_risk(text, "wsrep_OSU_method=TOI", f"{_REMOVE_SETTING_ADVICE}, and compare the tables")
 
 
-def find_durability_problems(members: GaleraNodeStates) -> list[str]:
+def find_durability_problems(members: GaleraNodeStates) -> list[Problem]:
     """Describe the settings on each node that can lose acknowledged writes, and how to fix them.
 
     Nodes that did not answer are skipped.
     """
-    status_by_node = {name: member.status for name, member in sorted(members.items()) if member is not None}
-    return [
-        f"{name}: {message}" for name, status in status_by_node.items() for message in _describe_risky_variables(status)
-    ]
+    problems = []
+    for name, member in sorted(members.items()):
+        if member is not None:
+            problems += assign_node(name, _find_risky_variables(member.status))
+    return problems

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Literal
 
 from webha.galera.state import GaleraNodeStates
+from webha.ground.problem import Problem, build_problem
 from webha_node.system.hints import TaskHint
 
 TlsMode = Literal["off", "either", "on"]
@@ -69,13 +70,13 @@ def choose_next_tls_mode(members: GaleraNodeStates, *, encrypted: bool) -> TlsMo
     )
 
 
-def find_tls_mismatches(members: GaleraNodeStates, *, encrypted: bool) -> list[str]:
+def find_tls_mismatches(members: GaleraNodeStates, *, encrypted: bool) -> list[Problem]:
     """Describe each running member whose TLS mode differs from ``galera_tls``."""
     desired_mode = "on" if encrypted else "off"
     descriptions = {"off": "without TLS", "either": "with or without TLS", "on": "with TLS only"}
-    return [
-        f"{name}: MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}: "
-        f"run {TaskHint('galera')}"
-        for name, member in sorted(members.items())
-        if member is not None and member.tls_mode not in (None, desired_mode)
-    ]
+    problems = []
+    for name, member in sorted(members.items()):
+        if member is not None and member.tls_mode is not None and member.tls_mode != desired_mode:
+            text = f"MariaDB talks to the other members {descriptions[member.tls_mode]}, but galera_tls is {encrypted}"
+            problems.append(build_problem("settings-differ", text, TaskHint("galera")).found_on(name))
+    return problems

@@ -4,6 +4,7 @@ While one node cannot keep up with the cluster's writes, every write of the site
 """
 
 from webha.galera.state import GaleraNodeStates
+from webha.ground.problem import Problem, build_problem
 from webha_node.galera.table_locks import describe_table_lock
 
 # Find an applier thread that is searching for a changed row. Return the elapsed milliseconds and only the first words
@@ -20,21 +21,23 @@ SCHEMA_CHANGE_QUERY = (
     "CREATE[A-Z[:space:]]+INDEX|DROP[[:space:]]+INDEX)[[:space:]]' AND state NOT LIKE 'Waiting%' LIMIT 1"
 )
 SLOW_ROW_SEARCH_MILLISECONDS = 100  # a lookup by key takes a thousandth of this
+_SHOW_PROCESSES = "mariadb -e 'SHOW PROCESSLIST'"
 
 
-def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
+def describe_slow_nodes(members: GaleraNodeStates) -> list[Problem]:
     """Describe the nodes that delay writes, or soon will, with their backlog and the slow statement."""
     statuses = {name: member.status for name, member in sorted(members.items()) if member is not None}
     if change := next((status["webha_altered"] for status in statuses.values() if "webha_altered" in status), ""):
         seconds, *words = change.replace("\\n", " ").split()
+        text = f'"{" ".join(words)} …" has been running for {seconds} s, and all writes wait until it ends'
         return [
-            f'"{" ".join(words)} …" has been running for {seconds} s, and all writes wait until it ends: '
-            "let it finish (docs/single-server.md, Database)"
+            build_problem("database-busy", text, _SHOW_PROCESSES, "let it finish (docs/single-server.md, Database)")
         ]
     problems = []
     for name, status in statuses.items():
         if "webha_locked" in status:
-            problems.append(f"{name}: {describe_table_lock(status['webha_locked'])}")
+            text = describe_table_lock(status["webha_locked"])
+            problems.append(build_problem("table-lock", text, _SHOW_PROCESSES, "").found_on(name))
             continue
         elapsed_ms, _, statement = status.get("webha_searched", "0 ").partition(" ")
         is_throttling = status.get("wsrep_flow_control_requested") == "true"
@@ -48,9 +51,8 @@ def describe_slow_nodes(members: GaleraNodeStates) -> list[str]:
         cause = (
             f'it looks through the whole table for each row of "{statement} …", so the table needs a primary key'
             if statement
-            else "check mariadb -e 'SHOW PROCESSLIST' there"
+            else f"check {_SHOW_PROCESSES} there"
         )
-        problems.append(
-            f"{name}: {effect} ({status.get('wsrep_local_recv_queue', '0')} transactions to catch up on): {cause}"
-        )
+        text = f"{effect} ({status.get('wsrep_local_recv_queue', '0')} transactions to catch up on)"
+        problems.append(build_problem("database-busy", text, _SHOW_PROCESSES, cause).found_on(name))
     return problems

@@ -26,6 +26,7 @@ from webha.galera.facts import (
     Galera,
 )
 from webha.ground import shell
+from webha.ground.problem import list_messages
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, managed_files
 from webha.run import summary
@@ -326,9 +327,9 @@ def assert_synced(nodes: Iterable[str]) -> Commands:
         assert_synced(nodes=["web1", "web2", "web3"])
     """
     members = get_fact_from_hosts(Galera, nodes)
-    for line in find_durability_problems(members):
+    for line in list_messages(find_durability_problems(members)):
         summary.add_final_note(line)
-    problems = find_cluster_problems(members)
+    problems = list_messages(find_cluster_problems(members))
     if problems:
         yield shell.build_refusal("; ".join(problems))
     else:

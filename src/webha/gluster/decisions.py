@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, PoolMember, Volume
 from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
+from webha.ground.problem import Problem, build_problem
 from webha.ground.verdict import Action, Verdict, refuse
 from webha_node.system.hints import TaskHint
 
@@ -35,7 +36,7 @@ def decide_peer_probes(
             (
                 f"the pool of {local_name} has {', '.join(foreign_peers)}, which is not in the inventory: 'gluster "
                 "peer detach' it, or remove this node from its old pool first; "
-                f"'{CHANGE_NODES_COMMAND}' removes nodes that are powered off"
+                f"'{CHANGE_NODES_COMMAND.line}' removes nodes that are powered off"
             ),
         )
     known_hostnames = {alias for peer in pool for alias in peer.hostnames}
@@ -108,16 +109,17 @@ def find_differing_options(volume: Volume, options: Mapping[str, str]) -> dict[s
     return {name: value for name, value in options.items() if volume.options.get(name) != value}
 
 
-def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[str]:
+def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[Problem]:
     """Describe the split-brain (quorum) options whose value on the volume differs from ``options``."""
     quorum_options = {
         name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options
     }
-    return [
-        f"{name} of {volume.name} is {volume.options.get(name, 'not set')}, but the settings say {value} (whether a "
-        f"minority may write): run {TaskHint('gluster')}, or correct the setting"
-        for name, value in find_differing_options(volume, quorum_options).items()
-    ]
+    step, problems = TaskHint("gluster"), []
+    for name, value in find_differing_options(volume, quorum_options).items():
+        current = volume.options.get(name, "not set")
+        text = f"{name} of {volume.name} is {current}, but the settings say {value} (whether a minority may write)"
+        problems.append(build_problem("settings-differ", text, step, f"run {step}, or correct the setting"))
+    return problems
 
 
 def describe_foreign_data(

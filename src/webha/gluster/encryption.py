@@ -8,6 +8,8 @@ separately. Source: Gluster's administrator guide, "SSL".
 from collections.abc import Mapping, Sequence
 
 from webha.gluster.state import GlusterNodeState, Volume
+from webha.ground.problem import Problem, build_problem
+from webha_node.system.hints import TaskHint
 
 _DATA_TLS_OPTIONS = ("client.ssl", "server.ssl")
 
@@ -44,26 +46,20 @@ def needs_management_tls(states: Mapping[str, GlusterNodeState | None], *, tls: 
     return any(tls_flags) if tls_flags else tls
 
 
-def describe_tls_mismatches(states: Mapping[str, GlusterNodeState | None], volume: str, *, tls: bool) -> list[str]:
+def describe_tls_mismatches(states: Mapping[str, GlusterNodeState | None], volume: str, *, tls: bool) -> list[Problem]:
     """Describe where Gluster's use of TLS differs from ``tls``; nodes that do not answer are skipped."""
     active_states = {
         name: state for name, state in sorted(states.items()) if state is not None and state.glusterd == "active"
     }
     descriptions = {True: "with TLS only", False: "without TLS"}
-    problems = [
-        f"{name}: glusterd talks to the others {descriptions[state.management]}"
-        for name, state in active_states.items()
-        if state.management != tls
-    ]
-    existing_volume = next(
-        (state.get_volume(volume) for state in active_states.values() if state.get_volume(volume) is not None), None
-    )
+    step, problems = TaskHint("gluster"), []
+    for name, state in active_states.items():
+        if state.management != tls:
+            text = f"glusterd talks to the others {descriptions[state.management]}"
+            problems.append(build_problem("settings-differ", text, step).found_on(name))
+    existing_volume = next(filter(None, (state.get_volume(volume) for state in active_states.values())), None)
     if existing_volume is not None and is_tls_enabled(existing_volume) != tls:
-        problems.append(
-            f"the volume {volume} is served {descriptions[is_tls_enabled(existing_volume)]}, which differs from the "
-            "setting gluster_tls"
-        )
-    problems += [
-        f"{name}: a change to or from TLS was interrupted" for name, state in active_states.items() if state.moving
-    ]
-    return problems
+        text = f"the volume {volume} is served {descriptions[not tls]}, which differs from the setting gluster_tls"
+        problems.append(build_problem("settings-differ", text, step))
+    interruption = build_problem("settings-differ", "a change to or from TLS was interrupted", step)
+    return problems + [interruption.found_on(name) for name, state in active_states.items() if state.moving]

@@ -146,7 +146,7 @@ def volume_tls(
     unresponsive = [
         name for name, state in states.items() if state is None or state.glusterd != "active" or state.volumes is None
     ]
-    mismatches = encryption.describe_tls_mismatches(states, volume, tls=tls)
+    mismatches = [problem.cause for problem in encryption.describe_tls_mismatches(states, volume, tls=tls)]
     is_switching = any(state.moving for state in states.values() if state is not None)
     if begun and not is_switching and None not in states.values():
         host.noop("no change was interrupted")

@@ -27,6 +27,7 @@ from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, RUNTIME_DIR, bui
 from webha.ground.scripts import load_script
 from webha.run import remote
 from webha_node.protocol import DrainAddress
+from webha_node.system.hints import TaskHint
 
 DOCROOT_KEEPER_UNITS = (
     "webha-docroot.timer webha-docroot.service"  # these would restart the processes that are being restarted here
@@ -85,7 +86,7 @@ _PROBE_BRICK_TLS_SCRIPT = load_script("gluster/probe_brick_tls")
 _REMOUNT_SCRIPT = f"""
 drain_vip() {{ echo '{DrainAddress().encode()}' | {build_program_command(DrainAddress.program)}; }}
 release_vip() {{ {build_program_command("departure")}; }}
-{load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE)}
+{load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE, STATUS_COMMAND=TaskHint("status"))}
 """
 _STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """

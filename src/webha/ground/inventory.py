@@ -9,7 +9,7 @@ from itertools import combinations
 from webha_node.system.hints import TaskHint
 
 MIN_CLUSTER_NODES = 3
-CHANGE_NODES_COMMAND = TaskHint("nodes").line  # applies a changed inventory to a running cluster
+CHANGE_NODES_COMMAND = TaskHint("nodes")  # applies a changed inventory to a running cluster
 # Pacemaker, Galera and Gluster identify a node by this name. It appears in shell commands and configuration files.
 _NODE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 LOAD_BALANCER_HINT = "set vip = None and use a load balancer (docs/going-live.md)"

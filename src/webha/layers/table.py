@@ -96,7 +96,7 @@ TABLE: tuple[Step, ...] = (
         name="vip",
         task="vip",
         needs_site=True,
-        parts=lambda _: (vip.FAILOVER_SERVICES, alerts.WATCH_PART),
+        parts=lambda _: (vip.FAILOVER_SERVICES, alerts.WATCH_PART, alerts.INSPECTION_PART),
         daemons=(*vip.FAILOVER_SERVICES.units, *alerts.WATCH_PART.units),
     ),
     Layer(name="cloud", task=None, has_status=False),

@@ -4,5 +4,5 @@ from webha_node.system import lock
 
 LOCK_DIR = str(lock.LOCK_PATH.parent)
 LOCK_FILE = str(lock.LOCK_PATH)
-JOURNAL_FILE = f"{LOCK_DIR}/journal"
+JOURNAL_FILE = str(lock.JOURNAL_PATH)
 MAX_JOURNAL_LINES = 1000

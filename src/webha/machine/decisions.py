@@ -1,10 +1,14 @@
 """Requirements that the machines must meet before any change, and the messages for unmet ones."""
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from itertools import combinations
 
 from webha.ground.ports import Port
+from webha.ground.problem import (
+    Problem,
+    build_problem,
+)
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
 from webha_node.system.hints import TaskHint
@@ -52,7 +56,7 @@ def find_machine_problems(
     return problems
 
 
-def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[str]:
+def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[Problem]:
     """Return a message if the nodes run different Debian releases.
 
     Such nodes form either no cluster, or one that falls apart at a reboot. A Pacemaker 3.0 coordinator rejects a node
@@ -63,15 +67,15 @@ def find_mixed_release_problems(releases: Mapping[str, int | None]) -> list[str]
     if len(set(known.values())) < 2:  # noqa: PLR2004  # two different releases
         return []
     listed = ", ".join(f"{name} runs Debian {release}" for name, release in sorted(known.items()))
-    return [
-        (
-            f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, or "
-            f"upgrade a cluster that serves: {TaskHint('upgrade', release=max(known.values()))}"
-        )
-    ]
+    command = TaskHint("upgrade", release=max(known.values()))
+    text = (
+        f"{listed}: their Pacemaker and Gluster do not work together. Install the same release on all nodes, or "
+        "upgrade a cluster that serves"
+    )
+    return [build_problem("debian-mixed", text, command, str(command))]
 
 
-def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded: bool) -> list[str]:
+def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded: bool) -> list[Problem]:
     """Return a message that a Debian release upgrade is in progress, and how to finish it.
 
     ``recorded`` says whether any node has a record of the upgrade. Without one, only mixed releases are reported.
@@ -81,22 +85,18 @@ def describe_unfinished_upgrade(releases: Mapping[str, int | None], *, recorded:
     newest = max((release for release in releases.values() if release is not None), default=0)
     older = [name for name, release in sorted(releases.items()) if release is not None and release < newest]
     remaining = f"{', '.join(older)} still to go" if older else "its last step is left"
-    return [
-        (
-            f"an upgrade to Debian {newest} is under way, {remaining}: finish it with "
-            f"{TaskHint('upgrade', release=newest)}"
-        )
-    ]
+    text, command = f"an upgrade to Debian {newest} is under way, {remaining}", TaskHint("upgrade", release=newest)
+    return [build_problem("debian-mixed", text, command, f"finish it with {command}", older)]
 
 
-def find_networkd_vip_problems(machines: Mapping[str, Machine | None], vip: str) -> list[str]:
-    """Return a message for each node on which a restart of systemd-networkd would remove ``vip``."""
-    links = {name: machine.vip_link for name, machine in machines.items() if machine is not None}
-    return [
-        f"{name}: systemd-networkd takes {vip} off {link.device} whenever it is restarted: run {TaskHint('vip')}"
-        for name, link in links.items()
-        if link is not None and link.can_drop_address
-    ]
+def find_networkd_vip_problems(machines: Mapping[str, Machine | None], vip: str) -> list[Problem]:
+    """Return a problem for each node on which a restart of systemd-networkd would remove ``vip``."""
+    problems = []
+    for name, machine in machines.items():
+        if machine is not None and machine.vip_link is not None and machine.vip_link.can_drop_address:
+            text = f"systemd-networkd takes {vip} off {machine.vip_link.device} whenever it is restarted"
+            problems.append(build_problem("settings-differ", text, TaskHint("vip")).found_on(name))
+    return problems
 
 
 def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
@@ -111,7 +111,7 @@ def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
     return [f"little memory on {', '.join(small)}: a node under load needs {MINIMUM_RAM_MB} MB; use 2 GB"]
 
 
-def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
+def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[Problem]:
     """Return a warning if unattended-upgrades would reboot several nodes at nearly the same time of day.
 
     A reboot at "now" happens during the node's turn to upgrade. A reboot at a fixed time happens after that turn has
@@ -130,10 +130,10 @@ def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[str]:
     }
     if not colliding:
         return []
-    return [
-        f"unattended-upgrades would reboot {', '.join(sorted(colliding))} together and take the site down: set "
-        f'Unattended-Upgrade::Automatic-Reboot-Time to "now", or to times at least {REBOOT_GAP_MINUTES} minutes apart'
-    ]
+    setting = "Unattended-Upgrade::Automatic-Reboot-Time"
+    text = f"unattended-upgrades would reboot {', '.join(sorted(colliding))} together and take the site down"
+    advice = f'set {setting} to "now", or to times at least {REBOOT_GAP_MINUTES} minutes apart'
+    return [build_problem("reboot-collision", text, f"apt-config dump {setting}", advice, sorted(colliding))]
 
 
 def is_masked(unit_file_state: str) -> bool:
@@ -141,16 +141,14 @@ def is_masked(unit_file_state: str) -> bool:
     return unit_file_state.startswith("masked")
 
 
-def describe_boot_problem(unit: str, unit_file_state: str) -> str:
-    """Return why ``unit`` will not start at the next boot, and the command that fixes it.
-
-    The result is empty if the unit's UnitFileState shows no problem.
-    """
+def find_boot_problems(unit: str, unit_file_state: str) -> Iterator[Problem]:
+    """Yield the reason why ``unit`` will not start at the next boot, according to its UnitFileState."""
     if is_masked(unit_file_state):
-        return f"{unit} is masked, so nothing starts it: systemctl unmask {unit}, then 'systemctl enable --now {unit}'"
-    if unit_file_state in ("disabled", "enabled-runtime"):
-        return f"{unit} will not start at the next boot: systemctl enable {unit}"
-    return ""
+        command = f"systemctl unmask {unit}"
+        advice = f"{command}, then 'systemctl enable --now {unit}'"
+        yield build_problem("unit-disabled", f"{unit} is masked, so nothing starts it", command, advice)
+    elif unit_file_state in ("disabled", "enabled-runtime"):
+        yield build_problem("unit-disabled", f"{unit} will not start at the next boot", f"systemctl enable {unit}")
 
 
 def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) -> int:

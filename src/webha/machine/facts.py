@@ -12,6 +12,7 @@ from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE
 from webha.ground.scripts import load_script
 from webha.machine import networkd, state
 from webha.machine.state import DaemonState, FileState, PackageState, UnitState, get_dpkg_lines
+from webha_node.launcher import BYTECODE_CACHE_DIR
 from webha_node.upkeep import debian
 
 
@@ -201,7 +202,12 @@ class Daemon(Probe[DaemonState]):
         return probe.build_script(
             {
                 "unit": f"systemctl show -p ActiveState,UnitFileState -- {unit}",
-                "configured": f"{manifest.build_program_command('digest')} {quote(program)} {unit} 2>/dev/null || true",
+                "configured": load_script(
+                    "machine/compute_digest",
+                    COMMAND=f"{manifest.build_program_command('digest')} {quote(program)} {unit}",
+                    INPUTS=f"{NODE_ARCHIVE} {NODE_VALUES_FILE} {UNIT_DIR}/{unit}",
+                    CACHE=BYTECODE_CACHE_DIR / f"{unit}.digest",
+                ),
                 "running": f"cat {RUNTIME_DIR}/{unit}.sha256 2>/dev/null || true",
             }
         )
@@ -249,8 +255,9 @@ class Machine(Probe[state.Machine]):
         # A datagram to any port makes the kernel send an ARP request, so no extra tool needs to be installed.
         vip_holder_query = (
             f"ip -4 -o address show | grep -qF ' {vip}/' && exit 3; bash -c 'echo > /dev/udp/$1/9' bash {quoted_vip} "
-            f"2>/dev/null; sleep 1; ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' | sed -n "
-            "'s/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
+            "2>/dev/null; for pause in 0.02 0.1 0.3 0.6; do sleep $pause; "
+            f"ip neighbour show to {quoted_vip} | grep -E 'REACHABLE|DELAY|PROBE' && break; done | "
+            "sed -n 's/.*lladdr \\([0-9a-f:]*\\).*/\\1/p' | head -n 1"
         )
         return probe.build_script(
             {

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from webha.ground.ports import Port
+from webha.ground.problem import list_messages
 from webha.machine import clocks, decisions, releases, state, vip_network
 from webha.run import context, summary, survey
 
@@ -16,7 +17,7 @@ def check_machines(
     network_problems, network_warnings = vip_network.check_vip_network(routes, data)
     for warning in (
         *decisions.find_memory_shortage(machines),
-        *decisions.find_reboot_collisions(machines),
+        *list_messages(decisions.find_reboot_collisions(machines)),
         *network_warnings,
     ):
         summary.add_final_note(warning)

@@ -8,6 +8,7 @@ from pyinfra.context import inventory
 
 from webha.ground import probe
 from webha.ground.fact import Probe
+from webha.ground.problem import list_messages
 from webha.machine.decisions import find_mixed_release_problems
 from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.run import survey
@@ -63,7 +64,7 @@ def require_same_release() -> None:
 
 def find_release_mismatch(releases: Mapping[str, int | None]) -> list[str]:
     """Return a message if the nodes' Debian releases differ, except during a restore or an upgrade."""
-    problems = find_mixed_release_problems(releases)
+    problems = list_messages(find_mixed_release_problems(releases))
     if not problems or any(Path(argument).name == RESTORE_TASK_FILE for argument in sys.argv):
         return []
     upgrade_flags: list[bool | None] = [

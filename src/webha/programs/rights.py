@@ -105,6 +105,10 @@ EXPORTER_RIGHTS = {
     "web": UnitRights(),
     "cluster": UnitRights(),
 }
+# For webha-inspection, which reads certificates and the firewall's rules, and must see the host's own mounts
+INSPECTION_RIGHTS = UnitRights(
+    ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
+)
 # For nft, which loads the firewall rules
 FIREWALL_RIGHTS = UnitRights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)
 

@@ -14,6 +14,7 @@ from webha.galera.state import GaleraNodeState
 from webha.gluster import identity
 from webha.gluster.state import GlusterNodeState
 from webha.ground.conversions import JsonSerializable
+from webha.ground.problem import list_messages
 from webha_node.system.hints import TaskHint, format_limit_advice
 
 
@@ -198,7 +199,7 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
     """
     # A donor is skipped: it is busy with a state transfer that an earlier run started.
     members = {other: membership.galera for other, membership in others.items() if not _is_donor(membership.galera)}
-    problems = find_cluster_problems(members, sizes=False)
+    problems = list_messages(find_cluster_problems(members, sizes=False))
     brick_nodes = identity.find_brick_nodes(volume, {other: membership.gluster for other, membership in others.items()})
     for other, membership in others.items():
         status = membership.cluster.status if membership.cluster is not None else None

@@ -16,19 +16,11 @@ from webha.ground.package_data import TASKS_DIR
 from webha.run import failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.settings.commands import NeededNodes, find_scope
 from webha_node.system import hints
 
 STATUS_TASK_FILE = "status.py"
 CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can work on the control machine alone
-# These tasks decide themselves which nodes they need.
-EMERGENCY_TASK_FILES = ("backup.py", "recover.py", "restore.py", "rollback.py")
-EVICT_TASK_FILE = "evict.py"
-# These tasks work with the settings that the nodes' programs already have, because the folder's may be out of date.
-COMMAND_TASK_FILES = (
-    *("alert.py", "back.py", "backup.py", "copy_site.py", "drill.py", "drush.py", "erase_site.py", EVICT_TASK_FILE),
-    *("export_site.py", "import_site.py", "maintenance.py", "promote.py", "restart.py", "restore.py", "rollback.py"),
-    *("rotate.py", "site.py", STATUS_TASK_FILE, "upgrade.py"),
-)
 SSH_BANNER_TIMEOUT_SECONDS = 4  # status task only: its queries take 10 s of the 15 s it has in total
 LOGIN_TIMEOUT_SECONDS = 10  # for the whole login once sshd has responded, so the node is merely slow
 DISABLED_LOGGER_NAME = "webha.unheard"
@@ -51,10 +43,8 @@ def get_raw_cli_data() -> dict[str, str]:
 def configure() -> None:
     """Configure pyinfra to stop the whole run as soon as one node fails.
 
-    No decision may be based on a partial view of the cluster. The status task is the exception: it changes nothing, and
-    must answer quickly precisely when a node is down. The emergency tasks get past a failed login, and then check the
-    cluster's quorum. Inventory and group data files that Python cannot read are rejected here, before pyinfra loads
-    them.
+    No decision may be based on a partial view of the cluster. The exceptions are in :mod:`webha.settings.commands`.
+    Inventory and group data files that Python cannot read are rejected here, before pyinfra loads them.
     """
     files = user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data"))
     problems = [user_files.describe_file_problem(path) for path in files]
@@ -62,9 +52,9 @@ def configure() -> None:
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
     hints.set_inventory(get_cli_parameter("inventory") or hints.DEFAULT_INVENTORY)
     pyinfra_patches.install_fast_introspection()
-    is_status_run = get_deploy_files() == [STATUS_TASK_FILE]
-    is_emergency_run = any(get_deploy_files() == [name] for name in EMERGENCY_TASK_FILES)
-    config.FAIL_PERCENT = fail_percent = 100 if is_status_run or is_emergency_run else 0
+    scope = find_scope(get_deploy_files())
+    needed = scope.nodes if scope else NeededNodes.ALL
+    config.FAIL_PERCENT = fail_percent = 0 if needed in (NeededNodes.ALL, NeededNodes.OTHERS) else 100
     config.CONNECT_TIMEOUT = LOGIN_TIMEOUT_SECONDS
 
     def connect_without_asking(connect: Callable[[State], None], state: State) -> None:
@@ -74,11 +64,11 @@ def configure() -> None:
 
     if _needs_nodes():
         pyinfra_patches.CONNECT.wrap(connect_without_asking)
-        outcome.require_nodes(reports_failed_logins=is_status_run)
+        outcome.require_nodes(reports_failed_logins=needed is NeededNodes.NONE)
         pyinfra_patches.CONNECT.wrap(_validate_and_connect)
-    if is_status_run:
+    if needed is NeededNodes.NONE:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
-    if get_deploy_files() == [EVICT_TASK_FILE]:
+    if needed is NeededNodes.OTHERS:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_unless_evicted)
     ignore_abandoned_channels()
     outcome.require_completion()

@@ -14,6 +14,7 @@ from webha.ground.inventory import Node, find_inventory_problems, list_site_host
 from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
 from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
+from webha.settings.commands import find_scope
 from webha_node.system.hints import format_limit_advice
 
 T = TypeVar("T")
@@ -221,8 +222,8 @@ def is_restore_run() -> bool:
 
 def is_command_run() -> bool:
     """Return True if this run only has tasks that must not reconfigure the cluster. A full restore is a deploy."""
-    files = command_line.get_deploy_files()
-    return bool(files) and set(files) <= set(command_line.COMMAND_TASK_FILES) and not is_restore_run()
+    scope = find_scope(command_line.get_deploy_files())
+    return scope is not None and not scope.reconfigures and not is_restore_run()
 
 
 def require_control_host() -> None:

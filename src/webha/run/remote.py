@@ -185,7 +185,7 @@ def build_program_call(request: Request, root: str = "") -> StringCommand:
     """Return the command that runs a node program with ``request``, for the site in the folder ``root``."""
     if isinstance(request, OneSiteRequest) and root:
         request = replace(request, site=get_further_name(root))
-    style = f"{hints.STYLE_VARIABLE}={quote(hints.get_style().encode())}"
+    style = hints.build_style_assignment()
     return shell.build_script(f"{style} exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
 
 

@@ -2,11 +2,14 @@
 
 import atexit
 import sys
+from pathlib import Path
 
 from pyinfra.api.state import StateStage
 from pyinfra.context import state
 
 from webha.run import fact_cache
+from webha.run.pyinfra_patches import get_cli_parameter
+from webha.settings.commands import find_scope
 from webha_node.system.vip import MARKER_ADDRESS
 
 _ACTIVE_NODE_ROWS = ("virtual IP", "active node")
@@ -52,6 +55,22 @@ def set_summary_rows(**rows: str) -> None:
     _rows.update({name.replace("_", " "): text for name, text in rows.items()})
 
 
+def set_deploy_rows(**rows: str) -> None:
+    """Set rows that only a deploy shows. Another command that runs a deploy's steps ends with its own result."""
+    if _is_deploy():
+        set_summary_rows(**rows)
+
+
+def add_deploy_note(sentence: str) -> None:
+    """Add a final note about the settings, which only a deploy shows."""
+    if _is_deploy():
+        add_final_note(sentence)
+
+
+def _is_deploy() -> bool:
+    return find_scope([Path(path).name for path in get_cli_parameter("operations")]) is None
+
+
 def report_sizes(node: str, sizes: str) -> None:
     """Add a node's sizes to the summary. Nodes with the same sizes share a line."""
     _sizes_by_node[node] = sizes
@@ -59,7 +78,7 @@ def report_sizes(node: str, sizes: str) -> None:
         f"{', '.join(name for name in sorted(_sizes_by_node) if _sizes_by_node[name] == text)}: {text}"
         for text in dict.fromkeys(_sizes_by_node.values())
     ]
-    set_summary_rows(sizes=f"\n{'':12}".join(lines))
+    set_deploy_rows(sizes=f"\n{'':12}".join(lines))
 
 
 def report_page_served(address: str, active_node: str) -> None:

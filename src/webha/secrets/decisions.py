@@ -11,6 +11,11 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
+from webha.ground.problem import (
+    Problem,
+    build_problem,
+    build_unknown,
+)
 from webha.secrets.certificates import (
     Certificate,
     encode_private_key,
@@ -144,31 +149,31 @@ def describe_missing_issuer(chain: Sequence[Certificate]) -> str:
     )
 
 
-def find_site_certificate_problems(chains_by_node: Mapping[str, Sequence[Certificate] | None], now: float) -> list[str]:
-    """Return a message for each problem with the copies of the site's certificate on the nodes.
+def find_site_certificate_problems(
+    chains_by_node: Mapping[str, Sequence[Certificate] | None], now: float
+) -> list[Problem]:
+    """Return each problem with the copies of the site's certificate on the nodes.
 
     The problems are: a copy is unreadable, is missing, differs from the most common one, or is about to expire.
     ``chains_by_node`` holds each node's copy of the chain: None if unknown, empty if there is none.
     """
-    problems = []
+    step, problems = TaskHint("apache"), []
     chains = [chain for chain in chains_by_node.values() if chain]
     most_common = max(chains, key=chains.count, default=None)
     for name, chain in chains_by_node.items():
         if chain is None:
-            problems.append(
-                f"{name}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"
-            )
+            problem = build_unknown("cannot read the site's certificate", "ls -l /etc/apache2/webha-site.pem")
         elif not chain:
-            problems.append(f"{name}: the site's key and certificate are not there: run {TaskHint('apache')}")
+            problem = build_problem("certificate-copies", "the site's key and certificate are not there", step)
         elif chain != most_common:
-            problems.append(
-                f"{name}: the site's certificates differ from those on the other nodes: run {TaskHint('apache')}"
-            )
-    expiry_warnings = {describe_expiry(chain, now) for chain in chains_by_node.values() if chain} - {""}
-    return problems + [
-        f"{warning}: run {TaskHint('apache')}, with a new one where https is 'files'"
-        for warning in sorted(expiry_warnings)
-    ]
+            text = "the site's certificates differ from those on the other nodes"
+            problem = build_problem("certificate-copies", text, step)
+        else:
+            continue
+        problems.append(problem.found_on(name))
+    advice = f"run {step}, with a new one where https is 'files'"
+    warnings = sorted({describe_expiry(chain, now) for chain in chains} - {""})
+    return problems + [build_problem("certificate", warning, step, advice) for warning in warnings]
 
 
 def get_trusted_cas(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate] | None]:
@@ -203,23 +208,24 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
 
 
 def find_node_certificate_problems(
-    chains_by_node: Mapping[str, Sequence[Certificate] | None], task: str, now: float
-) -> list[str]:
-    """Return a message for each node whose own certificate is unreadable, missing or about to expire.
+    chains_by_node: Mapping[str, Sequence[Certificate] | None], task: TaskHint, now: float
+) -> list[Problem]:
+    """Return a problem for each node whose own certificate is unreadable, missing or about to expire.
 
-    ``task`` is the task file that the messages suggest running.
+    ``task`` is the step that installs the certificate.
     """
     problems = []
     for name, chain in chains_by_node.items():
         if chain is None:
-            problems.append(f"{name}: cannot read its node certificate: check that the node answers, then run {task}")
+            problem = build_unknown("cannot read its node certificate", task)
         elif not chain:
-            problems.append(f"{name}: its node certificate is missing: run {task}")
+            problem = build_problem("node-certificate", "its node certificate is missing", task)
         elif warning := describe_expiry(chain, now):
-            problems.append(
-                f"{name}: {warning}: run {task}, or {TaskHint('rotate', part='ca')} if it is the CA certificate that "
-                "expires"
-            )
+            advice = f"run {task}, or {TaskHint('rotate', part='ca')} if it is the CA certificate that expires"
+            problem = build_problem("node-certificate", warning, task, advice)
+        else:
+            continue
+        problems.append(problem.found_on(name))
     return problems
 
 

@@ -38,6 +38,7 @@ class TaskOptions:
     confirm: Any = None
     report: Any = None
     html: Any = None
+    recheck: bool = False
     takeover: bool = False
     # The first values are for tasks/rotate.py, the last for tasks/restore.py. Both accept "database".
     part: Annotated[

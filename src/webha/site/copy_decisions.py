@@ -57,7 +57,7 @@ def decide_copy(
     if volume.running is None or known[0].running is None:
         return refuse(f"both sites must be deployed first: run {TaskHint('deploy')}")
     if site.replacement:
-        return refuse(f"site {origin}: {site.replacement}")
+        return refuse(f"site {origin}: {site.interruption}")
     if site.importing or not site.is_installed or volume.unfinished:
         return refuse(f"{origin} is empty, or a change to it was interrupted: see {TaskHint('status')}")
     return Verdict(Action.CHANGE, "asked for")

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from webha.ground.ownership import RELEASE_MARKER
+from webha.ground.problem import Problem, build_problem
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.site.apps import APPS
@@ -54,31 +55,45 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
     return Verdict(Action.UNPACK, "no release on the volume" if site.code == "none" else "unpacking was interrupted")
 
 
-def find_site_problems(site: SiteState, root: str) -> list[str]:
+def find_site_problems(site: SiteState, root: str) -> list[Problem]:
     """Return the problems of a site whose state could be read, each with its remedy."""
-    if site.interruption:
-        return [site.interruption]
-    if site.code != "complete":
-        return [f"the code on the volume is {site.code}: run {TaskHint('drupal')}"]
-    if site.has_lost_tables:
-        return [f"the site is not installed, or its database was emptied: import its dump, or run {TaskHint('drupal')}"]
-    if not site.is_installed:
-        return [f"the site is not installed: run {TaskHint('drupal')}"]
-    messages = []
-    if site.mounted and site.settings == "absent" and (site.release is not None or site.unmarked):
-        messages.append(f"the site's settings.php is gone: run {TaskHint('drupal')}")
+    step = TaskHint("drupal")
+    if blocker := find_interruption(site) or _find_missing_part(site):
+        return [blocker]
+    problems, was_deployed = [], site.release is not None or site.unmarked
+    if site.mounted and site.settings == "absent" and was_deployed:
+        problems.append(build_problem("site-incomplete", "the site's settings.php is gone", step))
     if site.unmarked and site.settings == "ours":
-        messages.append(
-            f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write: run {TaskHint('drupal')}"
-        )
-    shared = APPS[site.app or "drupal"].shared
-    if site.writable and (site.release is not None or site.unmarked):
-        messages.append(
-            f"code in the docroot is writable by the site ({', '.join(site.writable)}): "
-            f'"find {root} -path {root}/{shared} -prune -o -exec chown -h root {{}} + -exec chmod go-w {{}} +" on one '
-            f"node, then run {TaskHint('drupal')}"
-        )
-    return messages
+        text = f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write"
+        problems.append(build_problem("settings-differ", text, step))
+    if site.writable and was_deployed:
+        shared = APPS[site.app or "drupal"].shared
+        text = f"code in the docroot is writable by the site ({', '.join(site.writable)})"
+        command = f"find {root} -path {root}/{shared} -prune -o -exec chown -h root {{}} + -exec chmod go-w {{}} +"
+        problems.append(build_problem("code-writable", text, command, f'"{command}" on one node, then run {step}'))
+    return problems
+
+
+def find_interruption(site: SiteState) -> Problem | None:
+    """Return the restore, copy or import that has not finished, if there is one."""
+    if site.replacement:
+        line = site.replacement.command
+        return build_problem("site-interrupted", site.replacement.cause, line, f"to finish it, run {line}")
+    if site.importing:
+        command = TaskHint("import_site")
+        advice = f"run {command} again, with the same files"
+        return build_problem("site-interrupted", "an import of the site was interrupted", command, advice)
+    return None
+
+
+def _find_missing_part(site: SiteState) -> Problem | None:
+    step = TaskHint("drupal")
+    if site.code != "complete":
+        return build_problem("site-incomplete", f"the code on the volume is {site.code}", step)
+    if site.has_lost_tables:
+        text = "the site is not installed, or its database was emptied"
+        return build_problem("site-incomplete", text, step, f"import its dump, or run {step}")
+    return None if site.is_installed else build_problem("site-incomplete", "the site is not installed", step)
 
 
 def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)

@@ -49,10 +49,9 @@ def _detect_app_name(settings: list[str], marker: dict[str, str]) -> str | None:
     return app_name or marker.get("app") or (DRUPAL.name if marker else None)
 
 
-def _describe_replacement(settings: list[str]) -> str:
+def _parse_replacement(settings: list[str]) -> replacement.Replacement | None:
     text = "".join(line.removeprefix("replacing") for line in settings if line.startswith("replacing"))
-    unfinished = replacement.parse_marker(text)
-    return unfinished.describe() if unfinished else ""
+    return replacement.parse_marker(text)
 
 
 class AptCandidate(Probe[PackageCandidate]):
@@ -197,7 +196,7 @@ class SiteInstallation(Probe[SiteState]):
             made=answers["made"].text.strip() == "1",
             closed="closed" in settings,
             unmarked="unmarked" in settings,
-            replacement=_describe_replacement(settings),
+            replacement=_parse_replacement(settings),
             writable=tuple(line.removeprefix("writable ") for line in settings if line.startswith("writable ")),
         )
 

@@ -4,8 +4,13 @@ Such files are missing after a failover, and no restore point contains them.
 """
 
 from dataclasses import dataclass
+from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
+from webha.ground.problem import (
+    Problem,
+    build_problem,
+)
 from webha.ground.scripts import load_script
 from webha_node.site.apps import APPS
 from webha_node.site.code_repair import build_changed_files_script
@@ -60,31 +65,29 @@ def parse_local_paths(output: str) -> tuple[NodeLocalPath, ...]:
     return tuple(paths)
 
 
-def describe_local_paths(paths: tuple[NodeLocalPath, ...], root: str) -> list[str]:
+def describe_local_paths(paths: tuple[NodeLocalPath, ...], root: str) -> list[Problem]:
     """Return a warning for each node-local directory, with instructions to move it onto the volume."""
     consequence = (
         "which each node has for itself: after a failover those files are missing, and no restore point has them"
     )
-    lines = []
+    problems = []
     for entry in paths:
         if entry.kind == "link":
-            fix_command = f"cd {root} && rm {entry.where} && cp -a {entry.leads} {entry.where}"
-            lines.append(
-                f"{entry.where} leads to {entry.leads}, {consequence}: on the node that has them, {fix_command}"
-            )
+            text = f"{entry.where} leads to {entry.leads}, {consequence}"
+            command = f"cd {root} && rm {quote(entry.where)} && cp -a {quote(entry.leads)} {quote(entry.where)}"
+            problems.append(build_problem("uploads-local", text, command, f"on the node that has them, {command}"))
         elif entry.kind != "code":
-            lines.append(
-                f"{entry.kind} is {entry.leads}, {consequence}: copy them to {root}/sites/default/private (cp -a), "
-                f"and name 'sites/default/private' in {entry.where}"
-            )
-    return lines
+            text, target = f"{entry.kind} is {entry.leads}, {consequence}", f"{root}/sites/default/private"
+            advice = f"copy them to {target} (cp -a), and name 'sites/default/private' in {entry.where}"
+            problems.append(build_problem("uploads-local", text, f"cp -aT {quote(entry.leads)} {target}", advice))
+    return problems
 
 
-def describe_changed_code(paths: tuple[NodeLocalPath, ...]) -> list[str]:
+def describe_changed_code(paths: tuple[NodeLocalPath, ...]) -> list[Problem]:
     """Return a warning if a file was added to or changed in this node's copy of the release."""
+    text, step = "its code differs from the release, so the other nodes serve something else", TaskHint("drupal")
     return [
-        f"its code differs from the release, so the other nodes serve something else ({entry.leads}): to set the "
-        f"changed files aside, run {TaskHint('drupal')}"
+        build_problem("code-changed", f"{text} ({entry.leads})", step, f"to set the changed files aside, run {step}")
         for entry in paths
         if entry.kind == "code"
     ]

@@ -13,6 +13,7 @@ from pyinfra.context import host
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.ownership import RELEASE_MARKER
+from webha.ground.problem import list_messages
 from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
 from webha.run.context import get_debian_release
@@ -363,7 +364,7 @@ def report_code_files(app: str, root: str, brick: str) -> Commands:
         report_code_files(app="drupal", root="/var/www/html/drupal", brick="/gluster")
     """
     files = host.get_fact(SiteFiles, root=root, brick=brick)
-    for note in describe_code_files(files, APPS[app]) if files else ():
+    for note in list_messages(describe_code_files(files, APPS[app])) if files else ():
         add_final_note(note)
     host.noop("the files were checked")
     yield from ()

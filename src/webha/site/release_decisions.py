@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
+from webha.ground.problem import Problem, build_problem, build_unknown
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.decisions import decide_unpack
 from webha.site.state import ReleaseState, SiteState
@@ -156,35 +157,29 @@ def select_stale_local_releases(
     return tuple(release for release in node.here if release not in retained)
 
 
-def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[str]:
+def find_release_problems(volumes: Mapping[str, ReleaseState | None]) -> list[Problem]:
     """Return the problems with the active release, each with the affected node and its remedy.
 
     An unmounted volume is not reported here, because the Gluster layer reports it.
     """
-    messages = []
+    update, problems = TaskHint("site"), []
     for name, volume in volumes.items():
         if volume is None:
-            messages.append(f"{name}: unknown, which release of the site runs")
+            problems.append(build_unknown("which release of the site runs").found_on(name))
         elif volume.mounted and volume.is_local_copy_missing:
-            messages.append(
-                f"{name}: the release {volume.running} is not on its disk: journalctl -u webha-docroot says why, or "
-                f"run {TaskHint('site')}"
-            )
+            text = f"the release {volume.running} is not on its disk"
+            advice = f"journalctl -u webha-docroot says why, or run {update}"
+            problems.append(build_problem("release-differs", text, update, advice).found_on(name))
         elif volume.mounted and volume.running is not None and volume.told != volume.running:
-            messages.append(
-                f"{name}: its Apache serves the release {volume.told or '-'} instead of {volume.running}: run "
-                f"{TaskHint('site')}"
-            )
+            text = f"its Apache serves the release {volume.told or '-'} instead of {volume.running}"
+            problems.append(build_problem("release-differs", text, update).found_on(name))
     if any(volume is not None and volume.unfinished for volume in volumes.values()):
-        messages.append(
-            f"an update of the site was interrupted: run {TaskHint('site')} or {TaskHint('rollback')}, which undo it "
-            "first"
-        )
+        advice = f"run {update} or {TaskHint('rollback')}, which undo it first"
+        problems.append(build_problem("site-interrupted", "an update of the site was interrupted", update, advice))
     if any(volume is not None and volume.commands_due for volume in volumes.values()):
-        messages.append(
-            f"the commands in site_after_commands did not all succeed after the last update: run {TaskHint('site')}"
-        )
-    return messages
+        text = "the commands in site_after_commands did not all succeed after the last update"
+        problems.append(build_problem("site-commands", text, update))
+    return problems
 
 
 def format_active_releases(volumes: Iterable[ReleaseState | None]) -> str:

@@ -12,10 +12,15 @@ from shlex import quote
 from webha.ground import probe
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
+from webha.ground.problem import (
+    Problem,
+    build_problem,
+)
 from webha.settings.schema import Settings
 from webha_node.site import htaccess, writable
 from webha_node.site.apps import App
 from webha_node.site.webroot import get_document_root
+from webha_node.system.hints import TaskHint
 
 _USER_INI = ".user.ini"
 _INCOMPLETE = "incomplete"
@@ -122,20 +127,23 @@ def list_served_writable_folders(data: Settings) -> tuple[tuple[str, str], ...]:
     return (app.uploads_url, app.uploads), *others
 
 
-def describe_code_files(files: ServedFiles, app: App) -> list[str]:
+def describe_code_files(files: ServedFiles, app: App) -> list[Problem]:
     """Name the scripts that visitors can run besides the application's own, and the settings that have no effect."""
     notes = []
     if scripts := [name for name in files.scripts if _is_foreign_script(name, app)]:
-        notes.append(f"visitors can run {', '.join(scripts)} at the top of the site: remove what you do not need")
+        text = f"visitors can run {', '.join(scripts)} at the top of the site"
+        notes.append(build_problem("site-files", text, TaskHint("site"), "remove what you do not need"))
     if files.user_ini_files:
-        notes.append(f"PHP ignores {', '.join(files.user_ini_files[:10])}: move the values to php_settings")
+        text = f"PHP ignores {', '.join(files.user_ini_files[:10])}"
+        notes.append(build_problem("site-files", text, TaskHint("site"), "move the values to php_settings"))
     ignored = [
         f"{normpath(f'{folder}/{htaccess.FILE_NAME}')} ({', '.join(names)})"
         for folder, content in sorted(files.code.items())
         if (names := htaccess.list_ignored_in_code(content.decode("latin-1"), files.template.decode("latin-1")))
     ]
     if ignored:
-        notes.append(f"Apache ignores rules in {', '.join(ignored[:10])}: use php_settings or apache_rules for them")
+        text = f"Apache ignores rules in {', '.join(ignored[:10])}"
+        notes.append(build_problem("htaccess-rules", text, "", "use php_settings or apache_rules for them"))
     return notes
 
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from webha.ground.conversions import JsonSerializable
 from webha_node.site import layout
 from webha_node.site.apps import APPS
+from webha_node.site.replacement import Replacement
 from webha_node.site.transfer import importer
 from webha_node.system.hints import TaskHint
 
@@ -46,12 +47,14 @@ class SiteState(JsonSerializable):
     importing: bool = False  # a dump import is running or was interrupted
     app: str | None = None  # application that the settings file belongs to
     commit: str | None = None  # the git commit that the release was built from
-    replacement: str = ""  # the description of a restore or a copy that is running or was interrupted
+    replacement: Replacement | None = None  # a restore or a copy that is running or was interrupted
 
     @property
     def interruption(self) -> str:
         """The reason why the site's data is incomplete, with the remedy; empty if it is complete."""
-        return self.replacement or (IMPORT_INTERRUPTED_MESSAGE if self.importing else "")
+        if self.replacement:
+            return self.replacement.describe()
+        return IMPORT_INTERRUPTED_MESSAGE if self.importing else ""
 
     @property
     def is_installed(self) -> bool:

@@ -10,12 +10,13 @@ from shlex import quote
 
 from webha.galera.facts import SQL_STDIN_COMMAND
 from webha.ground.conversions import JsonSerializable
+from webha.ground.problem import Problem, build_problem
 from webha.site.tables import MAX_DETAILED_TABLES
 
 # These limits keep the status cheap. Larger tables differ noticeably only if one copy is below them.
 MAX_COUNTED_ROWS, MAX_CHECKSUM_BYTES = 10000, 1 << 20
 # The nodes are not read at the same instant, so a table that has changed within this time may differ.
-_QUIET_SECONDS = 180
+QUIET_SECONDS = 180
 _POSITION_QUERY = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
 # The first client prints the statements for the second. Drupal's cache tables are large and are emptied by TRUNCATE,
 # which leaves no time of change.
@@ -31,7 +32,8 @@ FROM (SELECT table_name, data_length, CONCAT('`{database}`.`', REPLACE(table_nam
 EOF
   echo "SELECT 'changed', table_name FROM information_schema.tables WHERE table_schema='{database}'
     AND GREATEST(create_time, COALESCE(update_time, create_time)) > NOW() - INTERVAL {quiet} SECOND; {position};"
-}} | timeout 4 {client} --force 2>/dev/null || :"""
+}} | timeout {seconds} {client} --force 2>/dev/null |
+  awk '{{ print }} /^wsrep_last_committed/ {{ positions++ }} END {{ exit positions != 2 }}'"""
 
 
 @dataclass(frozen=True)
@@ -48,9 +50,9 @@ class TableCopies(JsonSerializable):
     recently_changed: frozenset[str] = frozenset()
 
 
-def build_table_copies_script(database: str) -> str:
+def build_table_copies_script(database: str, seconds: int = 4) -> str:
     """Return the shell script that reads this node's tables. ``database`` must be a plain identifier."""
-    limits = {"rows": MAX_COUNTED_ROWS, "size": MAX_CHECKSUM_BYTES, "quiet": _QUIET_SECONDS}
+    limits = {"rows": MAX_COUNTED_ROWS, "size": MAX_CHECKSUM_BYTES, "quiet": QUIET_SECONDS, "seconds": seconds}
     return _SCRIPT.format(database=database, client=SQL_STDIN_COMMAND, position=_POSITION_QUERY, **limits)
 
 
@@ -67,7 +69,7 @@ def parse_table_copies(output: str) -> TableCopies:
     )
 
 
-def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) -> list[str]:
+def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) -> list[Problem]:
     """Return a message with the fix for each of the first few tables whose rows differ between the nodes."""
     nodes = list(copies.values())
     positions = {node.position for node in nodes}
@@ -81,9 +83,11 @@ def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) 
         checksums = {node.checksums[table] for node in nodes if table in node.checksums and is_same_version}
         if len(set(counts.values())) > 1 or len(checksums) > 1:
             listed = ", ".join(f"{rows}{'+' * (rows == MAX_COUNTED_ROWS)} on {name}" for name, rows in counts.items())
-            problems.append(
-                f"the table {table} has different rows on the nodes ({listed}). While nobody writes to it, run this on "
-                f"the node with the right rows: (umask 077; mariadb-dump --single-transaction --skip-add-locks "
-                f"{database} {quote(table)} > table.sql) && mariadb {database} < table.sql"
+            text = f"the table {table} has different rows on the nodes ({listed})"
+            command = (
+                f"(umask 077; mariadb-dump --single-transaction --skip-add-locks {database} {quote(table)} > "
+                f"table.sql) && mariadb {database} < table.sql"
             )
+            advice = f"while nobody writes to it, run this on the node with the right rows: {command}"
+            problems.append(build_problem("table-differs", text, command, advice))
     return problems[:MAX_DETAILED_TABLES]

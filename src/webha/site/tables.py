@@ -8,8 +8,14 @@ all. MEMORY tables are not reported: an application expects to lose their rows, 
 """
 
 from dataclasses import dataclass
+from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
+from webha.ground.problem import (
+    STATUS_HINT,
+    Problem,
+    build_problem,
+)
 from webha_node.system.sql import quote_identifier
 
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
@@ -69,15 +75,18 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
     return tuple(problems)
 
 
-def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[str]:
-    """Return a line with the fix for each of the first few problems, and one that lists the rest."""
-    lines = [f"the table {problem.name} {problem.why}: {problem.mend}" for problem in problems[:MAX_DETAILED_TABLES]]
-    if len(problems) > MAX_DETAILED_TABLES:
-        lines.append(
-            f"the same is true of {len(problems) - MAX_DETAILED_TABLES} more tables: "
-            f"{', '.join(problem.name for problem in problems[MAX_DETAILED_TABLES:])}"
+def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[Problem]:
+    """Return a problem with the fix for each of the first few tables, and one that lists the rest."""
+    found = [
+        build_problem(
+            "table-unsuitable", f"the table {table.name} {table.why}", f"mariadb -e {quote(table.mend)}", table.mend
         )
-    return lines
+        for table in problems[:MAX_DETAILED_TABLES]
+    ]
+    if others := [table.name for table in problems[MAX_DETAILED_TABLES:]]:
+        text = f"the same is true of {len(others)} more tables: {', '.join(others)}"
+        found.append(build_problem("table-unsuitable", text, STATUS_HINT, ""))
+    return found
 
 
 def _build_primary_key_sql(database: str, name: str, auto_increment_column: str) -> str:

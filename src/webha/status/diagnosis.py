@@ -1,10 +1,12 @@
 """The one cause and next step with which the status begins, and the problems that merely follow from that cause."""
 
-import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from webha.gluster import identity
 from webha.gluster.state import Volume
+from webha.ground.problem import DEPLOY_HINT, STATUS_HINT, Problem
+from webha.ground.problem_codes import Severity
 from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
@@ -12,18 +14,20 @@ from webha_node.system.hints import TaskHint
 
 # A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.
 _LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip")
-_LAYERS_WITH_DAEMONS = ("cluster", "galera", "gluster", "apache")
-# A message is "cause: advice", and the advice names a command or a page of the manual.
-_ADVICE_PATTERN = re.compile(
-    r": ((?:(?!: ).)*(?:\.py\b|docs/|\b(?:systemctl|journalctl|timedatectl|dmesg|apache2?ctl|crm|crm_\w+|stonith_admin|"
-    r"gluster volume|mariadb -e|free some)\b).*)"
-)
 # What the healthy nodes report about a failed one.
-_SYMPTOM_PATTERN = re.compile(r"sees \d+ of|is not online|is not connected|bricks are known")
-_FENCING_FAILURE = "could not be fenced"
-_NO_PRIMARY = "no node that answered is in a primary component"
-_CONSEQUENCES_OF_ABSENCE = ("files need healing",)
-_CONSEQUENCES_OF_RECOVERY = ("after a recovery", "stonith-enabled is false", "fence device")
+_SYMPTOMS = ("database-size", "node-away", "gluster-peer")
+# These need no line of their own if they concern only nodes that the diagnosis names as absent.
+_CONSEQUENCES_OF_ABSENCE = (
+    *("node-unreachable", "node-away", "node-slow", "node-evicted", "gluster-peer", "brick-away"),
+    *("resource-missing", "resource-failed"),
+)
+_CONSEQUENCES_OF_RECOVERY = ("recovery-unfinished", "fence-setting", "fence-device")
+# A slow or evicted node may still answer. These problems of it have causes of their own.
+_INDEPENDENT_OF_ABSENCE = (
+    *("disk-full", "disk-read-only", "clock-skew", "firewall-open", "firewall-rules", "web-configuration"),
+    *("node-certificate", "database-unsafe", "unit-disabled", "unit-failed", "code-changed", "restore-space"),
+)
+_NODES, _RECOVER = TaskHint("nodes"), TaskHint("recover")
 
 
 def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
@@ -31,7 +35,7 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     unreachable = tuple(name for name in expected.names if name not in statuses)
     if not statuses:
         step = "switch the machines on, or check their addresses and login in inventory.py"
-        return Diagnosis("no node answers", step, unreachable)
+        return Diagnosis("node-unreachable", "no node answers", step, STATUS_HINT.line, unreachable)
     slow = diagnose_slow_node(statuses)
     if known := _diagnose_recovery(statuses, expected) or (slow if slow and {*unreachable} <= {*slow.absent} else None):
         return known
@@ -40,13 +44,14 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     absent, old_states = (*unreachable, *new), {name: gluster_states[name] for name in statuses if name not in new}
     if absent and identity.has_only_unfilled_bricks(expected.data.gluster_volume, old_states):
         cause = f"the only complete copy of the files is on the old machine of {' and '.join(absent)}"
-        return Diagnosis(cause, "switch it on; if lost for good, restore a backup (docs/backup.md)", absent)
+        step = "switch it on; if lost for good, restore a backup (docs/backup.md)"
+        return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, absent)
     if not new:
         return _diagnose_unreachable_nodes(statuses, unreachable) if unreachable else None
     cause = f"the machine of {' and '.join(new)} is new, and has not joined the cluster"
     if len(old_states) == 1:
-        return Diagnosis(cause, f"switch the new machines off, then run {TaskHint('recover')}", absent)
-    return Diagnosis(cause, f"run {TaskHint('nodes')}", absent)
+        return Diagnosis("node-new", cause, f"switch the new machines off, then run {_RECOVER}", _RECOVER.line, absent)
+    return Diagnosis("node-new", cause, f"run {_NODES}", _NODES.line, absent)
 
 
 def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
@@ -54,10 +59,10 @@ def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
     records = [status.recorded for status in statuses.values()]
     if name := next((record.evicted_node for record in records if record.evicted_node), ""):
         cause, command = describe_evicted_node(name)
-        return Diagnosis(cause, f"when it is fast again, run {command}", (name,))
+        return Diagnosis("node-evicted", cause, f"when it is fast again, run {command}", command, (name,))
     if name := next((record.slow_node for record in records if record.slow_node), ""):
         cause, command = describe_slow_node(name)
-        return Diagnosis(cause, f"give it CPU time, or shut it out: {command}", (name,))
+        return Diagnosis("node-slow", cause, f"give it CPU time, or shut it out: {command}", command, (name,))
     return None
 
 
@@ -68,7 +73,7 @@ def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
             missing = " and ".join(other for other in others if other not in statuses)
             step = f"prepare new machines for {missing} (docs/recovery.md), then run" if missing else "run"
             cause = f"{name} runs alone after a recovery, so there is no redundancy"
-            return Diagnosis(cause, f"{step} {TaskHint('nodes')}", others, is_recovering=True)
+            return Diagnosis("recovery-unfinished", cause, f"{step} {_NODES}", _NODES.line, others)
     gluster_states = {name: status.gluster for name, status in statuses.items()}
     volume = identity.find_volume(expected.data.gluster_volume, gluster_states)
     if len(statuses) < len(expected.names) or volume is None or not is_volume_quorum_off(volume, expected):
@@ -76,7 +81,7 @@ def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     joining = tuple(name for name, state in gluster_states.items() if not (state and state.mounted))
     cause = "the volume has no quorum rule, as when new machines have not finished joining after a recovery"
     return Diagnosis(
-        cause, f"run {TaskHint('nodes')}", joining if len(joining) < len(statuses) else (), is_recovering=True
+        "recovery-unfinished", cause, f"run {_NODES}", _NODES.line, joining if len(joining) < len(statuses) else ()
     )
 
 
@@ -92,64 +97,81 @@ def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable:
     online = {node.name for view in views for node in view.nodes if node.online}
     if online >= set(unreachable):
         cause = f"this machine cannot log in to {names}, which the other nodes still see"
-        return Diagnosis(
-            cause, f"check the address and login in inventory.py, then run {TaskHint('status')}", unreachable
-        )
+        step = f"check the address and login in inventory.py, then run {STATUS_HINT}"
+        return Diagnosis("login-failed", cause, step, STATUS_HINT.line, unreachable)
     if len(statuses) > len(unreachable) or any(view.quorate for view in views):
-        replace = str(TaskHint("replace", node=unreachable[0])) if len(unreachable) == 1 else str(TaskHint("nodes"))
-        step = f"switch {names} on; if lost for good, prepare a new machine and run {replace}"
-        return Diagnosis(f"{names} does not answer", step, unreachable)
-    way_out = f"run {TaskHint('recover')}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
-    cause = f"{names} do not answer, and without a majority the site is not served"
-    return Diagnosis(cause, f"switch {names} on; if lost for good, {way_out}", unreachable)
+        repair = TaskHint("replace", node=unreachable[0]) if len(unreachable) == 1 else _NODES
+        cause = f"{names} does not answer"
+        step = f"switch {names} on; if lost for good, prepare a new machine and run {repair}"
+    else:
+        way_out = f"run {_RECOVER}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
+        cause = f"{names} do not answer, and without a majority the site is not served"
+        step = f"switch {names} on; if lost for good, {way_out}"
+    return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, unreachable)
 
 
-def drop_consequences(problems: Iterable[str], diagnosis: Diagnosis, *, has_majority: bool) -> tuple[str, ...]:
-    """Return the problems that the diagnosis does not explain.
-
-    Some name an absent node but need a step of their own, such as a majority whose database does not start without it.
-    """
-    kept = (_FENCING_FAILURE, *([_NO_PRIMARY] if has_majority else []))
-    phrases = (*_CONSEQUENCES_OF_ABSENCE, *(_CONSEQUENCES_OF_RECOVERY if diagnosis.is_recovering else ()))
-    names = (rf"(?<![\w.-]){re.escape(name)}(?![\w-])" for name in diagnosis.absent)
-    pattern = re.compile("|".join((*map(re.escape, phrases), *names)))
-    return tuple(
-        problem for problem in problems if any(phrase in problem for phrase in kept) or not pattern.search(problem)
-    )
-
-
-def find_fencing_failure(layers: Mapping[str, LayerStatus], names: Collection[str]) -> tuple[str, str] | None:
-    """Return the cause and the next step if a failed fencing blocks the cluster, which matters most."""
-    problem = next((problem for problem in layers["cluster"].problems if _FENCING_FAILURE in problem), None)
-    return split_advice(problem, names) if problem else None
+def is_consequence(problem: Problem, diagnosis: Diagnosis, *, has_majority: bool) -> bool:
+    """Return True if the diagnosis explains a problem that the remaining members report."""
+    if diagnosis.code == "login-failed":
+        return problem.code == "node-unreachable"
+    if problem.code == "gluster-heal":
+        return True
+    if problem.code == "database-no-primary":  # in a majority, it needs a step of its own
+        return not has_majority
+    if diagnosis.code == "recovery-unfinished" and problem.code in _CONSEQUENCES_OF_RECOVERY:
+        return True
+    concerns_only_absent_nodes = bool(problem.nodes) and set(problem.nodes) <= set(diagnosis.absent)
+    return concerns_only_absent_nodes and problem.code in _CONSEQUENCES_OF_ABSENCE
 
 
-def diagnose_problems(layers: Mapping[str, LayerStatus], names: Collection[str]) -> Diagnosis | None:
+def is_own_fault_of_absent_node(problem: Problem, diagnosis: Diagnosis) -> bool:
+    """Return True for a problem of a slow or evicted node that must be shown beside the diagnosis."""
+    if diagnosis.code not in ("node-slow", "node-evicted"):  # a new machine lacks everything
+        return False
+    return problem.code in _INDEPENDENT_OF_ABSENCE and not set(problem.nodes).isdisjoint(diagnosis.absent)
+
+
+def diagnose_fencing(layers: Mapping[str, LayerStatus], absent: tuple[str, ...]) -> Diagnosis | None:
+    """Return the diagnosis if a failed fencing blocks the cluster, which matters most."""
+    for problem in layers["cluster"].findings:
+        if problem.code == "fence-failed":
+            return replace(_build_diagnosis(problem), absent=absent)
+    return None
+
+
+def diagnose_problems(layers: Mapping[str, LayerStatus]) -> Diagnosis | None:
     """Return the most basic of the problems with its advice, or None if there is no problem."""
-    ordered = dict.fromkeys((*_LAYERS_BY_CAUSE, *layers))
-    found = [(layer, *split_advice(problem, names)) for layer in ordered for problem in layers[layer].problems]
-    if not found:
-        return None
-    known = [entry for entry in found if "unknown" not in entry[1]] or found
-    in_first_layer = [entry for entry in known if entry[0] == known[0][0]]
-    layer, cause, advice = min(
-        in_first_layer, key=lambda entry: (not entry[2], bool(_SYMPTOM_PATTERN.search(entry[1])))
+    ranks: dict[Problem, tuple[int, ...]] = {}
+    for position, name in enumerate(dict.fromkeys((*_LAYERS_BY_CAUSE, *layers))):
+        for problem in layers[name].findings:
+            if not problem.is_note:
+                is_warning, is_symptom = problem.severity == Severity.WARNING, problem.code in _SYMPTOMS
+                ranks.setdefault(problem, (is_warning, problem.unknown, position, not problem.advice, is_symptom))
+    return _build_diagnosis(min(ranks, key=lambda problem: ranks[problem])) if ranks else None
+
+
+def _build_diagnosis(problem: Problem) -> Diagnosis:
+    if problem.advice:
+        step = problem.advice
+    elif problem.command == DEPLOY_HINT.line:
+        step = f"run {DEPLOY_HINT}, which starts what is stopped"
+    else:
+        step = f"{problem.command} (see {problem.code} in docs/problems.md)"
+    return Diagnosis(problem.code, problem.cause, step, problem.command)
+
+
+def merge_problems(problems: Iterable[Problem]) -> tuple[Problem, ...]:
+    """Return one entry for a problem that several nodes report, and for a note that several sites have."""
+    groups: dict[Problem, list[Problem]] = {}
+    for problem in dict.fromkeys(problems):
+        shared_part = replace(problem, nodes=(), reporters=(), site="" if problem.is_note else problem.site)
+        groups.setdefault(shared_part, []).append(problem)
+    return tuple(
+        replace(
+            shared_part,
+            nodes=tuple(dict.fromkeys(node for problem in group for node in problem.nodes)),
+            reporters=tuple(dict.fromkeys(node for problem in group for node in problem.reporters)),
+            site=", ".join(dict.fromkeys(problem.site for problem in group)),
+        )
+        for shared_part, group in groups.items()
     )
-    fallback = f"run {TaskHint('deploy')}, which starts what is stopped" if layer in _LAYERS_WITH_DAEMONS else ""
-    return Diagnosis(cause, advice or fallback or "see docs/troubleshooting.md")
-
-
-def split_advice(problem: str, names: Collection[str]) -> tuple[str, str]:
-    """Return a problem's cause and its advice, which is "" if it has none."""
-    node = problem.partition(": ")[0]
-    match = _ADVICE_PATTERN.search(problem, len(node) + 1 if node in names else 0)
-    return (problem[: match.start()], match[1]) if match else (problem, "")
-
-
-def merge_node_problems(problems: Iterable[str], names: Collection[str]) -> tuple[str, ...]:
-    """Return the problems with one line for a problem that several nodes have."""
-    nodes_by_text: dict[str, list[str]] = {}
-    for problem in problems:
-        node, _, text = problem.partition(": ")
-        nodes_by_text.setdefault(text if node in names else problem, []).extend([node] if node in names else [])
-    return tuple(f"{', '.join(nodes)}: {text}" if nodes else text for text, nodes in nodes_by_text.items())

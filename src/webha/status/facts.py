@@ -50,7 +50,6 @@ from webha_node.failover import eviction, slow_node
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import MONITORED_DIRS, parse_failed_units
 from webha_node.site.model import Site
-from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
 
 STATUS_TIMEOUT_SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
@@ -67,6 +66,11 @@ ARPING_SCRIPT = (
     "ip -4 -o address show | grep -qF ' {address}/' && exit 0; dev=$(ip -4 route get {address} | sed -n 's/.* dev "
     "\\([^ ]*\\).*/\\1/p'); arping -b -c 2 -w 2 -I \"$dev\" {address} | sed -n 's/^Unicast reply "
     ".*\\[\\([0-9A-Fa-f:]*\\)\\].*/\\1/p' | sort -u"
+)
+# Prints this node's part of "gluster volume heal VOLUME statistics heal-count", without waiting for glusterd's lock.
+_COUNT_HEALS_SCRIPT = (
+    "cd {brick}/.glusterfs/indices/xattrop && "
+    "printf 'Brick local\\nNumber of entries: %s\\n' $(ls -U | grep -vc ^xattrop-)"
 )
 CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
@@ -121,6 +125,7 @@ class Status(ParallelProbe[NodeStatus]):
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
     + peers: whether to ask which other node is slow or evicted
+    + max_age: the seconds for which the node's stored results of the slow checks are reused
 
     Example::
 
@@ -160,13 +165,13 @@ class Status(ParallelProbe[NodeStatus]):
         only: tuple[str, ...] = (),
         seconds: int = STATUS_TIMEOUT_SECONDS,
         peers: bool = False,
+        max_age: int = 0,
     ) -> str:
         """Return the script that runs all status queries in parallel, or just those in ``only``.
 
-        glusterd has one lock for the whole pool, so each node delays the queries that take it by ``turn`` seconds.
+        glusterd has one lock for the whole pool, so each node delays the query that takes it according to ``turn``.
         :meth:`plan_retry` sets ``only`` and ``seconds`` for a retry.
         """
-        volume_command = f"gluster --mode=script volume {{}} {quote(volume)}"
         # The clock is read after all other queries: the more recent the reading, the more accurate the comparison.
         clock = probe.build_script({"clock": "date +%s.%N"})
         query_timeout = seconds // 2 if only else seconds
@@ -180,9 +185,10 @@ class Status(ParallelProbe[NodeStatus]):
             **site_queries.build_site_queries(Site(root, vip, database, user), backup),
             "machine": Machine().command(vip, interface),
             "bricks": _build_gluster_retry_script(
-                f"{volume_command.format('status')} --xml", turn + (BRICK_RECONNECT_SECONDS if only else 0)
+                f"gluster --mode=script volume status {quote(volume)} --xml",
+                turn + BRICK_RECONNECT_SECONDS if only else turn / 2,
             ),
-            "heal": _build_gluster_retry_script(f"{volume_command.format('heal')} statistics heal-count", turn + 0.5),
+            "heal": _COUNT_HEALS_SCRIPT.format(brick=quote(brick)),
             "health": f"{probe.CURL_WITHOUT_PROXY} -s -m {query_timeout - 2} http://127.0.0.1:{health_port}/",
             "page": f"{page_check.format(seconds=query_timeout - 2, url=f'http://{vip}/')} || true",
             "secure": f"{page_check.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
@@ -217,7 +223,7 @@ class Status(ParallelProbe[NodeStatus]):
         }
         if folders is not None:
             queries["web tier"] = WebConfiguration().command()
-            queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders)
+            queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders, max_age)
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
@@ -351,11 +357,11 @@ def _read_node_name(answers: probe.Answers, query: str) -> str:
     return answers[query].text.strip() if query in answers and answers[query].ok else ""
 
 
-def _describe_link_problem(answers: probe.Answers) -> str:
+def _describe_link_problem(answers: probe.Answers) -> str | None:
     if "public link" not in answers:
         return ""
     answer = answers["public link"]
-    return answer.text.strip() if answer.ok else f"unknown, cannot check the public link: run {TaskHint('vip')}"
+    return answer.text.strip() if answer.ok else None
 
 
 def _has_query_failed(query: str, answers: probe.Answers) -> bool:

@@ -3,44 +3,39 @@
 from collections.abc import Mapping
 
 from webha.cluster.state import PageResponse
+from webha.ground.problem import SHOW_RESOURCES, STATUS_HINT, Problem, build_problem, build_unknown
 from webha.status.state import ExpectedStack, NodeStatus
-from webha_node.system.hints import TaskHint
-
-_MAINTENANCE_MESSAGE = "the site is in maintenance mode: visitors get its maintenance page until you turn that off"
+from webha_node.system.hints import TaskHint, format_logs_command
 
 
-def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
-    """Return a message for each failed request for the front page.
-
-    Maintenance mode is reported only once.
-    """
+def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+    """Return a problem for each failed request for the front page."""
     site, address = expected.data.cluster_name, expected.data.active_address
     if expected.data.active_interface:  # only the active node reaches the address
         statuses = {name: status for name, status in statuses.items() if status.vip.held}
     pages = [(name, "http", status.vip.page) for name, status in statuses.items()]
     if expected.data.https != "off":
         pages += [(name, "https", status.vip.secure) for name, status in statuses.items()]
-    problems = [
-        _MAINTENANCE_MESSAGE
-        if page is not None and page.is_in_maintenance(site)
-        else (
-            f"{name}: {'unknown, whether ' if page is None else ''}{scheme}://{address}/ "
-            f"{_describe_response(page, site)}"
-        )
-        for name, scheme, page in pages
-        if page is None or not page.is_served_by(site)
-    ]
-    return list(dict.fromkeys(problems))
+    problems = []
+    for name, scheme, page in pages:
+        url = f"{scheme}://{address}/"
+        if page is None:
+            problems.append(build_unknown(f"whether {url} answers").found_on(name))
+        elif page.is_in_maintenance(site):
+            advice = "visitors get its maintenance page until you turn that off"
+            problems.append(build_problem("site-maintenance", "the site is in maintenance mode", STATUS_HINT, advice))
+        elif not page.is_served_by(site):
+            problems.append(_explain_response(url, page, site).found_on(name))
+    return problems
 
 
-def _describe_response(page: PageResponse | None, site: str) -> str:
-    if page is None:
-        return "answers"
-    if page.status and page.site != site:
-        return (
-            f"answers {page.status} with a page that is not this site's: 'apachectl -S' on its holder, then "
-            f"{TaskHint('apache')}"
-        )
+def _explain_response(url: str, page: PageResponse, site: str) -> Problem:
+    if not page.status:
+        return build_problem("front-page", f"{url} does not answer", SHOW_RESOURCES, "")
+    text = f"{url} answers {page.status}"
+    if page.site != site:
+        advice = f"'apachectl -S' on the active node, then {TaskHint('apache')}"
+        return build_problem("front-page", f"{text} with a page that is not this site's", "apachectl -S", advice)
     if page.state == "overloaded":
-        return f"answers {page.status}: no PHP worker was free"
-    return f"answers {page.status}" if page.status else "does not answer"
+        return build_problem("overload", f"{text}: no PHP worker was free", format_logs_command("web"), "")
+    return build_problem("front-page", text, format_logs_command("php"), "")

@@ -1,9 +1,17 @@
 """Status checks for the hosts: reachability, disk space, failed units, clocks and address conflicts."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from itertools import combinations
+from shlex import quote
 
-from webha.machine.decisions import describe_unfinished_upgrade, find_reboot_collisions
+from webha.ground.problem import (
+    DEPLOY_HINT,
+    Problem,
+    assign_node,
+    build_problem,
+    build_unknown,
+)
+from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
 from webha_node.system.hints import TaskHint
@@ -14,15 +22,7 @@ DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and G
 def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     problems = []
     for name, status in statuses.items():
-        if None in (status.machine, status.system.disks, status.system.read_only, status.system.failed):
-            problems.append(f"{name}: unknown, the machine did not report its state in time")
-        for path, used in (status.system.disks or {}).items():
-            if used >= DISK_FULL_PERCENT:
-                problems.append(
-                    f"{name}: {path} is {used} % full: free some space, before the database and the volume stop"
-                )
-        problems += [f"{name}: {path} is read-only: look at dmesg" for path in status.system.read_only or ()]
-        problems += [f"{name}: {unit} has failed: journalctl -u {unit}" for unit in status.system.failed or ()]
+        problems += assign_node(name, _find_system_problems(status))
     releases = {name: status.machine.release for name, status in statuses.items() if status.machine is not None}
     problems += describe_unfinished_upgrade(
         releases, recorded=any(status.recorded.upgrade for status in statuses.values())
@@ -30,19 +30,21 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     clocks = {name: status.machine.clock_offset for name, status in statuses.items() if status.machine is not None}
     for (node, offset), (other_node, other_offset) in combinations(sorted(clocks.items()), 2):
         if abs(offset - other_offset) > expected.data.maximum_clock_skew:
+            text = f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart"
             problems.append(
-                f"{node} and {other_node}: their clocks are {abs(offset - other_offset):.1f} s apart: "
-                "check timedatectl on both"
+                build_problem("clock-skew", text, "timedatectl", "check timedatectl on both", [node, other_node])
             )
     problems += find_reboot_collisions({name: status.machine for name, status in statuses.items()})
     problems += _find_address_conflicts(statuses, expected)
     unreachable = [name for name in expected.names if name not in statuses] if statuses else []
     if hindrance := diagnose_slow_node(statuses):
-        problems.append(f"{hindrance.cause}: {hindrance.step}")
+        problems.append(
+            build_problem(hindrance.code, hindrance.cause, hindrance.command, hindrance.step, hindrance.absent)
+        )
         unreachable = [name for name in unreachable if name not in hindrance.absent]
-    problems += [
-        f"if the machine of {name} is dead, replace it: {TaskHint('replace', node=name)}" for name in unreachable
-    ]
+    for name in unreachable:
+        text, command = f"if the machine of {name} is dead, replace it", TaskHint("replace", node=name)
+        problems.append(build_problem("node-unreachable", text, command, str(command), [name]))
     slow = [
         f"{name} slowly ({status.system.pace:.1f} s for 'date')"
         for name, status in statuses.items()
@@ -51,19 +53,51 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     return LayerStatus(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
 
 
-def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
-    """Return a message for each foreign machine that also answers for a node's IP address.
+def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+    """Return a problem for each foreign machine that also answers for a node's IP address.
 
     Such a machine may be one that was replaced and is still running.
     """
-    machines = [status.machine for status in statuses.values() if status.machine is not None]
-    if len(machines) < len(expected.names):
-        return []
-    node_macs = {address for machine in machines for address in machine.hardware}
-    return [
-        f"{mac}, not in the inventory, answers for the address of {name}, too: "
-        f"switch that machine off (was {name} replaced?)"
-        for previous_node, name in zip(expected.names, (*expected.names[1:], expected.names[0]), strict=True)
-        if len(responding_macs := {*statuses[previous_node].vip.neighbour}) > 1
-        for mac in sorted(responding_macs - node_macs)
-    ]
+    problems = []
+    for previous_node, name in zip(expected.names, (*expected.names[1:], expected.names[0]), strict=True):
+        machine = statuses[name].machine if name in statuses else None
+        responding_macs = set(statuses[previous_node].vip.neighbour) if previous_node in statuses else set()
+        if machine is None or len(responding_macs) <= 1:
+            continue
+        for mac in sorted(responding_macs - list_node_macs(statuses)):
+            text = f"{mac}, not in the inventory, answers for the address of {name}, too"
+            advice = f"switch that machine off (was {name} replaced?)"
+            problems.append(build_problem("address-conflict", text, f"arping -b -c 2 {name}", advice, [name]))
+    return problems
+
+
+def list_node_macs(statuses: Mapping[str, NodeStatus]) -> set[str]:
+    return {mac for status in statuses.values() if status.machine for mac in status.machine.hardware}
+
+
+def _find_system_problems(status: NodeStatus) -> Iterator[Problem]:
+    system = status.system
+    if None in (status.machine, system.disks, system.read_only, system.failed):
+        yield build_unknown("the machine did not report its state in time")
+    for path, used in (system.disks or {}).items():
+        if used >= DISK_FULL_PERCENT:
+            advice = "free some space, before the database and the volume stop"
+            yield build_problem("disk-full", f"{path} is {used} % full", f"du -xhd 3 -t 100M {quote(path)}", advice)
+    for path in system.read_only or ():
+        yield build_problem("disk-read-only", f"{path} is read-only", "dmesg", "look at dmesg")
+    for unit in system.failed or ():
+        yield build_problem("unit-failed", f"{unit} has failed", f"journalctl -u {quote(unit)}")
+
+
+def find_daemon_problems(status: NodeStatus, is_checked: Callable[[str], bool]) -> Iterator[Problem]:
+    """Yield a problem for each selected unit that does not run, or will not start at the next boot."""
+    if status.system.daemons is None:
+        yield build_unknown("systemd did not report the state of its services in time")
+        return
+    for unit in filter(is_checked, status.system.daemons):
+        unit_state = status.system.daemons[unit]
+        if unit_state.active is False and not unit_state.boot:
+            yield build_problem("unit-stopped", f"{unit} is not there", DEPLOY_HINT)
+        elif unit_state.active is False and not is_masked(unit_state.boot):
+            yield build_problem("unit-stopped", f"{unit} does not run", f"systemctl start {unit}")
+        yield from find_boot_problems(unit, unit_state.boot)

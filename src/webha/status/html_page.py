@@ -1,21 +1,14 @@
 """Conversion of the status report into the data of the HTML status page (:mod:`webha_node.monitor.page`)."""
 
-import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 
 from webha.cluster.state import PageResponse
+from webha.ground.problem import STATUS_HINT
 from webha.layers.table import LAYERS
 from webha.status.state import ExpectedStack, NodeStatus, Report
 from webha_node.monitor.page.state import PageProblem, StatusPage
 from webha_node.monitor.watch.failovers import merge_failovers
-
-# Matches the suggested command at the end of a problem message.
-_SUGGESTED_COMMAND = re.compile(
-    r": (?:run |see )?((?:(?:tasks/\w+|deploy)\.py(?: --data \S+)*|(?:systemctl|journalctl|crm_mon|crm|gluster|ping) "
-    r"[^:,]+))$"
-)
-
-_UNKNOWN_PREFIX = "unknown, "
 
 
 def build_status_page(
@@ -36,7 +29,7 @@ def build_status_page(
     return StatusPage(
         cluster=expected.data.cluster_name,
         at=now,
-        by="tasks/status.py",
+        by=str(STATUS_HINT),
         nodes=expected.names,
         layers=tuple(  # a disabled firewall is shown, because it leaves the nodes open
             name for name in report.layers if name == "firewall" or LAYERS[name].is_enabled(expected.data)
@@ -44,7 +37,7 @@ def build_status_page(
         served=_is_site_served(pages, expected.data.cluster_name),
         holder=" + ".join(active_nodes),
         silent=frozenset(expected.names) - frozenset(statuses),
-        troubles=tuple(_list_page_problems(report, expected.names)),
+        troubles=tuple(_list_page_problems(report)),
         failovers=merge_failovers(*(seen.recorded.failovers or () for seen in statuses.values())),
         backups=expected.data.backup_target is not None,
         point=points.last.when if points is not None and points.last is not None else None,
@@ -66,27 +59,14 @@ def _is_site_served(pages: Collection[PageResponse | None], site: str) -> bool |
     return None if None in pages or not pages else False
 
 
-def _split_problem_message(problem: str, names: Iterable[str]) -> tuple[tuple[str, ...], str]:
-    """Return the nodes that a problem message mentions, and the message without its node prefix."""
-    for name in names:
-        if problem.startswith(f"{name}: "):
-            return (name,), problem.removeprefix(f"{name}: ")
-    return tuple(name for name in names if re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", problem)), problem
-
-
-def _list_page_problems(report: Report, names: tuple[str, ...]) -> Iterator[PageProblem]:
+def _list_page_problems(report: Report) -> Iterator[PageProblem]:
     for layer_name, layer in report.layers.items():
-        for problem in layer.problems:
-            affected_nodes, text = _split_problem_message(problem, names)
-            unknown = text.startswith(_UNKNOWN_PREFIX)
-            text = text.removeprefix(_UNKNOWN_PREFIX)  # the page shows a symbol instead
-            command_match = _SUGGESTED_COMMAND.search(text)
-            command = command_match[1] if command_match else ""
-            yield PageProblem(
-                code="",
-                layer=layer_name,
-                text=text[: command_match.start()] if command_match else text,
-                nodes=affected_nodes,
-                help=f"pyinfra inventory.py {command}" if ".py" in command else command,
-                unknown=unknown,
-            )
+        for problem in layer.findings:
+            if problem.is_note:
+                continue
+            # The page shows the nodes, a symbol for an unknown state, and the command in places of their own.
+            advice = "" if problem.is_advice_only_the_command else problem.advice
+            text = str(replace(problem, reporters=(), unknown=False, advice=advice))
+            code = "" if problem.unknown else problem.code
+            command = "" if problem.command == STATUS_HINT.line else problem.command
+            yield PageProblem(code, layer_name, text, command, nodes=problem.nodes, unknown=problem.unknown)

@@ -9,9 +9,14 @@ from pathlib import Path
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import state
 
+from webha.ground.problem import (
+    STATUS_HINT,
+)
 from webha.run import outcome
 from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
+from webha.run.pyinfra_patches import get_cli_parameter
 from webha.status.state import Report
+from webha.status.text import format_report
 
 
 class UnhealthyError(PyinfraError):
@@ -45,14 +50,14 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     if others := [deploy_file for deploy_file in get_deploy_files() if deploy_file != STATUS_TASK_FILE]:
         raise PyinfraError(
             f"nothing was changed: the status task ends the run, so it cannot come before {', '.join(others)}. Run "
-            f"tasks/{STATUS_TASK_FILE} by itself, afterwards"
+            f"{STATUS_HINT} by itself, afterwards"
         )
-    print(report.format_text(time.time()))
+    print(format_report(report, time.time(), verbose=bool(get_cli_parameter("verbosity"))))
     if file is not None:
         Path(file).write_text(json.dumps(report.to_json(), indent=2) + "\n")
     if not report.healthy:
         if getattr(state, "failed_hosts", None) and not outcome.has_reached_a_node(state):
             raise UnhealthyError(outcome.describe_failed_logins(state))  # the cluster itself may be healthy
         unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
-        raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/troubleshooting.md")
+        raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/problems.md")
     sys.exit(0)

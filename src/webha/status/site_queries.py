@@ -1,11 +1,12 @@
 """The status queries about one site, and their answers."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from shlex import quote
 from typing import ClassVar
 
 import gevent
+from pyinfra.api.command import StringCommand
 from pyinfra.context import inventory
 
 from webha.backup.facts import RestorePoints
@@ -13,23 +14,24 @@ from webha.galera.facts import SQL_COMMAND
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, parse_nested_fact
 from webha.ground.manifest import build_program_command
-from webha.run.remote import query_fact
+from webha.run.remote import query_fact, run_or_none
 from webha.run.survey import TRANSFER_MARGIN_SECONDS
 from webha.settings.schema import Settings
-from webha.site import local_files, table_copies, tables
+from webha.site import local_files, tables
 from webha.site.facts import SiteInstallation, SiteReleases
-from webha.site.served_files import SiteFiles, list_served_writable_folders
+from webha.site.served_files import list_served_writable_folders
+from webha.status import slow_checks
 from webha.status.parsers import parse_or_none
-from webha.status.state import FurtherSiteStatus, NodeStatus, SiteStatus
+from webha.status.slow_checks import Folders
+from webha.status.state import FurtherSiteStatus, NodeStatus, Report, SiteStatus
 from webha_node import protocol
 from webha_node.monitor.watch.checks import OVERLOAD_SECONDS, get_overload_marker
 from webha_node.site.model import Site
-from webha_node.system.sites import add_label, get_site_root
+from webha_node.system.sites import FIRST_SITE, add_label
 from webha_node.web import fpm
 
 _SITE_TIMEOUT_SECONDS = 40  # longer than a request for the front page may take
 _NOT_ASKED = probe.Answer("", 1)
-Folders = tuple[tuple[str, str], ...]
 
 
 def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
@@ -43,12 +45,8 @@ def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
     }
 
 
-def build_search_queries(site: Site, brick: str, folders: Folders) -> dict[str, str]:
-    """Return the queries that search a site's files and compare its tables."""
-    return {
-        "site files": SiteFiles().command(site.root, get_site_root(brick, site.name), folders),
-        "table copies": table_copies.build_table_copies_script(site.database),
-    }
+def build_search_queries(site: Site, brick: str, folders: Folders, max_age: int) -> dict[str, str]:
+    return slow_checks.reuse_results(site, slow_checks.build_queries(site, brick, folders), max_age)
 
 
 def build_overload_query(*labels: str) -> str:
@@ -57,15 +55,22 @@ def build_overload_query(*labels: str) -> str:
     return f"find {markers} -newermt '-{OVERLOAD_SECONDS} seconds' -printf 'overloaded\\n' 2>/dev/null"
 
 
+def build_front_page_query(site: Site) -> str:
+    """Return the query that prints why a site's front page fails, if this is the active node."""
+    request = protocol.CheckFrontPage(site=site.name)
+    return (
+        f"ip -4 -o address show | grep -qF ' {site.vip}/' || exit 0; "
+        f"echo {quote(request.encode())} | {build_program_command(request.program)}"
+    )
+
+
 def parse_site_status(answers: probe.Answers) -> SiteStatus:
-    return SiteStatus(
+    status = SiteStatus(
         drupal=parse_nested_fact(SiteInstallation(), answers["drupal"]),
         releases=parse_nested_fact(SiteReleases(), answers["releases"]),
         unfit=parse_or_none(lambda text: tables.parse_table_problems(*text.split("\n", 1)), answers["unfit"]),
-        astray=parse_or_none(local_files.parse_local_paths, answers["astray"]),
-        table_copies=parse_or_none(table_copies.parse_table_copies, answers.get("table copies", _NOT_ASKED)),
-        files=parse_nested_fact(SiteFiles(), answers.get("site files", _NOT_ASKED)),
     )
+    return slow_checks.add_results(status, answers)
 
 
 class FurtherSite(ParallelProbe[FurtherSiteStatus]):
@@ -75,6 +80,7 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
     + brick: path of the node's Gluster brick
     + folders: the writable folders, as for ``SiteFiles``
     + backup: the ``backup_target`` setting; None skips the query for restore points
+    + max_age: the seconds for which the node's stored results of the slow checks are reused
 
     Example::
 
@@ -88,16 +94,15 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
 
     lasting: ClassVar = False  # a status must always be current
 
-    def command(self, site: Site, brick: str, folders: Folders = (), backup: str | None = None) -> str:
-        request, unit = protocol.CheckFrontPage(site=site.name), add_label(fpm.SITE_UNIT, site.name)
+    def command(
+        self, site: Site, brick: str, folders: Folders = (), backup: str | None = None, max_age: int = 0
+    ) -> str:
+        unit = add_label(fpm.SITE_UNIT, site.name)
         queries = {
             **build_site_queries(site, backup),
-            **build_search_queries(site, brick, folders),
+            **build_search_queries(site, brick, folders, max_age),
             "php": f"{build_overload_query(site.name)}; systemctl is-active {unit} || :",
-            "front page": (
-                f"ip -4 -o address show | grep -qF ' {site.vip}/' || exit 0; "
-                f"echo {quote(request.encode())} | {build_program_command(request.program)}"
-            ),
+            "front page": build_front_page_query(site),
         }
         return probe.build_parallel_script(queries, _SITE_TIMEOUT_SECONDS)
 
@@ -118,9 +123,7 @@ def add_further_sites(statuses: Mapping[str, NodeStatus | None], data: Settings)
     A node checks one site at a time, to keep its load low. One that could not read the first site is not asked.
     """
 
-    def query_node(name: str, status: NodeStatus | None) -> NodeStatus | None:
-        if status is None or status.site.drupal is None:
-            return status
+    def query_node(name: str, status: NodeStatus) -> NodeStatus:
         answers = {
             settings.site_name: query_fact(
                 inventory.get_host(name),
@@ -130,10 +133,48 @@ def add_further_sites(statuses: Mapping[str, NodeStatus | None], data: Settings)
                 brick=data.gluster_brick,
                 folders=list_served_writable_folders(settings),
                 backup=data.backup_target,
+                max_age=slow_checks.MAX_AGE_SECONDS,
             )
             for settings in list(data.by_site.values())[1:]
         }
         return replace(status, further={site: answer for site, answer in answers.items() if answer is not None})
 
-    jobs = {name: gevent.spawn(query_node, name, status) for name, status in statuses.items()}
-    return {name: job.get() for name, job in jobs.items()}
+    return _update_statuses(statuses, query_node)
+
+
+def list_sites_to_recheck(report: Report, data: Settings) -> list[str]:
+    """Return the sites whose slow checks must run now. A stored result is never reported as a problem unverified."""
+    if data.recheck:
+        return list(data.by_site)
+    findings = report.layers["drupal"].findings if report.slow_checks_age else ()
+    return sorted({finding.site or FIRST_SITE for finding in findings if finding.code in slow_checks.CODES})
+
+
+def repeat_slow_checks(statuses: Mapping[str, NodeStatus | None], data: Settings) -> dict[str, NodeStatus | None]:
+    """Return the nodes' statuses with new results of the slow checks of the site that has these settings."""
+    site, folders, seconds = data.site, list_served_writable_folders(data), slow_checks.TIMEOUT_SECONDS
+    queries = slow_checks.build_queries(site, data.gluster_brick, folders, search_seconds=seconds // 3)
+    command = StringCommand(probe.build_parallel_script(slow_checks.reuse_results(site, queries, 0), seconds))
+
+    def query_node(name: str, status: NodeStatus) -> NodeStatus:
+        output = run_or_none(inventory.get_host(name), command, seconds + TRANSFER_MARGIN_SECONDS)
+        answers = probe.split_output(output or [])
+        if not site.further_name:
+            return replace(status, site=slow_checks.add_results(status.site, answers))
+        further = status.further.get(site.name, FurtherSiteStatus())
+        further = replace(further, site=slow_checks.add_results(further.site, answers))
+        return replace(status, further={**status.further, site.name: further})
+
+    return _update_statuses(statuses, query_node)
+
+
+def _update_statuses(
+    statuses: Mapping[str, NodeStatus | None], query_node: Callable[[str, NodeStatus], NodeStatus]
+) -> dict[str, NodeStatus | None]:
+    """Query the nodes in parallel, except those that could not read the first site."""
+    jobs = {
+        name: gevent.spawn(query_node, name, status)
+        for name, status in statuses.items()
+        if status and status.site.drupal
+    }
+    return {**statuses, **{name: job.get() for name, job in jobs.items()}}

@@ -10,7 +10,8 @@ from webha.firewall.state import Firewall
 from webha.galera.state import GaleraNodeState
 from webha.gluster.state import GlusterNodeState
 from webha.ground.conversions import JsonSerializable
-from webha.lock.decisions import ClusterLockStatus, format_journal_entry
+from webha.ground.problem import Problem
+from webha.lock.decisions import ClusterLockStatus
 from webha.lock.state import JournalEntry, NodeLockState
 from webha.machine.state import Machine
 from webha.secrets.certificates import Certificate
@@ -59,7 +60,7 @@ class BrickStatus:
     """The state of the volume's bricks, as seen from one node."""
 
     bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
-    heal: int | None = None  # largest number of pending heals on any brick
+    heal: int | None = None  # the number of files on this node's brick that another brick lacks
 
 
 @dataclass(frozen=True)
@@ -86,6 +87,7 @@ class SiteStatus:
     astray: tuple[NodeLocalPath, ...] | None = None  # site directories that are not on the volume
     table_copies: TableCopies | None = None
     files: ServedFiles | None = None
+    scan_age: int = 0  # seconds since the node ran the slow checks for astray, table_copies and files
 
 
 @dataclass(frozen=True)
@@ -109,7 +111,7 @@ class VipStatus:
     claimants: tuple[str, ...] | None = None  # MAC addresses that answer for the virtual IP, if it is elsewhere
     neighbour: tuple[str, ...] = ()  # MAC addresses that answer for the next node's IP address
     health_url: int | None = None  # HTTP status of this node's health URL, if it has one; 0 if nothing answers
-    link_problem: str = ""  # why visitors cannot reach this node through the virtual IP's own interface
+    link_problem: str | None = ""  # why visitors cannot reach this node through the virtual IP's own interface
 
 
 @dataclass(frozen=True)
@@ -154,17 +156,22 @@ class ExpectedStack:
 class LayerStatus(JsonSerializable):
     """The result of checking one layer.
 
-    ``state`` is a short summary. Each message in ``problems`` begins with the name of the node it concerns, if any.
-    ``notes`` are worth knowing, but do not affect health.
+    ``state`` is a short summary, and ``brief`` a shorter one for the screen. ``problems`` and ``notes`` have the
+    sentences of the ``findings``. Notes do not affect health.
     """
 
     state: str
-    problems: tuple[str, ...] = ()
-    notes: tuple[str, ...] = ()
+    findings: tuple[Problem, ...] = ()
+    brief: str = field(default="", repr=False)
+    problems: tuple[str, ...] = field(init=False)
+    notes: tuple[str, ...] = field(init=False)
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
-        """Mark the layer as healthy if it has no problems."""
+        """Drop repeated findings, and derive the other fields from the rest."""
+        object.__setattr__(self, "findings", tuple(dict.fromkeys(self.findings)))
+        object.__setattr__(self, "problems", tuple(str(found) for found in self.findings if not found.is_note))
+        object.__setattr__(self, "notes", tuple(str(found) for found in self.findings if found.is_note))
         object.__setattr__(self, "healthy", not self.problems)
 
 
@@ -175,10 +182,11 @@ class Diagnosis(JsonSerializable):
     ``absent`` are the nodes that are down or not yet members. Their problems need no line of their own.
     """
 
+    code: str
     cause: str
     step: str
+    command: str
     absent: tuple[str, ...] = ()
-    is_recovering: bool = field(default=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -187,36 +195,18 @@ class Report(JsonSerializable):
 
     The lock and the journal are informational and do not affect health.
 
-    As JSON: ``{"healthy": …, "layers": {"galera": {"healthy": …, "problems": […], "state": …}, …}, "lock": {"held":
-    […], "unknown": […]}, "journal": […], "diagnosis": {"cause": …, "step": …, "absent": […]}}``. The diagnosis is null
-    if all is healthy. ``shown`` has each layer's problems as the screen lists them; it is empty if no node answers.
+    docs/monitoring.md describes its JSON. The diagnosis is None if all is healthy. ``shown`` has each layer's findings
+    as the screen lists them; it is empty if no node answers.
     """
 
     layers: Mapping[str, LayerStatus]
     lock: ClusterLockStatus = field(default_factory=ClusterLockStatus)
     journal: tuple[JournalEntry, ...] = ()
     diagnosis: Diagnosis | None = None
-    shown: Mapping[str, tuple[str, ...]] | None = field(default=None, repr=False)
+    shown: Mapping[str, tuple[Problem, ...]] = field(default_factory=dict, repr=False)
+    slow_checks_age: int = 0  # in seconds
     healthy: bool = field(init=False)
 
     def __post_init__(self) -> None:
         """Mark the report as healthy if every layer is healthy."""
         object.__setattr__(self, "healthy", all(layer.healthy for layer in self.layers.values()))
-
-    def format_text(self, now: float) -> str:
-        """Format the report as text for the terminal."""
-        diagnosis = self.diagnosis
-        lines = [f"{'cause':8} {diagnosis.cause}", f"{'next':8} {diagnosis.step}", ""] if diagnosis else []
-        shown = {name: layer.problems for name, layer in self.layers.items()} if self.shown is None else self.shown
-        for name, problems in shown.items():
-            layer = self.layers[name]
-            verdict = "healthy" if layer.healthy else "PROBLEM" if problems else "partial"
-            first_state, *further_states = layer.state.split(SITE_SEPARATOR)
-            lines.append(f"{name:8} {verdict}  {first_state}".rstrip())
-            lines += [f"{'':16}  {state}" for state in further_states]
-            lines += [f"{'':17}  - {problem}" for problem in problems]
-            lines += [f"{'':17}  note: {note}" for note in layer.notes]
-        if self.lock.held or not (diagnosis and diagnosis.absent):
-            lines += [f"{'lock':8} {sentence}" for sentence in self.lock.describe_holders(now)]
-        lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in self.journal[-1 if diagnosis else 0 :]]
-        return "\n".join(lines)

@@ -15,6 +15,7 @@ from webha.ground.fact import Probe
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.summary import add_final_note
 from webha.upkeep import jobs
 from webha_node import protocol
 from webha_node.failover.eviction import READ_MARKER_COMMAND
@@ -71,6 +72,7 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
             raise PyinfraError(
                 f"{error}. The eviction was undone and {node} was let in again; run {TaskHint('status')}"
             ) from error
+        add_final_note(f"{node} is evicted. When it is fast again, run {TaskHint('back', node=node)}")
 
     yield from run_or_refuse(shut_out)
 

@@ -19,6 +19,7 @@ from webha.ground import probe, shell
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha.run.remote import NodeRefusedError, NodeRunner, run_or_none
 from webha_node.protocol import UpkeepRequest
+from webha_node.system.hints import STYLE_VARIABLE, build_style_assignment
 from webha_node.system.refusal import REFUSED_PREFIX
 
 JOB_UNIT = "webha-upkeep.service"
@@ -33,7 +34,7 @@ mkdir -p {RUNTIME_DIR}; cat > {REQUEST_FILE}; : > {OUTPUT_FILE}; systemctl reset
 systemd-run -q --collect --unit={JOB_UNIT} --description='Planned work on this node' -p \
 StandardInput=file:{REQUEST_FILE} \\
   -p StandardOutput=append:{OUTPUT_FILE} -p StandardError=append:{OUTPUT_FILE} -p Environment=LC_ALL=C.UTF-8 \
-{build_program_command("upkeep")}
+-E {STYLE_VARIABLE} {build_program_command("upkeep")}
 """
 # The unit's state is read before its output, so the output is complete whenever the job is reported as finished.
 _POLL_JOB_SCRIPT = probe.build_script(
@@ -52,7 +53,8 @@ def run_job(nodes: NodeRunner, name: str, request: UpkeepRequest) -> str:
     if _poll_job(nodes, name)[0]:
         print(f"    {name}: waiting for a job from an earlier run", file=sys.stderr)
         _follow_job_output(nodes, name)
-    nodes.run(name, shell.build_script(_START_JOB_SCRIPT, stdin=request.encode()))
+    script = f"export {build_style_assignment()}{_START_JOB_SCRIPT}"
+    nodes.run(name, shell.build_script(script, stdin=request.encode()))
     return parse_job_result(name, _follow_job_output(nodes, name))
 
 

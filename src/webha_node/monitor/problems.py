@@ -10,6 +10,8 @@ from typing import Any
 from webha_node.acme.report import AcmeReport
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
+from webha_node.monitor import backup_problems, inspection
+from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
 from webha_node.system.hints import TaskHint
@@ -18,7 +20,6 @@ from webha_node.system.readiness import ReadinessReport
 MIN_FREE_RATIO = 0.05  # Galera and Gluster need free disk space to keep working.
 DAY_SECONDS = 86400.0
 CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS  # Time before expiry. The status task warns earlier.
-MAX_DRILL_AGE_SECONDS = 8 * DAY_SECONDS  # Drills run weekly; one more day is allowed.
 MAX_UPGRADE_DELAY_SECONDS = 3 * DAY_SECONDS  # One skipped day is not a problem yet.
 HOUR_SECONDS, FLAPPING_FAILOVER_COUNT = 3600.0, 4  # This many failovers within an hour are not a coincidence.
 _STATUS_COMMAND = TaskHint("status").line
@@ -30,7 +31,6 @@ _READINESS_PROBLEMS = {
     "disk": ("galera", "database-disk", "df -h /var/lib/mysql"),
     "public link": ("vip", "public-link", "ip address; journalctl -u webha-ready"),
 }
-_BACKUP_PROBLEM_CODES = ("backup-failed", "backup-none", "backup-old", "drill-failed", "drill-old")
 
 
 @dataclass(frozen=True)
@@ -60,6 +60,7 @@ class MonitorSnapshot:
     - ``slow_node``, ``evicted_node``: the node for which this one's writes wait, and the one that it shuts out.
     - ``overloaded_sites``: the sites that are overloaded, if there are several.
     - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
+    - ``inspected``: the findings of the node's last inspection.
     """
 
     seen: Measurements
@@ -85,12 +86,15 @@ class MonitorSnapshot:
     overloaded_sites: tuple[str, ...] = ()
     failing_sites: Mapping[str, str] | None = field(default_factory=dict)
     further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)
+    inspected: tuple[Problem, ...] | None = ()
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
     """Return the codes of the problems that cannot be checked right now and so may still exist."""
     measurements = facts.seen
+    records = [facts.points or {}, *(facts.further_points or {}).values()]
     unknown = {
+        ("restore-space",): any(record.get("missing_bytes", 0) is None for record in records),
         ("node-away", "node-left", "no-quorum"): measurements.quorum is None,
         ("site-down",): facts.served is None,
         (*(code for _, code, _ in _READINESS_PROBLEMS.values()), "galera-donor"): facts.findings is None,
@@ -101,19 +105,11 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("brick-away",): measurements.bricks_up is None,
         ("gluster-heal",): measurements.files_to_heal is None,
         ("certificate",): facts.https and measurements.certificate_expires is None,
-        _BACKUP_PROBLEM_CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
+        backup_problems.CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
         ("site-failing",): facts.failing_sites is None,
+        tuple(inspection.MESSAGES): facts.inspected is None,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
-
-
-def compute_record_age(backup_record: object, entry_name: str, time_field: str, now: float) -> float | None:
-    """Return the seconds since an entry of the backup record, or None if it is missing or is a failed drill."""
-    entry = backup_record.get(entry_name) if isinstance(backup_record, dict) else None
-    if not isinstance(entry, dict) or (entry.get("why") and entry_name == "drill"):
-        return None
-    timestamp = entry.get(time_field)
-    return round(max(0.0, now - timestamp), 1) if isinstance(timestamp, (int, float)) else None
 
 
 def is_donor_message(message: str) -> bool:
@@ -132,8 +128,9 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
         yield from find_fencing_faults(facts.fencing)
         yield from find_recent_fencing(facts.fencing, now)
     if facts.point_age:
-        yield from _find_backup_problems(facts)
+        yield from backup_problems.find_problems(facts.points or {}, facts.seen, facts.point_age)
     yield from _find_site_problems(facts, now)
+    yield from facts.inspected or ()
 
 
 def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
@@ -151,7 +148,7 @@ def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
             restore_point_age=compute_record_age(points, "last", "when", now),
             drill_age=compute_record_age(points, "drill", "at", now),
         )
-        for problem in _find_backup_problems(replace(facts, seen=ages, points=points)):
+        for problem in backup_problems.find_problems(points, ages, facts.point_age):
             yield replace(problem, text=f"site {name}: {problem.text}", about=name)
 
 
@@ -246,22 +243,3 @@ def _find_volume_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
     if measurements.files_to_heal:
         message = f"{measurements.files_to_heal} files of this node's brick are missing or old on another one"
         yield Problem("gluster-heal", "gluster", message, f"gluster volume heal {facts.volume} info")
-
-
-def _find_backup_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
-    measurements, backup_record = facts.seen, facts.points or {}
-    if isinstance(failed := backup_record.get("failed"), Mapping):
-        message = f"the last backup failed: {failed.get('why')}"
-        yield Problem("backup-failed", "backup", message, TaskHint("backup").line)
-    if "begun" in backup_record and not backup_record.keys() & {"last", "failed"}:
-        yield Problem("backup-none", "backup", "no restore point was made yet", TaskHint("backup").line)
-    if measurements.restore_point_age is not None and measurements.restore_point_age > facts.point_age:
-        message = f"the last restore point is {measurements.restore_point_age / 3600:.0f} hours old"
-        yield Problem("backup-old", "backup", message, TaskHint("backup").line)
-    drill = backup_record.get("drill")
-    if isinstance(drill, Mapping) and drill.get("why"):
-        message = f"the last restore point could not be restored on trial: {drill['why']}"
-        yield Problem("drill-failed", "backup", message, TaskHint("drill").line)
-    elif measurements.drill_age is not None and measurements.drill_age > MAX_DRILL_AGE_SECONDS:
-        message = f"no restore point was tried for {measurements.drill_age / DAY_SECONDS:.0f} days"
-        yield Problem("drill-old", "backup", message, TaskHint("drill").line)

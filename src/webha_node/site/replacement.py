@@ -23,8 +23,12 @@ class Replacement:
     command: str = "the same command again"  # the command that finishes it
     saved_point: str = ""  # the restore point with the site's last complete state
 
+    @property
+    def cause(self) -> str:
+        return f"a {self.kind} is running or was interrupted, so the site answers 503"
+
     def describe(self) -> str:
-        return f"a {self.kind} is running or was interrupted, so the site answers 503. To finish it, run {self.command}"
+        return f"{self.cause}. To finish it, run {self.command}"
 
 
 def parse_marker(text: str) -> Replacement | None:

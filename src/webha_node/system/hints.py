@@ -63,6 +63,11 @@ def use_style(style: HintStyle) -> Iterator[None]:
         _styles.pop()
 
 
+def build_style_assignment() -> str:
+    """Return the shell's assignment that passes the current style to a node program."""
+    return f"{STYLE_VARIABLE}={shlex.quote(get_style().encode())}"
+
+
 def set_inventory(path: str) -> None:
     """Make all further hints name this inventory."""
     _styles[-1] = replace(get_style(), inventory=path)
@@ -124,6 +129,12 @@ def get_command_name(task: str) -> str:
 def format_assignment(key: str, value: str | int) -> str:
     """Return the option that sets a task's option or a setting, in the form that both programs accept."""
     return f"--data {key}={_quote_value(value)}"
+
+
+def format_logs_command(kind: str, site: str = "") -> str:
+    """Return the command that shows a kind of logs. Only ``webha`` has it."""
+    with use_style(replace(get_style(), is_webha=True)):
+        return f"{TaskHint('logs')} {kind}" + (f" --site {site}" if site else "")
 
 
 def format_limit_advice() -> str:

@@ -25,6 +25,7 @@ from uuid import uuid4
 from webha_node.system import commands
 
 LOCK_PATH = Path("/var/lib/webha/lock")
+JOURNAL_PATH = LOCK_PATH.with_name("journal")  # the runs that changed something
 MAX_LOCK_BYTES = 65536  # Only this much of the lock file is read.
 
 

@@ -5,13 +5,12 @@ from dataclasses import replace
 import pytest
 
 from webha.backup.decisions import (
-    DISK_FULL_PERCENT,
     decide_repository_init,
     decide_restore,
-    describe_last_backup,
-    find_backup_problems,
 )
+from webha.backup.health import DISK_FULL_PERCENT, describe_last_backup, find_backup_problems
 from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
+from webha.ground.problem import list_messages
 from webha.site.state import SiteState
 
 NOW = 1_800_000_000.0
@@ -65,8 +64,10 @@ def test_remote_backup_repository_is_initialized_once_and_again_if_the_target_ch
         == "begin"
     )
     assert (
-        find_backup_problems(
-            key_by_node(*(replace(HEALTHY, target="remote", full=None),) * 3), "s3:https://h/b", NOW, 30
+        list_messages(
+            find_backup_problems(
+                key_by_node(*(replace(HEALTHY, target="remote", full=None),) * 3), "s3:https://h/b", NOW, 30
+            )
         )
         == []
     )
@@ -75,9 +76,9 @@ def test_remote_backup_repository_is_initialized_once_and_again_if_the_target_ch
 
 def test_status_reports_a_problem_if_the_last_trial_restore_is_dated_in_the_future():
     future_drill = replace(HEALTHY, drill=DrillResult(NOW + 86400, "c", "", 20))
-    assert find_backup_problems(key_by_node(future_drill, future_drill, future_drill), "/b", NOW, 30)[0].startswith(
-        "c: the last drill is dated 24 hours in the future"
-    )
+    assert list_messages(find_backup_problems(key_by_node(future_drill, future_drill, future_drill), "/b", NOW, 30))[
+        0
+    ].startswith("c: the last drill is dated 24 hours in the future")
 
 
 @pytest.mark.parametrize(
@@ -115,7 +116,7 @@ def test_restore_needs_confirmation_unless_the_site_is_known_to_be_empty():
 
 
 def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
-    assert find_backup_problems(key_by_node(HEALTHY, HEALTHY, HEALTHY), "/b", NOW, 30) == []
+    assert list_messages(find_backup_problems(key_by_node(HEALTHY, HEALTHY, HEALTHY), "/b", NOW, 30)) == []
     assert describe_last_backup(key_by_node(None, HEALTHY, HEALTHY), NOW).startswith(
         "last point 0a1b2c3d, 60 minutes ago (3 files, 7 rows"
     )
@@ -138,11 +139,13 @@ def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
     ],
 )
 def test_status_reports_each_problem_with_the_backup_target_last_backup_or_last_trial_restore(state, message):
-    assert any(message in line for line in find_backup_problems(key_by_node(state, state, state), "/b", NOW, 30))
+    assert any(
+        message in line for line in list_messages(find_backup_problems(key_by_node(state, state, state), "/b", NOW, 30))
+    )
 
 
 def test_backup_status_is_unknown_for_a_node_that_did_not_answer():
-    assert find_backup_problems(key_by_node(HEALTHY, None, HEALTHY), "/b", NOW, 30) == [
+    assert list_messages(find_backup_problems(key_by_node(HEALTHY, None, HEALTHY), "/b", NOW, 30)) == [
         "b: unknown, the volume or /b did not answer in time"
     ]
 
@@ -172,7 +175,9 @@ NEVER_SAVED_MESSAGE = "its binary logs were never saved, but should be every 5 m
     ],
 )
 def test_missing_late_or_failed_binlog_backups_are_reported_only_if_binlogs_are_enabled(logs, minutes, message):
-    problems = find_backup_problems(key_by_node(*(replace(HEALTHY, logs=logs),) * 3), "/b", NOW, 30, minutes)
+    problems = list_messages(
+        find_backup_problems(key_by_node(*(replace(HEALTHY, logs=logs),) * 3), "/b", NOW, 30, minutes)
+    )
     assert len(problems) == (message is not None)
     assert message is None or message in problems[0]
 
@@ -180,7 +185,9 @@ def test_missing_late_or_failed_binlog_backups_are_reported_only_if_binlogs_are_
 def test_status_names_the_node_on_which_a_restore_would_not_fit():
     state = replace(HEALTHY, last=replace(LAST_BACKUP, staged_bytes=10**9, scratch_bytes=5 * 10**9))
     tight = replace(state, usable_bytes=5_500_000_000)
-    (problem,) = find_backup_problems(key_by_node(state, replace(tight, is_staged=True), tight), "/b", NOW, 26)
+    (problem,) = list_messages(
+        find_backup_problems(key_by_node(state, replace(tight, is_staged=True), tight), "/b", NOW, 26)
+    )
     assert problem.startswith(
         "c: a restore would not fit, because it needs 6000 MB in /var/lib/webha/backup: free 500 MB"
     )

@@ -38,6 +38,7 @@ PROGRAMS = ("webha", "pyinfra")
 FAULTS = {
     "no node reachable": Fault(down=NAMES),
     "one node down": Fault(down=NAMES[2:]),
+    "the named node down": Fault(down=NAMES[1:2]),
     "wrong SSH key": Fault(wrong_key=NAMES),
     "held lock": Fault(is_locked=True),
     "a node refuses": Fault(refuses=True),
@@ -112,7 +113,8 @@ def list_cells(*columns: str) -> Iterator[Cell]:
     for column in columns or (*FAULTS, *LIMITS):
         # A drop-out is a slow column, and ends as a refusal does but for the exit code: one program is enough.
         programs = ("pyinfra",) if column in LIMITS else ("webha",) if column == "a node drops out" else PROGRAMS
-        yield from (Cell(column, command, program) for command in COMMANDS for program in programs)
+        commands = [command for command in COMMANDS if column != "the named node down" or "node" in command.arguments]
+        yield from (Cell(column, command, program) for command in commands for program in programs)
 
 
 def run_command(

@@ -13,7 +13,15 @@ import pytest
 from click.testing import CliRunner
 
 from webha.cli.commands import cli
-from webha_node.system.hints import STEPS, STYLE_VARIABLE, HintStyle, OptionHint, TaskHint, use_style
+from webha_node.system.hints import (
+    STEPS,
+    STYLE_VARIABLE,
+    HintStyle,
+    OptionHint,
+    TaskHint,
+    format_logs_command,
+    use_style,
+)
 
 from ..lock.control import Control
 from ..stubs import ROOT
@@ -58,8 +66,8 @@ def list_strings(node: ast.AST) -> Iterator[str]:
     """Yield the strings below ``node``, except docstrings. The values in an f-string become ``13``."""
     if isinstance(node, ast.JoinedStr):
         yield "".join(str(part.value) if isinstance(part, ast.Constant) else "13" for part in node.values)
-    elif isinstance(node, ast.Constant):
-        yield str(node.value)
+    elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+        yield node.value
     elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
         for child in ast.iter_child_nodes(node):
             yield from list_strings(child)
@@ -102,7 +110,8 @@ def test_every_pyinfra_data_key_that_a_message_suggests_is_a_known_setting_or_op
 
 def test_every_command_suggested_in_a_message_is_a_valid_webha_command_line() -> None:
     with use_style(HintStyle()):
-        lines = [TaskHint(task, **options).line for task, options in list_calls("TaskHint")]
+        lines = [TaskHint(task, **options).line for task, options in list_calls("TaskHint") if task != "logs"]
+        lines.append(format_logs_command("php", "shop"))
     assert len(lines) > 80
     assert not {line: error for line in set(lines) if (error := describe_parse_error(line))}
 

@@ -1,5 +1,6 @@
 """No command exits with 0 unless its job was done, and the last line names the cause. ``table.py`` runs the cells."""
 
+import re
 import signal
 from dataclasses import replace
 from pathlib import Path
@@ -7,13 +8,19 @@ from pathlib import Path
 import pytest
 
 from ..lock.control import Control, Run, ended, eventually
-from ..stubs import NAMES
+from ..stubs import NAMES, ROOT
 from .table import COMMANDS, PROGRAMS, Cell, Outcome, create_folder, list_cells, run_command
 from .table_nodes import DRUSH_OUTPUT, REASON, Fault
 
 COMMAND_BY_NAME = {command.name: command for command in COMMANDS}
-WORKS_WITHOUT_A_NODE = ("backup", "restore", "rollback")
 SINGLE_SURVIVOR = "this task is for a single surviving node"
+
+
+def read_promised_nodes(command: str) -> str:
+    """Return the nodes that a command needs according to the manual."""
+    section = (ROOT / "docs/commands.md").read_text().split("## While a node is down")[1].split("##")[0]
+    row = re.search(rf"`{command}`.*\| (.+) \|", section)
+    return row[1] if row else "all"
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +50,7 @@ def get_refusal_code(program: str) -> int:
 @for_each_cell("no node reachable", "wrong SSH key")
 def test_command_that_cannot_log_in_to_any_node_fails_and_names_the_nodes(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
-    needed = [name for name in NAMES if (cell.command.name, name) != ("evict", NAMES[1])]
+    needed = NAMES[::2] if read_promised_nodes(cell.command.name) == "all but the named one" else NAMES
     assert_ending(outcome, 1, f"cannot log in to {', '.join(needed)}. Check the machines")
     assert ("Authentication error" in outcome.output) == (cell.column == "wrong SSH key")
 
@@ -53,15 +60,22 @@ def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_comman
     folder: Path, cell: Cell
 ) -> None:
     outcome = cell.run(folder)
-    if cell.command.name in WORKS_WITHOUT_A_NODE:
+    if read_promised_nodes(cell.command.name) == "a majority":
         assert_ending(outcome, 0, "restore point 0a1b2c3d", "To undo the restore:", "the release 2.0.0-aaaaaaaa runs")
         assert ("restored the file" in outcome.output) == (cell.command.name == "restore")
         assert "This run left out nodoha3." in outcome.output
-    elif cell.command.name == "recover":
+    elif read_promised_nodes(cell.command.name) == "the last one":
         assert_ending(outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR)
     else:
         assert_ending(outcome, 1, "cannot log in to nodoha3.")
     assert outcome.has_reached_job == (outcome.exit_code == 0)
+
+
+@for_each_cell("the named node down")
+def test_command_gets_past_a_failed_login_only_if_the_manual_says_so(folder: Path, cell: Cell) -> None:
+    outcome = cell.run(folder)
+    has_stopped = "cannot log in to nodoha2." in outcome.last_line
+    assert has_stopped == (read_promised_nodes(cell.command.name) == "all"), outcome.output
 
 
 @for_each_cell("held lock")
@@ -113,7 +127,7 @@ def test_status_changes_nothing_and_exits_with_1_for_every_simulated_failure(fol
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-@pytest.mark.parametrize("name", WORKS_WITHOUT_A_NODE)
+@pytest.mark.parametrize("name", [name for name in COMMAND_BY_NAME if read_promised_nodes(name) == "a majority"])
 def test_backup_restore_and_rollback_are_refused_if_a_running_node_rejects_the_ssh_key(
     folder: Path, name: str, program: str
 ) -> None:

@@ -9,6 +9,7 @@ from webha.cluster import operations
 from webha.cluster.admin_overrides import describe_blocking_overrides, describe_overrides
 from webha.cluster.facts import Cluster
 from webha.cluster.state import CrmNode, Placement, parse_cib_summary, parse_crm_mon
+from webha.ground.problem import list_messages
 from webha.vip.manifest import CIB_OBJECT_IDS
 
 from ..captured_facts import CONVERGED, parse_capture, read_capture
@@ -30,12 +31,14 @@ def list_overrides(*changes, constraints=""):
     )
     preferences, tickets = cib_summary.preferences, cib_summary.tickets
     status = parse_crm_mon(changed)
-    return describe_overrides(replace(PEER, status=status, preferences=preferences, tickets=tickets), CIB_OBJECT_IDS)
+    return list_messages(
+        describe_overrides(replace(PEER, status=status, preferences=preferences, tickets=tickets), CIB_OBJECT_IDS)
+    )
 
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_no_manual_pacemaker_overrides_are_reported_for_an_untouched_cluster(suite):
-    assert describe_overrides(parse_capture(suite, "cluster"), CIB_OBJECT_IDS) == []
+    assert list_messages(describe_overrides(parse_capture(suite, "cluster"), CIB_OBJECT_IDS)) == []
 
 
 VIP = '<resource id="HA_VIP" resource_agent="ocf:heartbeat:IPaddr2" role="Started" active="true"'
@@ -179,7 +182,7 @@ def test_manual_stop_or_ban_of_a_pacemaker_resource_not_created_by_the_deploy_is
     unmanaged = replace(PEER.status.resources[0], id="theirs", managed=False, stopped=True)
     ban = Placement("cli-ban-theirs-on-nodoha", "theirs", "nodoha", ban=True)
     status = replace(PEER.status, resources=(*PEER.status.resources, unmanaged), bans=(ban,))
-    assert describe_overrides(replace(PEER, status=status), CIB_OBJECT_IDS) == []
+    assert list_messages(describe_overrides(replace(PEER, status=status), CIB_OBJECT_IDS)) == []
 
 
 @pytest.mark.parametrize("active_nodes", [("nodoha",), ()])

@@ -8,6 +8,7 @@ from webha.cluster.decisions import (
     find_membership_problems,
 )
 from webha.cluster.state import ClusterNodeState, CrmNode, CrmStatus, parse_crm_mon
+from webha.ground.problem import list_messages
 
 NAMES = ("a", "b", "c")
 
@@ -190,7 +191,7 @@ def build_status(online=NAMES, known=NAMES, dc="a", quorate=True):
 
 
 def test_membership_check_passes_when_all_nodes_are_online_with_quorum():
-    assert find_membership_problems(build_status(), NAMES) == []
+    assert list_messages(find_membership_problems(build_status(), NAMES)) == []
 
 
 @pytest.mark.parametrize(
@@ -215,4 +216,4 @@ def test_membership_check_passes_when_all_nodes_are_online_with_quorum():
     ],
 )
 def test_membership_check_reports_offline_or_unknown_nodes_lost_quorum_and_no_coordinator(crm_status, problems):
-    assert find_membership_problems(crm_status, NAMES) == problems
+    assert list_messages(find_membership_problems(crm_status, NAMES)) == problems

@@ -4,6 +4,7 @@ import pytest
 
 from webha.cluster.decisions import find_placement_problems
 from webha.cluster.state import CrmResource, CrmStatus
+from webha.ground.problem import list_messages
 
 NAMES = ("a", "b", "c")
 
@@ -66,13 +67,15 @@ HINT = "crm_mon -1rf"
     ],
 )
 def test_pacemaker_resource_check_reports_missing_stopped_duplicated_failed_and_blocked_resources(instances, problems):
-    assert find_placement_problems(build_status(*instances), "Web", "VIP", NAMES) == problems
+    assert list_messages(find_placement_problems(build_status(*instances), "Web", "VIP", NAMES)) == problems
 
 
 def test_pacemaker_resource_check_ignores_apache_on_a_node_that_is_not_in_the_inventory():
     assert (
-        find_placement_problems(
-            build_status(*WEB_INSTANCES, build_instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES
+        list_messages(
+            find_placement_problems(
+                build_status(*WEB_INSTANCES, build_instance("Web", "other"), ADDRESS), "Web", "VIP", NAMES
+            )
         )
         == []
     )

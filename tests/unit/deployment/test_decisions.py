@@ -6,8 +6,8 @@ import pytest
 
 from webha.cli.catalog import DRUSH_TASK, SECTIONS
 from webha.deployment.decisions import Comparison, describe_outdated_package
-from webha.deployment.scopes import SCOPES
 from webha.deployment.values import compute_digest
+from webha.settings.commands import SCOPES
 
 from .folders import CI, LAPTOP, SHOP, build_record, build_values
 

@@ -4,6 +4,7 @@ import pytest
 
 from webha.cluster.safety import find_unsafe_properties
 from webha.cluster.state import CrmStatus, parse_cib_summary, parse_crm_mon
+from webha.ground.problem import list_messages
 from webha_node.monitor.fencing import find_fencing_faults, find_recent_fencing
 
 CRM_MON = """<pacemaker-result>
@@ -41,4 +42,4 @@ def test_enabled_fencing_without_a_device_is_accepted_if_diskless_sbd_is_configu
     pairs = f'<nvpair name="have-watchdog" value="true"/><nvpair name="stonith-watchdog-timeout" value="{timeout}"/>'
     summary = parse_cib_summary(f"<cib><configuration><crm_config>{pairs}</crm_config></configuration></cib>")
     status = CrmStatus("a", quorate=True, nodes=(), properties={"stonith-enabled": "true"})
-    assert len(find_unsafe_properties(status, status.properties, summary.has_sbd)) == problem_count
+    assert len(list_messages(find_unsafe_properties(status, status.properties, summary.has_sbd))) == problem_count

@@ -11,6 +11,7 @@ from webha.firewall import decisions as firewall
 from webha.firewall.state import Connection, Firewall, Listener, find_ambiguous_networks, parse_networks
 from webha.ground import ports
 from webha.ground.inventory import Node
+from webha.ground.problem import list_messages
 from webha.layers.lists import list_stack_ports
 
 VIP = "10.0.0.250"
@@ -137,7 +138,7 @@ def test_listening_service_that_the_firewall_blocks_is_reported():
     ],
 )
 def test_firewall_status_reports_rules_that_are_unknown_missing_modified_or_not_enabled_at_boot(state, expected_text):
-    (line,) = firewall.find_firewall_problems(state, enabled=True)
+    (line,) = list_messages(firewall.find_firewall_problems(state, enabled=True))
     assert expected_text in line
 
 
@@ -153,14 +154,18 @@ def test_firewall_status_reports_rules_that_are_unknown_missing_modified_or_not_
 )
 def test_firewall_status_reports_a_blocked_sshd_or_vrrp_daemon_but_no_other_blocked_service(listener, expected_text):
     state = replace(CLOSED, rules="tcp dport 22 accept\nmeta l4proto 89 accept", listeners=(listener,))
-    lines = firewall.find_firewall_problems(state, enabled=True)
+    lines = list_messages(firewall.find_firewall_problems(state, enabled=True))
     assert [expected_text in line for line in lines] == ([True] if expected_text else [])
 
 
 def test_firewall_status_is_healthy_only_if_the_loaded_rules_match_the_firewall_setting():
-    assert firewall.find_firewall_problems(CLOSED, enabled=True) == []
-    assert firewall.find_firewall_problems(replace(CLOSED, rules=None, loaded=False), enabled=False) == []
-    assert "but the setting firewall is False" in firewall.find_firewall_problems(CLOSED, enabled=False)[0]
+    assert list_messages(firewall.find_firewall_problems(CLOSED, enabled=True)) == []
+    assert (
+        list_messages(firewall.find_firewall_problems(replace(CLOSED, rules=None, loaded=False), enabled=False)) == []
+    )
+    assert (
+        "but the setting firewall is False" in list_messages(firewall.find_firewall_problems(CLOSED, enabled=False))[0]
+    )
 
 
 @pytest.mark.parametrize(

@@ -162,7 +162,7 @@ def test_symlink_leading_out_of_a_site_directory_is_refused_but_symlinked_upload
         (bytes(2000), "is empty"),
         (
             gzip.compress(b"-- MySQL dump 10.13"),
-            "is a database dump: give it as --data database=brought",
+            "is a database dump: import it with tasks/import_site.py --data database=brought",
         ),
         (b"something else" * 100, "is not an archive of a known format"),
     ],

@@ -200,7 +200,9 @@ def test_warnings_from_mysqldump_php_or_ssh_are_removed_from_anywhere_in_a_dump(
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 def test_database_dump_passed_as_the_uploads_archive_is_refused_with_a_hint_at_the_database_option(tmp_path, encoding):
     (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
-    with pytest.raises(ReleaseError, match="is a database dump: give it as --data database="):
+    with pytest.raises(
+        ReleaseError, match=r"is a database dump: import it with tasks/import_site\.py --data database="
+    ):
         read_uploads_archive(tmp_path / "dump")
 
 

@@ -8,6 +8,7 @@ from webha.galera import operations as galera
 from webha.galera.durability import find_durability_problems
 from webha.galera.facts import _QUERIED_VARIABLES, Galera
 from webha.galera.state import parse_status
+from webha.ground.problem import list_messages
 from webha.run import summary
 
 from ..stubs import NAMES, execute_operation
@@ -33,7 +34,7 @@ def by_node(*members):
     ],
 )
 def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(variables):
-    assert find_durability_problems(by_node(build_node_with(**variables), BARE, None)) == []
+    assert list_messages(find_durability_problems(by_node(build_node_with(**variables), BARE, None))) == []
 
 
 @pytest.mark.parametrize(
@@ -48,7 +49,7 @@ def test_mariadb_settings_that_cannot_lose_writes_cause_no_warning(variables):
     ],
 )
 def test_mariadb_setting_that_can_lose_writes_is_reported_with_the_sql_that_fixes_it(variables, fragments):
-    (line,) = find_durability_problems(by_node(synced(), build_node_with(**variables), synced()))
+    (line,) = list_messages(find_durability_problems(by_node(synced(), build_node_with(**variables), synced())))
     assert line.startswith("nodoha2: ")
     assert [fragment for fragment in fragments if fragment not in line] == []
 
@@ -60,7 +61,7 @@ def test_unsafe_mariadb_setting_is_noted_in_the_final_summary_and_does_not_stop_
         galera.assert_synced, NAMES, peers=by_node(synced(), build_node_with(wsrep_on="OFF"), synced())
     )
     assert outcome.idle
-    assert notes == find_durability_problems({"nodoha2": build_node_with(wsrep_on="OFF")})
+    assert notes == list_messages(find_durability_problems({"nodoha2": build_node_with(wsrep_on="OFF")}))
 
 
 def test_galera_status_query_includes_every_variable_needed_to_detect_settings_that_can_lose_writes():

@@ -12,6 +12,7 @@ from webha.galera.encryption import (
     reject_tls_options,
 )
 from webha.galera.facts import Galera
+from webha.ground.problem import list_messages
 from webha.machine.facts import Files, FileState
 from webha.machine.operations import File
 
@@ -94,11 +95,11 @@ def test_galera_timeouts_are_relaxed_during_a_tls_switch_and_manual_tls_options_
 
 
 def test_status_names_nodes_whose_tls_mode_differs_from_the_galera_tls_setting():
-    assert find_tls_mismatches(by_node("on", "on", "on"), encrypted=True) == []
-    assert find_tls_mismatches(by_node(None, BARE, "on"), encrypted=True) == []
-    (message,) = find_tls_mismatches(by_node("on", "either", "on"), encrypted=True)
+    assert list_messages(find_tls_mismatches(by_node("on", "on", "on"), encrypted=True)) == []
+    assert list_messages(find_tls_mismatches(by_node(None, BARE, "on"), encrypted=True)) == []
+    (message,) = list_messages(find_tls_mismatches(by_node("on", "either", "on"), encrypted=True))
     assert message.startswith("nodoha2: MariaDB talks to the other members with or without TLS, but galera_tls is True")
-    assert len(find_tls_mismatches(by_node("on", "on", "on"), encrypted=False)) == 3
+    assert len(list_messages(find_tls_mismatches(by_node("on", "on", "on"), encrypted=False))) == 3
 
 
 def apply_configuration(*modes, tls=True):

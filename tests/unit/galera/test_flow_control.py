@@ -7,6 +7,7 @@ import pytest
 
 from webha.galera.flow_control import describe_slow_nodes
 from webha.galera.state import GaleraNodeState
+from webha.ground.problem import list_messages
 
 THROTTLING = {"wsrep_flow_control_requested": "true", "wsrep_local_recv_queue": "24"}
 SLOW_ROW_SEARCH = {"webha_searched": "556.814 UPDATE old_log SET"}
@@ -32,12 +33,16 @@ SLOW_ROW_SEARCH = {"webha_searched": "556.814 UPDATE old_log SET"}
     ],
 )
 def test_galera_flow_control_check_names_the_node_that_delays_writes(status, fragments):
-    lines = describe_slow_nodes({"a": GaleraNodeState(installed=True, unit="active", status=status), "b": None})
+    lines = list_messages(
+        describe_slow_nodes({"a": GaleraNodeState(installed=True, unit="active", status=status), "b": None})
+    )
     assert len(lines) == bool(fragments)
     assert all(line.startswith("a: ") and fragment in line for line in lines for fragment in fragments)
 
 
 def test_long_schema_change_is_reported_once_instead_of_once_per_waiting_node():
     status = THROTTLING | {"webha_altered": "7 ALTER TABLE\\norders ADD ", "webha_locked": ""}
-    (line,) = describe_slow_nodes(dict.fromkeys("abc", GaleraNodeState(installed=True, unit="active", status=status)))
+    (line,) = list_messages(
+        describe_slow_nodes(dict.fromkeys("abc", GaleraNodeState(installed=True, unit="active", status=status)))
+    )
     assert line.startswith('"ALTER TABLE orders ADD …" has been running for 7 s, and all writes wait')

@@ -3,6 +3,7 @@ import pytest
 from webha.galera.decisions import decide_bootstrap, decide_join, decide_restart, find_cluster_problems
 from webha.galera.state import GaleraNodeState, parse_grants, parse_grastate, parse_status
 from webha.ground.probe import ProbeError
+from webha.ground.problem import list_messages
 from webha_node.galera.grastate import NO_HISTORY_UUID, Grastate
 
 OURS = "772159c2-e6ae-11f1-b424-5a194bf1f37b"
@@ -251,20 +252,20 @@ def test_mariadb_restart_is_refused_on_a_node_whose_state_is_unknown():
 
 
 def test_galera_health_check_finds_no_problem_with_three_synced_nodes():
-    assert find_cluster_problems(by_node(synced(), synced(), synced())) == []
+    assert list_messages(find_cluster_problems(by_node(synced(), synced(), synced()))) == []
 
 
 @pytest.mark.parametrize(
     ("member", "message"),
     [
-        (None, "b: state unknown"),
+        (None, "b: unknown, MariaDB did not report its state"),
         (BARE, "b: MariaDB is not Synced in a primary component (inactive, no answer)"),
         (synced(comment="Joined"), "b: MariaDB is not Synced in a primary component (active, Joined)"),
         (synced(size=1), "b: Galera sees 1 of 3 nodes"),
     ],
 )
 def test_galera_health_check_names_the_unhealthy_node_and_its_state(member, message):
-    assert find_cluster_problems(by_node(synced(), member, synced())) == [message]
+    assert list_messages(find_cluster_problems(by_node(synced(), member, synced()))) == [message]
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,7 @@ def test_mariadb_is_not_restarted_if_its_configuration_is_current_or_another_nod
 def test_galera_sync_check_passes_for_a_healthy_cluster_and_names_unhealthy_nodes():
     assert execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), synced(), synced())).idle
     refused = execute_operation(galera.assert_synced, NAMES, peers=by_node(synced(), None, BARE)).refused
-    assert "nodoha2: state unknown" in refused
+    assert "nodoha2: unknown, MariaDB did not report its state" in refused
     assert "nodoha3: MariaDB is not Synced" in refused
 
 

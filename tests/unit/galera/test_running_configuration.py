@@ -16,8 +16,9 @@ from webha.galera.decisions import (
 )
 from webha.galera.facts import AccountGrants, Galera
 from webha.galera.state import GaleraNodeState, parse_status
+from webha.ground.problem import list_messages
 from webha.ground.render import render
-from webha.status.decisions import _check_galera
+from webha.status.database import check_galera
 from webha.status.state import NodeStatus
 from webha_node.galera.grastate import Grastate
 
@@ -65,7 +66,7 @@ def test_denied_mariadb_root_login_blocks_join_restart_health_check_and_account_
     assert "root cannot log in" in decide_restart("b", by_node(synced(), root_denied, synced())).reason
     assert any(
         "root cannot log in" in problem
-        for problem in find_cluster_problems(by_node(synced(), ROOT_DENIED_WITH_FALLBACK, synced()))
+        for problem in list_messages(find_cluster_problems(by_node(synced(), ROOT_DENIED_WITH_FALLBACK, synced())))
     )
     refused = execute_operation(
         galera.account, "mysql", "USAGE", facts={Galera: ROOT_DENIED, AccountGrants: None}
@@ -74,12 +75,12 @@ def test_denied_mariadb_root_login_blocks_join_restart_health_check_and_account_
 
 
 def test_status_reports_a_denied_mariadb_root_login_instead_of_a_lost_primary_component():
-    layer = _check_galera(
+    layer = check_galera(
         {name: NodeStatus(galera=ROOT_DENIED) for name in NAMES}, build_expected_stack(galera_tls=False)
     )
     assert len(layer.problems) == 3
     assert all("root cannot log in" in problem for problem in layer.problems)
-    fallback_layer = _check_galera(
+    fallback_layer = check_galera(
         {name: NodeStatus(galera=ROOT_DENIED_WITH_FALLBACK) for name in NAMES}, build_expected_stack(galera_tls=False)
     )
     assert fallback_layer.state == "primary component of 3"

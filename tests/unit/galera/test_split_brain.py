@@ -8,7 +8,8 @@ from tests.unit.status.healthy_stack import build_expected_stack
 from webha.galera import operations as galera
 from webha.galera.components import describe_split_brain
 from webha.galera.decisions import decide_join, decide_restart, find_cluster_problems, find_deploy_blockers
-from webha.status.decisions import _check_galera
+from webha.ground.problem import list_messages
+from webha.status.database import check_galera
 from webha.status.state import NodeStatus
 
 from ..captured_facts import CONVERGED, parse_capture
@@ -50,8 +51,8 @@ def test_galera_split_brain_message_names_the_smaller_side_and_the_writes_it_los
 
 
 def test_galera_split_brain_is_reported_as_one_problem_instead_of_a_wrong_cluster_size_per_node():
-    assert find_cluster_problems(SPLIT_CLUSTER) == [SPLIT_MESSAGE]
-    layer = _check_galera(
+    assert list_messages(find_cluster_problems(SPLIT_CLUSTER)) == [SPLIT_MESSAGE]
+    layer = check_galera(
         {name: NodeStatus(galera=member) for name, member in SPLIT_CLUSTER.items()},
         build_expected_stack(galera_tls=False),
     )

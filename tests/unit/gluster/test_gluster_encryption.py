@@ -9,6 +9,7 @@ from webha.gluster import operations as gluster
 from webha.gluster.encryption import build_tls_options, describe_tls_mismatches, is_tls_enabled, needs_management_tls
 from webha.gluster.facts import PLAINTEXT_BRICKS_PATH
 from webha.gluster.rolling_restart import _VOLFILE_FILTER_SCRIPT
+from webha.ground.problem import list_messages
 
 from ..stubs import NAMES, execute_operation
 from .test_gluster import make_node_state, make_volume
@@ -54,20 +55,29 @@ def test_new_nodes_glusterd_uses_the_same_tls_mode_as_the_nodes_that_have_the_vo
 
 
 def test_gluster_tls_check_reports_nodes_that_differ_from_the_tls_setting_and_skips_unreachable_ones():
-    assert describe_tls_mismatches(by_node(*[make_deployed_node(tls=True)] * 3), "fs_ha", tls=True) == []
+    assert list_messages(describe_tls_mismatches(by_node(*[make_deployed_node(tls=True)] * 3), "fs_ha", tls=True)) == []
     assert (
-        describe_tls_mismatches(
-            by_node(None, make_deployed_node(tls=True), make_deployed_node(tls=True)), "fs_ha", tls=True
+        list_messages(
+            describe_tls_mismatches(
+                by_node(None, make_deployed_node(tls=True), make_deployed_node(tls=True)), "fs_ha", tls=True
+            )
         )
         == []
     )
-    problems = describe_tls_mismatches(by_node(*[make_deployed_node(tls=False)] * 3), "fs_ha", tls=True)
+    problems = [
+        problem.cause
+        for problem in describe_tls_mismatches(by_node(*[make_deployed_node(tls=False)] * 3), "fs_ha", tls=True)
+    ]
     assert problems[0] == "nodoha: glusterd talks to the others without TLS"
     assert problems[-1] == "the volume fs_ha is served without TLS, which differs from the setting gluster_tls"
-    (interruption,) = describe_tls_mismatches(
-        by_node(make_deployed_node(tls=True, moving=True), make_deployed_node(tls=True), make_deployed_node(tls=True)),
-        "fs_ha",
-        tls=True,
+    (interruption,) = list_messages(
+        describe_tls_mismatches(
+            by_node(
+                make_deployed_node(tls=True, moving=True), make_deployed_node(tls=True), make_deployed_node(tls=True)
+            ),
+            "fs_ha",
+            tls=True,
+        )
     )
     assert interruption.startswith("nodoha: a change to or from TLS was interrupted")
 

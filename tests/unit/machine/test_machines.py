@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from webha.ground import shell
+from webha.ground.problem import list_messages
 from webha.layers.lists import list_stack_ports
 from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
 from webha.machine.facts import _REBOOT_TIME_QUERY
@@ -161,8 +162,10 @@ def test_preflight_check_lists_every_unmet_requirement_of_a_machine():
     ],
 )
 def test_preflight_check_reports_nodes_that_unattended_upgrades_would_reboot_at_the_same_time(times, colliding):
-    problems = find_reboot_collisions(
-        {name: build_machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
+    problems = list_messages(
+        find_reboot_collisions(
+            {name: build_machine(1, reboot_time=time) for name, time in zip("abc", times, strict=True)}
+        )
     )
     assert [line.partition(" together")[0] for line in problems] == (
         [f"unattended-upgrades would reboot {colliding}"] if colliding else []

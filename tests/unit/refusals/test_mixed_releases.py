@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from webha.ground.problem import list_messages
 from webha.machine.decisions import find_mixed_release_problems
 
 from ..stubs import NAMES
@@ -42,5 +43,5 @@ def test_restore_accepts_nodes_with_different_debian_releases(monkeypatch):
 
 
 def test_node_with_an_unknown_debian_release_does_not_count_as_a_release_mismatch():
-    assert find_mixed_release_problems({"a": 13, "b": None, "c": 13}) == []
-    assert find_mixed_release_problems({"a": 12, "b": 12}) == []
+    assert list_messages(find_mixed_release_problems({"a": 13, "b": None, "c": 13})) == []
+    assert list_messages(find_mixed_release_problems({"a": 12, "b": 12})) == []

@@ -6,6 +6,7 @@ import pytest
 
 from webha.cli.catalog import SECTIONS
 from webha.run import command_line
+from webha.settings.commands import SCOPES
 
 from .. import prepared
 from ..refusals.nodes import CONVERGED, Nodes, _use_nodes, on_all_nodes
@@ -52,7 +53,7 @@ def test_backup_turns_backups_on_but_does_not_shorten_the_deployed_retention(pla
 
 def test_only_the_commands_that_build_or_erase_the_cluster_apply_the_folders_settings():
     files = {command.file.removeprefix("tasks/") for commands in SECTIONS.values() for command in commands}
-    assert files - set(command_line.COMMAND_TASK_FILES) == {
+    assert files - {file for file, scope in SCOPES.items() if not scope.reconfigures} == {
         "deploy.py",
         "nodes.py",
         "replace.py",

@@ -12,9 +12,13 @@ from pyinfra.api.exceptions import ConnectError, FactProcessError, PyinfraError
 from lab.patience import scale_timeout
 from webha.ground import probe
 from webha.ground.fact import Probe
+from webha.ground.problem import (
+    build_problem,
+)
 from webha.run import remote, survey
 from webha.status import screen
 from webha.status.state import LayerStatus, Report
+from webha.status.text import format_report
 
 from ..stubs import NAMES, echo_marker
 
@@ -159,14 +163,20 @@ def test_broken_connection_or_garbled_output_of_one_node_does_not_stop_the_query
     assert from_host(NAMES[1]) == {NAMES[0]: None, NAMES[1]: "hello", NAMES[2]: None}
 
 
-HEALTHY = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("here")})
-BROKEN = Report({"hosts": LayerStatus("fine"), "vip": LayerStatus("", ("nobody holds it",))})
+def build_shown_report(layers):
+    return Report(layers, shown={name: layer.findings for name, layer in layers.items()})
+
+
+HEALTHY = build_shown_report({"hosts": LayerStatus("fine"), "vip": LayerStatus("here")})
+BROKEN = build_shown_report(
+    {"hosts": LayerStatus("fine"), "vip": LayerStatus("", (build_problem("site-down", "nobody holds it", ""),))}
+)
 
 
 def test_healthy_status_report_is_printed_and_saved_as_json_and_exits_with_0(capsys, tmp_path):
     with pytest.raises(SystemExit, match=r"^0$"):
         screen.print_report_and_exit(HEALTHY, str(tmp_path / "report.json"))
-    assert capsys.readouterr().out == HEALTHY.format_text(0) + "\n"
+    assert capsys.readouterr().out == format_report(HEALTHY, 0) + "\n"
     assert json.loads((tmp_path / "report.json").read_text()) == HEALTHY.to_json()
 
 

@@ -17,6 +17,7 @@ from cryptography.x509.verification import PolicyBuilder, Store
 from hypothesis import given
 from hypothesis import strategies as st
 
+from webha.ground.problem import list_messages
 from webha.secrets.certificates import describe_renewal_reason, generate_ca, issue_certificate, parse_pem_certificates
 from webha.secrets.decisions import (
     build_pem_bundle,
@@ -161,21 +162,28 @@ class TestSiteCertificateOnNodes:
     OTHER = tuple(parse_pem_certificates(issue_certificate(CA, NAMES, NOW)))
 
     def test_no_problem_is_reported_if_all_nodes_have_the_same_site_certificate(self) -> None:
-        assert find_site_certificate_problems(dict.fromkeys(("one", "two", "three"), self.DEPLOYED), NOW_SECONDS) == []
+        assert (
+            list_messages(
+                find_site_certificate_problems(dict.fromkeys(("one", "two", "three"), self.DEPLOYED), NOW_SECONDS)
+            )
+            == []
+        )
 
     def test_unreadable_missing_and_differing_site_certificates_get_distinct_messages(self) -> None:
-        assert find_site_certificate_problems(
-            {"one": None, "two": (), "three": self.DEPLOYED, "four": self.DEPLOYED, "five": self.OTHER}, NOW_SECONDS
+        assert list_messages(
+            find_site_certificate_problems(
+                {"one": None, "two": (), "three": self.DEPLOYED, "four": self.DEPLOYED, "five": self.OTHER}, NOW_SECONDS
+            )
         ) == [
-            "one: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node",
+            "one: unknown, cannot read the site's certificate: ls -l /etc/apache2/webha-site.pem",
             "two: the site's key and certificate are not there: run tasks/apache.py",
             "five: the site's certificates differ from those on the other nodes: run tasks/apache.py",
         ]
 
     def test_site_certificate_that_expires_within_30_days_is_reported_once(self) -> None:
         chains = dict.fromkeys(("one", "two"), self.DEPLOYED)
-        assert find_site_certificate_problems(chains, add_days(824 - 31).timestamp()) == []
-        assert find_site_certificate_problems(chains, add_days(824 - 29.5).timestamp()) == [
+        assert list_messages(find_site_certificate_problems(chains, add_days(824 - 31).timestamp())) == []
+        assert list_messages(find_site_certificate_problems(chains, add_days(824 - 29.5).timestamp())) == [
             (
                 "the certificate 'www.example.org' expires in 29 days, on 2029-03-01: run tasks/apache.py, "
                 "with a new one where https is 'files'"

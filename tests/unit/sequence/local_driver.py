@@ -17,6 +17,7 @@ import pytest
 from tests.sequence.driver import Result
 from tests.sequence.model import LIVE, STAGING, Content, Release, Tables
 from tests.sequence.repository import Repository
+from webha.ground.problem import list_messages
 from webha.site.release_decisions import find_release_problems
 from webha_node import protocol
 from webha_node.site import layout
@@ -86,7 +87,7 @@ class LocalDriver:
             os._exit(1)
 
     def read_advice(self, site: str) -> tuple[str, ...]:
-        release_problems = find_release_problems({node.NAME: node.read_releases(self._sites[site])})
+        release_problems = list_messages(find_release_problems({node.NAME: node.read_releases(self._sites[site])}))
         problems = node.read_site_state(self._sites[site]).interruption or "\n".join(release_problems)
         advice = re.search(r"run webha (.+?)(?: or |$)", problems, re.MULTILINE)
         assert advice, f"the status names no command for {site}: {problems}"

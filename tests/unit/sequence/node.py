@@ -103,7 +103,7 @@ def read_site_state(site: Site) -> SiteState:
         settings="ours",
         importing=IMPORTING_TABLE in tables,
         app=release["app"],
-        replacement=unfinished.describe() if unfinished else "",
+        replacement=unfinished,
     )
 
 

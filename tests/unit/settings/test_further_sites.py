@@ -7,6 +7,10 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.apache.handler import WebNode, choose_web_tier
 from webha.apache.site_services import SiteServiceState, find_account_problems
+from webha.ground.problem import (
+    STATUS_HINT,
+    build_problem,
+)
 from webha.machine.sizing import Resources, choose_sizes
 from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.further_sites import SITE_KEYS, route_overrides
@@ -16,6 +20,7 @@ from webha.status.site import check_each_site
 from webha.status.state import ExpectedStack, LayerStatus
 from webha.vip.summary_rows import build_site_rows
 from webha_node.system import sites
+from webha_node.system.hints import TaskHint
 
 from ..prepared import FURTHER_SITES, prepare
 
@@ -167,7 +172,11 @@ def test_only_a_further_sites_paths_are_labelled():
 
 def test_status_hints_name_the_site_for_tasks_that_need_it():
     expected = ExpectedStack(("web1",), Settings({"further_sites": {"shop": SHOP}}))
-    layer = check_each_site({}, expected, lambda *_: LayerStatus("", ("run tasks/site.py, then tasks/status.py",)))
+    layer = check_each_site(
+        {},
+        expected,
+        lambda *_: LayerStatus("", (build_problem("unknown", f"run {TaskHint('site')}, then {STATUS_HINT}", ""),)),
+    )
     assert layer.problems == (
         "site main: run tasks/site.py --data site=main, then tasks/status.py",
         "site shop: run tasks/site.py --data site=shop, then tasks/status.py",

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from webha.formats.archive_reader import iter_members
 from webha.ground import probe
+from webha.ground.problem import list_messages
 from webha.site import settings_files as written
 from webha.site.decisions import find_data_conflicts, find_site_problems
 from webha.site.facts import SiteInstallation
@@ -182,9 +183,11 @@ def test_plain_php_site_counts_as_installed_without_database_tables():
     state = build_site_state(tables=0, app="php")
     assert state.is_installed
     assert not state.has_lost_tables
-    assert find_site_problems(state, "/srv/www") == []
-    assert find_site_problems(build_site_state(tables=0, app="wordpress"), "/srv/www") != []
-    (problem,) = find_site_problems(build_site_state(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
+    assert list_messages(find_site_problems(state, "/srv/www")) == []
+    assert list_messages(find_site_problems(build_site_state(tables=0, app="wordpress"), "/srv/www")) != []
+    (problem,) = list_messages(
+        find_site_problems(build_site_state(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
+    )
     assert "-path /srv/www/.webha-site -prune" in problem
 
 

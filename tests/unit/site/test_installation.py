@@ -19,6 +19,7 @@ from webha.site import installation as drupal
 from webha.site.facts import SiteInstallation
 from webha.site.source import download
 from webha.site.source.archive import Release, ReleaseError
+from webha_node.site.replacement import Replacement
 from webha_node.system.sql import hash_native_password
 
 from ..galera.test_galera import BARE, stopped, synced
@@ -294,7 +295,7 @@ def test_reset_skips_an_absent_site_and_refuses_a_site_in_an_unknown_state():
 def test_further_site_gets_the_current_password_although_a_copy_into_it_has_failed():
     root = "/srv/www/.webha-further/test"
     marker = f"{root}/.webha-state/replacing"
-    state = replace(SITE, importing=True, replacement="a copy was interrupted")
+    state = replace(SITE, importing=True, replacement=Replacement("copy"))
     outcome = execute_operation(
         drupal.site,
         facts={SiteInstallation: state, Files: dict.fromkeys((SETTINGS.path, marker), ABSENT)},

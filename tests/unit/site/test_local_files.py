@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from webha.ground.problem import list_messages
 from webha.site import local_files
 from webha_node.site import layout
 
@@ -49,7 +50,7 @@ def test_uploads_symlinked_to_a_local_disk_are_reported_with_a_command_that_move
     (local_path,) = site()
     assert (local_path.kind, local_path.where, local_path.leads) == ("link", "sites/default/files", str(site.disk))
     (site.disk / "a.jpg").write_text("x")
-    (line,) = local_files.describe_local_paths((local_path,), str(site.root))
+    (line,) = list_messages(local_files.describe_local_paths((local_path,), str(site.root)))
     subprocess.run(["sh", "-euc", line.rpartition(", ")[2]], check=True)
     assert site() == ()
     assert (site.default / "files/a.jpg").read_text() == "x"
@@ -64,7 +65,7 @@ def test_drupal_private_files_path_outside_the_shared_volume_is_reported(site, t
     )
     (local_path,) = site()
     assert (local_path.kind, local_path.leads) == ("file_private_path", str(tmp_path / target))
-    (line,) = local_files.describe_local_paths((local_path,), str(site.root))
+    (line,) = list_messages(local_files.describe_local_paths((local_path,), str(site.root)))
     assert "'sites/default/private' in" in line
 
 

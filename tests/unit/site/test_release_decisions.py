@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from webha.ground.problem import list_messages
 from webha.site.release_decisions import (
     build_release_name,
     decide_activation,
@@ -169,7 +170,7 @@ def test_cleanup_of_old_site_releases_keeps_the_newest_ones_and_the_previously_a
     ],
 )
 def test_status_reports_missing_or_outdated_site_code_on_a_node_and_an_interrupted_site_update(volumes, prefixes):
-    problems = find_release_problems(volumes)
+    problems = list_messages(find_release_problems(volumes))
     assert len(problems) == len(prefixes)
     assert all(problem.startswith(prefix) for problem, prefix in zip(problems, prefixes, strict=True)), problems
 

@@ -5,6 +5,7 @@ import pytest
 from webha.apache.folder_guards import describe_open_guards
 from webha.apache.handler import WebTier
 from webha.apache.upgrade_notes import describe_upgrade
+from webha.ground.problem import list_messages
 from webha.settings.schema import Settings
 from webha.site.served_files import ServedFiles, SiteFiles, describe_code_files, list_served_writable_folders
 from webha_node.site import layout
@@ -44,14 +45,16 @@ def test_scan_of_the_site_lists_each_htaccess_file_under_the_url_path_of_its_fol
 
 
 def test_site_scan_warns_about_stray_php_scripts_a_user_ini_file_and_ignored_htaccess_directives(files):
-    scripts, user_ini, ignored = describe_code_files(files, WORDPRESS)
+    scripts, user_ini, ignored = list_messages(describe_code_files(files, WORDPRESS))
     assert "can run adminer.php at the top" in scripts
     assert "ignores .user.ini" in user_ini
     assert "in .htaccess (Options +Indexes, php_value):" in ignored
 
 
 def test_scan_of_a_plain_php_site_warns_about_admin_scripts_like_adminer_but_not_other_php_files():
-    (note,) = describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
+    (note,) = list_messages(
+        describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
+    )
     assert "can run adminer-5.php at" in note
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from tests.unit.status.healthy_stack import SITE, B, build_nodes_with, find_problems_by_layer
 from webha.ground import probe
+from webha.ground.problem import list_messages
 from webha.site.decisions import find_site_problems
 from webha.site.facts import SiteInstallation
 
@@ -37,7 +38,7 @@ HEALTHY = build_site_state(tables=70)
     ],
 )
 def test_each_problem_in_the_sites_code_settings_or_database_gives_exactly_one_status_message(changes, message):
-    (problem,) = find_site_problems(replace(HEALTHY, **changes), ROOT)
+    (problem,) = list_messages(find_site_problems(replace(HEALTHY, **changes), ROOT))
     assert message in problem
 
 
@@ -52,7 +53,7 @@ def test_each_problem_in_the_sites_code_settings_or_database_gives_exactly_one_s
     ids=["healthy", "unmanaged code", "unmanaged site with writable code", "not mounted (reported under gluster)"],
 )
 def test_no_site_problem_is_reported_if_the_site_is_healthy_installed_by_hand_or_not_mounted(state):
-    assert find_site_problems(state, ROOT) == []
+    assert list_messages(find_site_problems(state, ROOT)) == []
 
 
 def test_status_names_the_node_on_which_settings_php_is_missing():

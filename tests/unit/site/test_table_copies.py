@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from webha.ground.problem import list_messages
 from webha.site.table_copies import build_table_copies_script, describe_differing_tables, parse_table_copies
 from webha_node.system import sql
 
@@ -32,21 +33,21 @@ def copies(server):
 
 def test_tables_with_equal_rows_on_all_nodes_are_not_reported(server, copies):
     same = read_copies(server, f"INSERT INTO {NAME} VALUES (2, 2), (1, 1)")
-    assert describe_differing_tables({"a": copies, "b": same}, "drupal") == []
+    assert list_messages(describe_differing_tables({"a": copies, "b": same}, "drupal")) == []
 
 
 @pytest.mark.parametrize(("rows", "counts"), [("(1, 1)", "2 on a, 1 on b"), ("(1, 1), (2, 3)", "2 on a, 2 on b")])
 def test_table_with_missing_or_changed_rows_on_one_node_is_reported(server, copies, rows, counts):
     other = read_copies(server, f"INSERT INTO {NAME} VALUES {rows}")
-    (problem,) = describe_differing_tables({"a": copies, "b": other}, "drupal")
+    (problem,) = list_messages(describe_differing_tables({"a": copies, "b": other}, "drupal"))
     assert f"the table it's a `ñ has different rows on the nodes ({counts})" in problem
 
 
 def test_table_comparison_skips_recently_written_tables_if_nodes_are_at_different_galera_positions(server, copies):
     later = replace(read_copies(server, "DO 0"), position="8")
-    assert describe_differing_tables({"a": copies, "b": later}, "drupal") == []
+    assert list_messages(describe_differing_tables({"a": copies, "b": later}, "drupal")) == []
     quiet = {name: replace(node, recently_changed=frozenset()) for name, node in {"a": copies, "b": later}.items()}
-    assert len(describe_differing_tables(quiet, "drupal")) == 1
+    assert len(list_messages(describe_differing_tables(quiet, "drupal"))) == 1
 
 
 def test_truncated_table_checksum_output_raises_an_error():

@@ -2,6 +2,7 @@
 
 import pytest
 
+from webha.ground.problem import list_messages
 from webha.site import tables
 
 from ..node.mariadb import PRESENT, server
@@ -56,7 +57,7 @@ def test_suggested_sql_fixes_a_table_unsuitable_for_galera_and_keeps_its_rows(se
 
 def test_missing_primary_key_report_gives_sql_for_five_tables_and_only_names_the_rest():
     answer = "".join(f"t{number}\tInnoDB\t\t0\n" for number in range(7))
-    lines = tables.describe_table_problems(tables.parse_table_problems("drupal", answer))
+    lines = list_messages(tables.describe_table_problems(tables.parse_table_problems("drupal", answer)))
     assert lines[0].startswith("the table t0 has no primary key: USE `drupal`; ALTER TABLE `t0` ADD COLUMN")
     assert lines[5:] == ["the same is true of 2 more tables: t5, t6"]
-    assert tables.describe_table_problems(()) == []
+    assert list_messages(tables.describe_table_problems(())) == []

@@ -8,6 +8,7 @@ from webha.gluster.state import GlusterNodeState
 from webha.settings.schema import Settings
 from webha.status.decisions import build_report
 from webha.status.state import NodeStatus
+from webha.status.text import format_report
 
 from .healthy_stack import (
     BRICKS,
@@ -51,7 +52,7 @@ def build_recovered_volume():
 
 def format_screen(nodes: dict[str, NodeStatus | None]) -> list[str]:
     expected = build_expected_stack(gluster_options=Settings({}).gluster_options)
-    return [" ".join(line.split()) for line in build_report(nodes, expected).format_text(0).splitlines()]
+    return [" ".join(line.split()) for line in format_report(build_report(nodes, expected), 0).splitlines()]
 
 
 def list_problem_lines(screen: list[str]) -> list[str]:

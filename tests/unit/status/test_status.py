@@ -123,16 +123,11 @@ def test_status_check_without_an_answer_marks_only_the_component_it_checks_as_un
     assert "unknown" in line
 
 
-@pytest.mark.parametrize(
-    ("part", "message"),
-    [
-        ("bricks", "unknown, no node reported its bricks in time"),
-        ("heal", "unknown, no node reported in time whether files need healing"),
-    ],
-)
-def test_status_knows_gluster_bricks_and_pending_heals_as_long_as_one_node_reports_them(part, message):
-    assert find_problems_by_layer(build_nodes_with(A, B, **{part: None})) == {}
-    assert find_problems_by_layer(build_nodes_with(**{part: None})) == {"gluster": [message]}
+def test_status_knows_gluster_bricks_as_long_as_one_node_reports_them():
+    assert find_problems_by_layer(build_nodes_with(A, B, bricks=None)) == {}
+    assert find_problems_by_layer(build_nodes_with(bricks=None)) == {
+        "gluster": ["unknown, no node reported its bricks in time"]
+    }
 
 
 @pytest.mark.parametrize(
@@ -176,7 +171,7 @@ def test_status_accepts_clock_skew_up_to_the_configured_maximum():
         (build_galera_member(cluster_size="1"), f"{B}: Galera sees 1 of 3 nodes"),
         (
             replace(MEMBER, status=MEMBER.status | {"wsrep_on": "OFF"}),
-            f"{B}: {find_durability_problems({'': replace(MEMBER, status={'wsrep_on': 'OFF'})})[0].removeprefix(': ')}",
+            str(find_durability_problems({B: replace(MEMBER, status={"wsrep_on": "OFF"})})[0]),
         ),
     ],
 )
@@ -292,7 +287,7 @@ def test_status_reports_offline_nodes_unknown_nodes_and_lost_quorum_from_pacemak
 def test_status_reports_a_failed_or_blocked_pacemaker_resource_and_the_node_it_is_on(changes, message):
     (active_node,) = PEER.status.get_active_nodes("HA_VIP")
     assert find_problems_by_layer(build_nodes_with(cluster=build_peer_with_resource(**changes))) == {
-        "cluster": prefix_with_each_node(f" says: HA_VIP {message}: crm_mon -1rf, then crm resource cleanup"),
+        "cluster": prefix_with_each_node(f": HA_VIP {message}: crm_mon -1rf, then crm resource cleanup"),
         "vip": [f"HA_VIP {message} on {active_node}: crm_mon -1rf"],
     }
 

@@ -40,13 +40,13 @@ def test_html_status_page_shows_every_node_of_a_healthy_cluster_as_ok():
 )
 def test_html_status_page_shows_every_problem_of_the_text_report(nodes):
     report, page = build_report(nodes, EXPECTED), build_page(nodes)
-    problems = [(layer, problem) for layer, layer_report in report.layers.items() for problem in layer_report.problems]
+    problems = [(layer, problem) for layer, layer_report in report.layers.items() for problem in layer_report.findings]
     assert len(page.troubles) == len(problems)
     for (layer, problem), entry in zip(problems, page.troubles, strict=True):
         assert entry.layer == layer
-        assert all(name in problem for name in entry.nodes)
-        assert entry.text in problem
-        assert entry.help.removeprefix("pyinfra inventory.py ") in problem
+        assert entry.nodes == problem.nodes
+        assert entry.text in str(problem)
+        assert entry.help == ("" if problem.unknown else problem.command)
         assert entry.text in render_status_page(page).replace("&#x27;", "'").replace("&quot;", '"').replace("&gt;", ">")
 
 

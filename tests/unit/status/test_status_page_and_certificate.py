@@ -71,7 +71,7 @@ def test_status_reports_a_failing_https_page_unless_https_is_off(page, message):
 
 def test_status_reports_an_unreadable_missing_mismatched_or_expiring_certificate():
     assert find_problems_by_layer(build_nodes_with(A, certificate=None)) == {
-        "apache": [f"{A}: unknown, cannot read the site's certificate: check /etc/apache2/webha-site.pem on that node"]
+        "apache": [f"{A}: unknown, cannot read the site's certificate: ls -l /etc/apache2/webha-site.pem"]
     }
     problems = find_problems_by_layer(build_nodes_with(B, certificate=OLD, served=OLD))["apache"]
     assert problems[0] == f"{B}: the site's certificates differ from those on the other nodes: run tasks/apache.py"

@@ -6,6 +6,7 @@ import pytest
 
 from webha.cluster.safety import build_cluster_properties, find_unsafe_properties
 from webha.cluster.state import parse_crm_mon
+from webha.ground.problem import list_messages
 from webha.status.decisions import build_report
 
 from ..captured_facts import CONVERGED, parse_capture
@@ -23,8 +24,8 @@ def find_problems(nodes):
 
 @pytest.mark.parametrize("suite", CONVERGED)
 def test_status_finds_no_unsafe_pacemaker_properties_on_an_unmodified_cluster(suite):
-    assert find_unsafe_properties(parse_capture(suite, "cluster").status, DESIRED_PROPERTIES) == []
-    assert find_unsafe_properties(None, DESIRED_PROPERTIES) == []
+    assert list_messages(find_unsafe_properties(parse_capture(suite, "cluster").status, DESIRED_PROPERTIES)) == []
+    assert list_messages(find_unsafe_properties(None, DESIRED_PROPERTIES)) == []
     assert find_problems(build_nodes_with()) == {}
 
 
@@ -45,14 +46,18 @@ def test_status_reports_no_quorum_policy_ignore_once_for_the_whole_cluster():
 
 def test_status_accepts_a_no_quorum_policy_that_matches_the_settings():
     assert (
-        find_unsafe_properties(
-            build_peer_with_properties(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}
+        list_messages(
+            find_unsafe_properties(
+                build_peer_with_properties(no_quorum_policy="ignore").status, {"no-quorum-policy": "ignore"}
+            )
         )
         == []
     )
     assert (
-        find_unsafe_properties(
-            build_peer_with_properties(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}
+        list_messages(
+            find_unsafe_properties(
+                build_peer_with_properties(no_quorum_policy="suicide").status, {"no-quorum-policy": "fence"}
+            )
         )
         == []
     )
@@ -65,7 +70,9 @@ def test_status_reports_stonith_enabled_without_a_fencing_device():
     assert problems[1].startswith(
         "stonith-enabled is true, but there is no fencing device, so Pacemaker starts nothing"
     )
-    assert find_unsafe_properties(replace(fenced.status, fencing=True), {"stonith-enabled": "true"}) == []
+    assert (
+        list_messages(find_unsafe_properties(replace(fenced.status, fencing=True), {"stonith-enabled": "true"})) == []
+    )
 
 
 def test_crm_mon_parser_recognises_a_fencing_device_by_its_stonith_agent():

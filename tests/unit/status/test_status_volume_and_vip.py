@@ -82,7 +82,12 @@ def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node
         | {B: replace_fields(build_healthy_nodes()[B], heal=12)}
         | {C: replace_fields(build_healthy_nodes()[C], heal=None)}
     )
-    assert find_problems_by_layer(nodes) == {"gluster": ["12 files need healing: gluster volume heal fs_ha info"]}
+    assert find_problems_by_layer(nodes) == {
+        "gluster": [
+            f"{C}: unknown, whether files of its brick need healing",
+            "12 files need healing: gluster volume heal fs_ha info",
+        ]
+    }
 
 
 @pytest.mark.parametrize(
@@ -163,8 +168,8 @@ def test_status_reports_no_virtual_ip_conflict_if_the_active_nodes_mac_address_i
             (
                 PageResponse(200, site),
                 (
-                    f"http://{VIP}/ answers 200 with a page that is not this site's: 'apachectl -S' on its holder, "
-                    "then tasks/apache.py"
+                    f"http://{VIP}/ answers 200 with a page that is not this site's: 'apachectl -S' on the active "
+                    "node, then tasks/apache.py"
                 ),
             )
             for site in ("", "another")

@@ -7,6 +7,7 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.admin_overrides import describe_overrides
 from webha.cluster.state import CrmResource, parse_cib_summary
+from webha.ground.problem import list_messages
 from webha.upkeep import decisions
 from webha.upkeep.facts import PendingWork
 
@@ -53,10 +54,10 @@ def test_ending_maintenance_acts_only_on_a_node_that_is_in_standby_or_marked_as_
 
 def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_end_it():
     peer = build_peers(A, notes={A: SINCE})[A]
-    assert describe_overrides(peer, ()) == [
+    assert list_messages(describe_overrides(peer, ())) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
     ]
-    assert describe_overrides(build_peers(A)[A], ()) == [f"{A} is in standby: crm node online {A}"]
+    assert list_messages(describe_overrides(build_peers(A)[A], ())) == [f"{A} is in standby: crm node online {A}"]
 
 
 def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():

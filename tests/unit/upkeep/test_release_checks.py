@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
+from webha.ground.problem import list_messages
 from webha.machine.decisions import describe_unfinished_upgrade
 from webha.upkeep import decisions, release_checks
 from webha.upkeep.facts import ReleaseUpgradeReadiness
@@ -110,12 +111,15 @@ def test_node_offline_in_pacemaker_is_detected_from_another_nodes_status():
 
 
 def test_status_reports_an_unfinished_debian_upgrade_and_how_to_finish_it():
-    assert describe_unfinished_upgrade({A: 13, B: 12, C: 12}, recorded=True) == [
+    assert list_messages(describe_unfinished_upgrade({A: 13, B: 12, C: 12}, recorded=True)) == [
         f"an upgrade to Debian 13 is under way, {B}, {C} still to go: finish it with tasks/upgrade.py --data release=13"
     ]
-    assert "its last step is left" in describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=True)[0]
-    assert describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=False) == []
-    assert "do not work together" in describe_unfinished_upgrade({A: 13, B: 12}, recorded=False)[0]
+    assert (
+        "its last step is left"
+        in list_messages(describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=True))[0]
+    )
+    assert list_messages(describe_unfinished_upgrade(dict.fromkeys(NAMES, 13), recorded=False)) == []
+    assert "do not work together" in list_messages(describe_unfinished_upgrade({A: 13, B: 12}, recorded=False))[0]
 
 
 def test_debian_release_upgrade_checks_nodes_then_writes_php_settings_then_upgrades():

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from webha.ground import probe
+from webha.ground.problem import list_messages
 from webha.ground.render import render
 from webha.machine import networkd
 from webha.machine.decisions import find_networkd_vip_problems
@@ -141,7 +142,7 @@ def test_node_whose_networkd_link_lacks_the_virtual_ip_drop_in_is_reported():
     machine = Machine().process(read_capture("trixie", "machine").splitlines())
     links = {"a": None, "b": Link("eth0"), "c": Link("eth0", NETPLAN_FILE), "d": Link("eth0", NETPLAN_FILE, kept=True)}
     machines = {name: replace(machine, vip_link=link) for name, link in links.items()}
-    (problem,) = find_networkd_vip_problems({**machines, "e": None}, VIP)
+    (problem,) = list_messages(find_networkd_vip_problems({**machines, "e": None}, VIP))
     assert problem.startswith("c: systemd-networkd takes 10.0.0.250 off eth0 whenever it is restarted")
 
 

@@ -2,6 +2,7 @@
 
 from webha.galera.facts import SQL_STDIN_COMMAND
 from webha.ground import shell
+from webha.ground.problem import list_messages
 from webha.run.remote import NodeRunner
 from webha.site import tables
 
@@ -11,4 +12,4 @@ def collect_table_warnings(all_nodes: NodeRunner, name: str, database: str) -> l
     output = all_nodes.run(
         name, shell.build_script(SQL_STDIN_COMMAND, stdin=tables.build_table_check_query(database)), 120
     )
-    return tables.describe_table_problems(tables.parse_table_problems(database, output))
+    return list_messages(tables.describe_table_problems(tables.parse_table_problems(database, output)))

@@ -61,7 +61,6 @@ OTHER_DELAY_SECONDS = {
     "fence-failed": (8.0, 8.0),
     "node-fenced": (8.0, 8.0),
     "fence-device": (120.0, 300.0),  # a device is briefly stopped while it moves to another node
-    "backup-none": (86400.0, 86400.0),
 }
 DEFAULT_DELAY_SECONDS = (600.0, 600.0)
 ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY_SECONDS}
@@ -69,7 +68,9 @@ ALERT_DELAY_SECONDS = {**SITE_DELAY_SECONDS, **NODE_DELAY_SECONDS, **OTHER_DELAY
 CLUSTER_WIDE_CODES = (
     *("gluster-heal", "certificate", "backup-failed", "backup-old", "backup-none", "drill-failed", "drill-old"),
     *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme", "site-failing"),
-    *("fence-failed", "fence-device", "node-fenced"),
+    *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
+    *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
+    *("gluster-peer", "backup-target"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 

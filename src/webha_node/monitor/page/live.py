@@ -17,7 +17,16 @@ from webha_node.monitor.problems import MonitorSnapshot
 from webha_node.monitor.state import Failover, Problem
 
 STATUS_PAGE_PATH = Path("/run/webha-watch/status.html")
-MONITORED_LAYERS = ("vip", "apache", "galera", "gluster", "cluster", "hosts", "backup")  # Checked by webha-watch.
+MONITORED_LAYERS = (
+    "vip",
+    "drupal",
+    "apache",
+    "galera",
+    "gluster",
+    "cluster",
+    "hosts",
+    "backup",
+)  # Checked by webha-watch.
 _NODE_SILENT_CODE = "node-silent"
 
 

@@ -5,6 +5,7 @@ Any check may hang, in which case only its own result becomes unknown.
 
 import os
 import re
+import shutil
 import ssl
 import subprocess
 import threading
@@ -14,11 +15,13 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
+from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.site.application import Application
 from webha_node.site.model import Site, list_further_sites
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.system import sites
 from webha_node.system.commands import capture_stdout, run
+from webha_node.system.disk_space import compute_reserve
 from webha_node.system.vip import is_vip_local
 from webha_node.web.apache import fetch_served_certificate
 from webha_node.web.fpm import SITE_UNIT
@@ -32,6 +35,8 @@ STALE_SLACK_SECONDS = 15.0  # Added to that time.
 MAX_RETRY_SECONDS = 60.0  # A check without a result is repeated after at most this long.
 OVERLOAD_MARKER = Path("/run/webha-php/overloaded")  # prepend.php touches this when a request gets no PHP worker.
 OVERLOAD_SECONDS = 60
+BACKUP_TIMER_PATH = Path("/etc/systemd/system/webha-backup.timer")
+JOB_PATTERN = "node[.]pyz (backup|copy)"  # the command line of a backup, a drill, a restore or a copy
 _NOT_AFTER_PATTERN = re.compile(r"notAfter=(.+)")
 _ARP_REPLY_PATTERN = re.compile(r"reply from \S+ \[([0-9a-f:]+)\]")
 
@@ -121,10 +126,31 @@ def count_pending_heals(brick: str) -> int | None:
 
 
 def read_backup_record(root: str) -> Mapping[str, object]:
-    """Return the cluster's record of its restore points; raise OSError if the volume is not mounted."""
+    """Return a site's record of its restore points; raise OSError if the volume is not mounted.
+
+    If this node has the site's timer, ``schedule_age`` and ``missing_bytes`` are added.
+    """
     if not Path(sites.get_volume_mount(root)).is_mount():
         raise FileNotFoundError(f"{root} is not mounted")
-    return record.read_backup_state(Path(root, consistency.CONTROL_DIR_NAME))
+    state = record.read_backup_state(Path(root, consistency.CONTROL_DIR_NAME))
+    timer = sites.get_site_path(BACKUP_TIMER_PATH, root)
+    if not timer.exists():
+        return state
+    missing_bytes = _measure_missing_space(root, state.get("last") or {})
+    return {**state, "schedule_age": time.time() - timer.stat().st_mtime, "missing_bytes": missing_bytes}
+
+
+def _measure_missing_space(root: str, last_point: Mapping[str, int]) -> int | None:
+    """Return the bytes that this node lacks for a restore of the site's last point, or None if that is unknown."""
+    needed = last_point.get("scratch_bytes", 0)
+    if not (sites.get_site_path(STAGING_DIR, root) / record.CHECKSUMS_FILE_NAME).exists():
+        needed += last_point.get("staged_bytes", 0)
+    usage = shutil.disk_usage(BACKUP_WORK_DIR if BACKUP_WORK_DIR.exists() else BACKUP_WORK_DIR.parent)
+    missing = needed + compute_reserve(usage.total) - usage.free
+    if not needed or missing <= 0:
+        return 0
+    is_job_running = run("pgrep", "-f", JOB_PATTERN).returncode == 0  # its data would count twice
+    return None if is_job_running else missing
 
 
 def is_overloaded(now: float, label: str = "") -> bool:
@@ -168,7 +194,7 @@ def _has_data(site: Site) -> bool:
 
 def read_further_backup_records() -> dict[str, Mapping[str, object]]:
     """Return each further site's record of its restore points; raise OSError if the volume is not mounted."""
-    return {site.name: read_backup_record(site.root) for site in list_further_sites()}
+    return {site.name: read_backup_record(site.root) for site in list_further_sites() if _has_data(site)}
 
 
 def list_failed_units() -> tuple[str, ...] | None:

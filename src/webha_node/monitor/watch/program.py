@@ -12,15 +12,15 @@ from pathlib import Path
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import metrics, state
+from webha_node.monitor import inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
+from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, query_fencing_state
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import (
     MonitorSnapshot,
-    compute_record_age,
     find_problems,
     find_unverifiable_codes,
     is_donor_message,
@@ -93,6 +93,7 @@ class NodeMonitor:
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
+        self.inspection = PeriodicCheck(inspection.poll_findings, 60)
         self.fencing = PeriodicCheck(query_fencing_state, 15)
         self.queue_timeouts: PeriodicCheck[None] = PeriodicCheck(QueueTimeoutWatcher().mark_overloaded_sites, 5)
         self.known_problems = state.read_previous_problems()
@@ -108,6 +109,7 @@ class NodeMonitor:
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
             check.start()
         self.failing_sites.start()
+        self.inspection.start()
         self.queue_timeouts.start()
         if self.values.point_age:
             self.restore_points.start()
@@ -152,6 +154,9 @@ class NodeMonitor:
         )
         away = () if members is None else tuple(node for node in values.nodes if node not in members.members)
         self.departures.update_from_log()
+        inspected = self.inspection.get_latest_result()
+        if inspected and values.name in maintenance.read_out_of_service_nodes():
+            inspected = None  # an administrator works on this node
         return MonitorSnapshot(
             seen=measurements,
             volume=values.volume,
@@ -175,6 +180,7 @@ class NodeMonitor:
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
             failing_sites=self.failing_sites.get_latest_result(),
+            inspected=inspected,
             further_points=self.further_restore_points.get_latest_result(),
         )
 
