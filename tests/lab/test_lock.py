@@ -68,7 +68,7 @@ def assert_refused_by_lock(run: Run) -> None:
     assert run.json is None, "nothing was executed"
     assert "nothing was changed on any node:\n    a run of " in run.text
     assert f" from {ROOT} (deploy.py, pid " in run.text
-    assert "wait for it; if it is dead: --data takeover=True" in run.text
+    assert "wait for it (--data wait=SECONDS); if it is dead: --data takeover=True" in run.text
     assert "Traceback" not in run.text
 
 

@@ -56,7 +56,8 @@ def test_every_webha_program_run_as_a_systemd_unit_declares_its_linux_capabiliti
 def test_systemd_unit_gets_only_the_capabilities_and_socket_families_of_its_program(units, path):
     for text in units[str(path.relative_to(ROOT / "templates"))]:
         program = re.search(r"node\.pyz (\S+)", text)
-        expected = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
+        script_rights = rights.INSPECTION_RIGHTS if "inspection" in path.name else rights.FIREWALL_RIGHTS
+        expected = rights.get_program_rights(program[1]) if program else script_rights
         assert f"\nCapabilityBoundingSet={' '.join(expected.capabilities)}\n" in text
         assert f"\nRestrictAddressFamilies={' '.join(expected.families)}\n" in text
         assert "\nNoNewPrivileges=yes\n" in text
@@ -72,5 +73,6 @@ def test_only_mount_boot_and_shutdown_units_run_without_protectsystem(units):
         "webha-docroot.service.j2",
         "webha-firewall.service.j2",
         "webha-handover.service.j2",
+        "webha-inspection.service.j2",  # it must start on a read-only disk, to report that
         "webha-ssh.service.j2",
     }

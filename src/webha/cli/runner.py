@@ -1,10 +1,14 @@
 """Run pyinfra's command line for ``webha``: ``python -m webha.cli.runner compact|full INVENTORY FILE OPTION...``."""
 
 # ruff: noqa: E402
+import gc
+
 from gevent import monkey
 
+gc.set_threshold(100_000)  # most objects live as long as the run, so frequent collections only cost time
 monkey.patch_all()  # before any other import, as pyinfra's own command does
 
+import atexit
 import os
 import sys
 from collections.abc import Callable
@@ -84,6 +88,7 @@ def _is_expected(error: click.ClickException) -> bool:
 def main() -> None:
     """Run pyinfra with this process's arguments, except the first, which selects the output."""
     run = Run(is_compact=sys.argv.pop(1) == "compact")
+    atexit.register(gc.freeze)  # skips the last collection
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"
     try:

@@ -12,7 +12,7 @@ from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
-from webha.settings.commands import SOURCE_KEYS, Scope
+from webha.settings.commands import SCOPES, SOURCE_KEYS, Scope
 from webha.settings.further_sites import ALL_SITES
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
@@ -75,7 +75,9 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
             return True
         if path in given and flat.has_key(path, SOURCE_KEYS):
             return False  # a rebuilt folder must follow the branch, not stay at the commit of the last CI job
-        if flat.has_key(path, (*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")):
+        if path in given and flat.get_key(path) == "site_update_dump":
+            return False  # skipping the dump once must not turn it off for other folders
+        if flat.has_key(path, SCOPES["site.py"].inputs):
             return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 

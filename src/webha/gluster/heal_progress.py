@@ -1,7 +1,8 @@
 """Estimate how far the heal of a new brick has got.
 
 Gluster's own count covers only the folders that the heal has reached. Each brick links its files under their random
-IDs, so a few of the 256 folders in ``.glusterfs`` are a sample of all files. A file is empty until it is healed.
+IDs, so a few of the 256 folders in ``.glusterfs`` are a sample of all files. Gluster first creates the files and
+fills them later, which takes about as long. An empty file therefore counts as half healed.
 """
 
 import time
@@ -12,8 +13,10 @@ from webha.ground import shell
 from webha.run.remote import NodeRunner
 from webha_node.system.progress import format_progress
 
-_COUNT_SAMPLE_SCRIPT = '[ ! -d "$1/.glusterfs" ] || find "$1"/.glusterfs/0[0-3] -type f -size +0 2>/dev/null | wc -l'
-_SAMPLE_FACTOR = 256 // 4
+_COUNT_SAMPLE_SCRIPT = (
+    '[ ! -d "$1/.glusterfs" ] || find "$1"/.glusterfs/0[0-3] -type f -print -size +0 -print 2>/dev/null | wc -l'
+)
+_SAMPLE_FACTOR = 256 // 4 // 2
 
 
 @dataclass

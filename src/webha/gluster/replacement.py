@@ -292,9 +292,7 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
         return
     heal_command = f'gluster --mode=script volume heal "{volume}"'
     wait_command = shell.build_wait_command(
-        f"counts=$(timeout 60 {heal_command} statistics heal-count 2>/dev/null) && "
-        "bricks=$(printf '%s\\n' \"$counts\" | grep -c '^Brick ') && "
-        '[ "$(printf \'%s\\n\' "$counts" | grep -c \'^Number of entries: 0$\')" = "$bricks" ]',
+        f"( {load_script('gluster/check_healed', VOLUME=volume)} )",
         seconds,
         "all files to heal",
         f"{heal_command} info summary",

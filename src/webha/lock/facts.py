@@ -39,10 +39,11 @@ class LockAndJournal(Probe[state.NodeLockState]):
         return probe.build_script(
             {
                 "lock": (
-                    f"if [ -e {LOCK_FILE} ] || [ -L {LOCK_FILE} ]; then {{ {STALE_LOCK_TEST}; }} && "
-                    f"exit {NO_LOCK_EXIT_STATUS}; "
-                    f"[ -f {LOCK_FILE} ] && [ -r {LOCK_FILE} ] && head -c {MAX_LOCK_BYTES} {LOCK_FILE} | base64 -w0; "
-                    f"elif [ -e {LOCK_DIR} ] && ! [ -x {LOCK_DIR} ]; then exit 1; else exit {NO_LOCK_EXIT_STATUS}; fi"
+                    f"if [ -e {LOCK_FILE} ] || [ -L {LOCK_FILE} ]; then {{ {STALE_LOCK_TEST}; }} && exit "
+                    f"{NO_LOCK_EXIT_STATUS}; [ -f {LOCK_FILE} ] && [ -r {LOCK_FILE} ] && head -c {MAX_LOCK_BYTES} "
+                    f"{LOCK_FILE} | base64 -w0 && exit; [ ! -e {LOCK_FILE} ] && [ ! -L {LOCK_FILE} ] && exit "
+                    f"{NO_LOCK_EXIT_STATUS}; elif [ -e {LOCK_DIR} ] && ! [ -x {LOCK_DIR} ]; then exit 1; else exit "
+                    f"{NO_LOCK_EXIT_STATUS}; fi"
                 ),
                 "journal": f"[ ! -e {JOURNAL_FILE} ] || {{ [ -r {JOURNAL_FILE} ] && {{ {lines}; }} | base64 -w0; }}",
             }

@@ -69,7 +69,7 @@ def build_inspection_files(data: Settings) -> list[File]:
         scans=[quote(scan) for scan in scans],
         checks=[" ".join(map(quote, check)) for check in checks],
     )
-    unit = render.render("node/inspection.service.j2", script=INSPECTION_SCRIPT, rights=INSPECTION_RIGHTS)
+    unit = render.render("node/webha-inspection.service.j2", script=INSPECTION_SCRIPT, rights=INSPECTION_RIGHTS)
     return [File(INSPECTION_SCRIPT, script), File(f"{UNIT_DIR}/{INSPECTION_UNIT}", unit)]
 
 

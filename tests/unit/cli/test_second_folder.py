@@ -55,7 +55,13 @@ def list_changes(outcome: Outcome) -> set[str]:
         if "has its place in the cluster" in outcome.output and re.match(rf"(?s){NAMES[1]}: .*\.(pem|key) 6", script):
             continue  # without the CA's key, the replaced node gets another certificate
         has_new_content = WRITES_RECORD in script or re.search(r" webha .*\.(pem|key)\b", script)
-        changes.add(re.sub(r"[\w+/=]{40,}" if has_new_content else r'\b[0-9a-f]{32}\b|"--yes", ', "", script))
+        changes.add(
+            re.sub(
+                r"[\w+/=]{40,}" if has_new_content else r'\b[0-9a-f]{32}\b|"--yes", |_WEBHA_HINT_STYLE=.*?\}',
+                "",
+                script,
+            )
+        )
     return changes
 
 

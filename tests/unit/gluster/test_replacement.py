@@ -181,7 +181,7 @@ def test_deploy_waits_for_gluster_healing_only_if_heals_are_pending_or_unknown(r
 
 def test_progress_of_a_heal_is_estimated_from_a_sample_of_each_brick(runner, monkeypatch):
     monkeypatch.setattr(heal_progress, "time", Mock(monotonic=Mock(side_effect=[0, 60])))
-    runner.run_on_all.side_effect = [{"full": "1000\n", "new": count, "no brick": ""} for count in ("0\n", "100\n")]
+    runner.run_on_all.side_effect = [{"full": "2000\n", "new": count, "no brick": ""} for count in ("0\n", "200\n")]
     progress = heal_progress.HealProgress(runner, ("full", "new", "no brick"), "/gluster")
     assert progress.describe() == "healing (estimated): 0 of 64,000 files"
     assert progress.describe() == "healing (estimated): 6,400 of 64,000 files, about 9 minutes left"

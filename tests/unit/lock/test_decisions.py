@@ -17,7 +17,7 @@ HOLDER_MESSAGE = (
     "a run of ana@control from /srv/ha (deploy.py, pid 4711, 0.2.0) holds the cluster's lock since 2025-11-27 "
     "12:31:04 (0:03:10 ago), on "
 )
-ADVICE = ": wait for it; if it is dead: --data takeover=True"
+ADVICE = ": wait for it (--data wait=SECONDS); if it is dead: --data takeover=True"
 
 
 @pytest.mark.parametrize("takeover", [True, False])

@@ -80,7 +80,7 @@ def test_second_run_is_refused_before_any_change_while_the_first_holds_the_lock(
     assert "nothing was changed on any node:\n    a run of " in refused.err
     assert f" from {control.place} (task.py, pid {run.pid}, " in refused.err
     assert " holds the cluster's lock since " in refused.err
-    assert "wait for it; if it is dead: --data takeover=True" in refused.err
+    assert "wait for it (--data wait=SECONDS); if it is dead: --data takeover=True" in refused.err
     assert "Beginning operation run" not in refused.err
     assert ended(run).code == 0
 

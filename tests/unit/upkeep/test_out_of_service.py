@@ -73,7 +73,7 @@ def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():
 
 @pytest.mark.parametrize("task", ["tasks/maintenance.py", "tasks/back.py"])
 def test_tasks_that_start_and_end_maintenance_require_a_node_name_from_the_inventory(task):
-    with pytest.raises(PyinfraError, match=f"say which node: --data node=NAME, one of {', '.join(NAMES)}"):
+    with pytest.raises(PyinfraError, match=f"say which node with --data node=NAME: name one of {', '.join(NAMES)}"):
         prepare(task)
     with pytest.raises(PyinfraError, match="www is not in the inventory"):
         prepare(task, node="www")

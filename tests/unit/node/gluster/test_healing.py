@@ -3,6 +3,7 @@
 import time
 from contextlib import nullcontext
 from subprocess import CompletedProcess
+from unittest.mock import Mock
 
 import pytest
 
@@ -139,3 +140,14 @@ def test_complete_brick_is_backed_up_while_another_heals_once_a_new_report_confi
     assert brick.is_catching_up() == (lacking == "nodoha")
     with pytest.raises(error, match="need healing") if error else nullcontext():
         healing.wait_until_healed(brick, timeout=0)
+
+
+def test_backup_asks_again_instead_of_inspecting_a_large_backlog_while_glusterd_is_locked(monkeypatch, tmp_path):
+    report = format_heal_report(time.time() + 60, {"a": 0, "c": 25_000})
+    (tmp_path / ".webha-ready.b").write_text(f"0\n{report}\n")
+    counts = f"Brick a:{tmp_path}\nNumber of entries: 25000\nBrick b:{tmp_path}\nNumber of entries: 25000\n"
+    gluster = Mock(side_effect=[Mock(stdout=""), Mock(stdout=counts)])
+    monkeypatch.setattr(healing, "run_heal_command", gluster)
+    monkeypatch.setattr(healing, "_POLL_SECONDS", 0)
+    healing.wait_until_healed(healing.LocalBrick("a", str(tmp_path), "fs_ha"))
+    assert [call.args[-1] for call in gluster.call_args_list] == ["heal-count", "heal-count"]
