@@ -224,7 +224,7 @@ LATENT_FAULTS = {
 }
 
 
-@pytest.mark.core
+@pytest.mark.any_release
 def test_nodes_find_by_themselves_the_latent_faults_that_the_status_reports(tmp_path: Path) -> None:
     wait_for_healthy_cluster()
     node = find_active_node()
