@@ -85,7 +85,7 @@ class NodeReport:
     + work: the reason why alerts about this node are suppressed, or empty
     + marks: the alerts that the node knows to have been sent
     + failovers: the latest failovers that the node knows of
-    + beat: a counter that changes whenever the report is repeated
+    + beat: a counter that changes every minute
     """
 
     problems: tuple[Problem, ...] = ()

@@ -1,6 +1,6 @@
 """Exchange of status reports between the nodes through a Pacemaker node attribute.
 
-Each node writes its attribute when the report changes and every 90 s, so no extra port is needed. A node without
+Each node writes its attribute when the report changes and once a minute, so no extra port is needed. A node without
 quorum has its own copy of the attributes and sees the reports of the nodes in its partition. The attribute is private:
 it is never stored in the CIB and disappears when the node's Pacemaker stops.
 """
@@ -18,7 +18,7 @@ from webha_node.system import attributes
 REPORT_ATTRIBUTE = "webha-watch"
 MAX_PROBLEMS = 20  # per node; more would add no information
 MAX_TEXT_CHARS = 200
-REPUBLISH_SECONDS = 90.0  # Pacemaker may have lost the report, and repeating it shows that the node still monitors
+REPUBLISH_SECONDS = 60.0  # Pacemaker may have lost the report, and repeating it shows that the node still monitors
 MAX_REPORT_AGE_SECONDS = 200.0  # a report that was not repeated within this time is ignored
 
 
