@@ -136,9 +136,10 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
     """
     volume, local_brick = brick.volume, str(brick)
     pending_counts = parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout)
-    reported = [count for heartbeat in brick.read_heartbeats() for count in heartbeat.pending.values()]
-    if not pending_counts and max(reported, default=0) > _MAX_INSPECTED_FILES:  # the summary would take many minutes
-        return "glusterd does not report how many files need healing"
+    if not pending_counts:
+        reported = [count for heartbeat in brick.read_heartbeats() for count in heartbeat.pending.values()]
+        if max(reported, default=0) > _MAX_INSPECTED_FILES:  # the summary would take many minutes
+            return "glusterd does not report how many files need healing"
     if pending_counts and local_brick not in pending_counts:
         raise LocalBrickError(f"{local_brick} is not a brick of {volume}: another node makes the restore points")
     if None in pending_counts.values():
