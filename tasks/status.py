@@ -21,7 +21,12 @@ from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
 from webha.status.screen import print_report_and_exit, require_writable_files
-from webha.status.site_queries import add_further_sites, list_sites_to_recheck, repeat_slow_checks
+from webha.status.site_queries import (
+    add_further_sites,
+    list_sites_to_recheck,
+    repeat_slow_checks,
+    start_further_site_queries,
+)
 from webha.status.state import ExpectedStack
 from webha_node.monitor.page.markup import render_status_page
 
@@ -32,6 +37,7 @@ require_writable_files(data.report, data.html)
 if context.is_cluster_node():
     deployment.start_status()
     data = context.get_settings()
+    start_further_site_queries(host.name, data)
 nodes = context.load_inventory_nodes()
 node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0
 node_states = survey.collect_from_nodes(
@@ -57,11 +63,12 @@ node_states = survey.collect_from_nodes(
 )
 
 if node_states is not None:
-    node_states = add_further_sites(node_states, data)
+    node_states = add_further_sites(node_states)
     expected = ExpectedStack(tuple(node.name for node in nodes), data)
-    for site_name in list_sites_to_recheck(build_report(node_states, expected), data):
-        node_states = repeat_slow_checks(node_states, data.by_site[site_name])
     status_report = build_report(node_states, expected)
+    for site_name in list_sites_to_recheck(status_report, data):
+        node_states = repeat_slow_checks(node_states, data.by_site[site_name])
+        status_report = build_report(node_states, expected)
     if data.html is not None:  # the page contains no secrets, so the user's default file mode is safe
         Path(data.html).write_text(
             render_status_page(build_status_page(status_report, node_states, expected, time.time())), encoding="utf-8"

@@ -3,9 +3,11 @@
 # ruff: noqa: E402
 import gc
 
-from gevent import monkey
+from gevent import events, monkey
 
 gc.set_threshold(100_000)  # most objects live as long as the run, so frequent collections only cost time
+# For each module that it patches, gevent would search all installed packages for plugins, which takes 0.3 s in total.
+events.notify_and_call_entry_points = events.notify
 monkey.patch_all()  # before any other import, as pyinfra's own command does
 
 import atexit

@@ -90,6 +90,17 @@ def find_command(text: str, query: str) -> str | None:
     return rest.partition(_COMMAND_SUFFIX)[0] if separator else None
 
 
+def skip_queries(script: str, *queries: str) -> str:
+    """Return a script from :func:`build_script` in which the named queries succeed at once, without output."""
+    for query in queries:
+        command = find_command(script, query)
+        if command is None:
+            raise KeyError(query)
+        start = f"'{BEGIN_MARKER} {query}'; {_COMMAND_PREFIX}"
+        script = script.replace(start + command, f"{start}true")
+    return script
+
+
 # An awk program that prints the framed output of every query. Its input lines are the begin markers. A query that has
 # no exit status yet is reported as timed out.
 _PRINT_ANSWERS_AWK = f"""{{

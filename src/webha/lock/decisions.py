@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from webha.ground.conversions import JsonSerializable
 from webha.lock.manifest import LOCK_FILE
 from webha.lock.state import JournalEntry, Lock, NodeLockState
-from webha_node.system.hints import OptionHint
+from webha_node.system.hints import OptionHint, format_task_files
 from webha_node.system.lock import LockHolder
 
 LockStatesByNode = Mapping[str, NodeLockState | None]
@@ -122,7 +122,8 @@ def merge_recent_entries(nodes: LockStatesByNode, count: int) -> tuple[JournalEn
 def format_journal_entry(entry: JournalEntry) -> str:
     """Format a journal entry as one line for the user."""
     start_time = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(entry.run.since))
-    parts = [f"{start_time}  {entry.run.who} from {entry.run.folder}: {entry.run.task}, {entry.result}"]
+    command = format_task_files(entry.run.task)
+    parts = [f"{start_time}  {entry.run.who} from {entry.run.folder}: {command}, {entry.result}"]
     parts += [f"changed {_format_operations(entry.changed)}"] if entry.changed else []
     parts += [f"not finished {_format_operations(entry.unfinished)}"] if entry.unfinished else []
     parts += [f"replaced the lock of {replaced_lock.run or 'nobody known'}" for replaced_lock in entry.took]

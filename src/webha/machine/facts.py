@@ -93,11 +93,13 @@ class ManagedPrograms(Probe[dict[str, tuple[str, ...]]]):
 
     def command(self) -> str:
         """Return a script that searches only the locations that this package alone writes to."""
+        candidates = f"{PROGRAM_DIR}/* {UNIT_DIR}/webha-* {NODE_VALUES_FILE}"
+        managed = f"grep -m 1 -sHnoaF {quote(MANAGED_HEADER)} {candidates} | sed -n 's/:[1-5]:.*//p'"
         return probe.build_script(
             {
-                "files": f"cd {UNIT_DIR}; for f in {PROGRAM_DIR}/* {UNIT_DIR}/webha-* {NODE_VALUES_FILE}; do "
-                f"[ -f $f ] && head -n 5 $f | grep -qaF {quote(MANAGED_HEADER)} || continue; echo $f $(grep -lsF -- "
-                f"$([ $f = {NODE_VALUES_FILE} ] && echo {NODE_ARCHIVE} || echo $f) webha-*); done; true"
+                "files": f"cd {UNIT_DIR}; for file in $({managed}); do mention=$file; "
+                f"[ $file != {NODE_VALUES_FILE} ] || mention={NODE_ARCHIVE}; "
+                "echo $file $(grep -lsF -- $mention webha-*); done"
             }
         )
 

@@ -179,11 +179,12 @@ class Status(ParallelProbe[NodeStatus]):
         page_check = (f"{holds_query} >/dev/null || exit 0; " if interface else "") + PAGE_CHECK_COMMAND
         queries = {
             "firewall": FirewallState().command(),
-            "galera": Galera().command(),
-            "cluster": Cluster().command(),
-            "gluster": Gluster().command(brick, root),
+            # Only a deploy reads the answers to the skipped queries.
+            "galera": probe.skip_queries(Galera().command(), "places"),
+            "cluster": probe.skip_queries(Cluster().command(), "shipped"),
+            "gluster": probe.skip_queries(Gluster().command(brick, root), "sealed", "brick holds", "brick site"),
             **site_queries.build_site_queries(Site(root, vip, database, user), backup),
-            "machine": Machine().command(vip, interface),
+            "machine": probe.skip_queries(Machine().command(vip, interface), "listeners"),
             "bricks": _build_gluster_retry_script(
                 f"gluster --mode=script volume status {quote(volume)} --xml",
                 turn + BRICK_RECONNECT_SECONDS if only else turn / 2,

@@ -32,12 +32,13 @@ from webha_node.web import fpm
 
 _SITE_TIMEOUT_SECONDS = 40  # longer than a request for the front page may take
 _NOT_ASKED = probe.Answer("", 1)
+_further_site_jobs: "dict[str, gevent.Greenlet]" = {}  # by node
 
 
 def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
     """Return the queries for a site's code, database and restore points."""
     return {
-        "drupal": SiteInstallation().command(**site.storage),
+        "drupal": probe.skip_queries(SiteInstallation().command(**site.storage), "user", "privileges"),
         "releases": SiteReleases().command(site.root, site.vip),
         "unfit": f'echo {site.database}; {SQL_COMMAND} "{tables.build_table_check_query(site.database)}"',
         "astray": local_files.build_local_paths_script(site.root),
@@ -117,16 +118,14 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
         )
 
 
-def add_further_sites(statuses: Mapping[str, NodeStatus | None], data: Settings) -> dict[str, NodeStatus | None]:
-    """Return the nodes' statuses with those of their further sites.
+def start_further_site_queries(node: str, data: Settings) -> None:
+    """Query a node's further sites in the background, one at a time to keep its load low."""
 
-    A node checks one site at a time, to keep its load low. One that could not read the first site is not asked.
-    """
-
-    def query_node(name: str, status: NodeStatus) -> NodeStatus:
-        answers = {
-            settings.site_name: query_fact(
-                inventory.get_host(name),
+    def query_sites() -> dict[str, FurtherSiteStatus]:
+        statuses = {}
+        for settings in list(data.by_site.values())[1:]:
+            status = query_fact(
+                inventory.get_host(node),
                 FurtherSite(),
                 _SITE_TIMEOUT_SECONDS + TRANSFER_MARGIN_SECONDS,
                 site=settings.site,
@@ -135,11 +134,21 @@ def add_further_sites(statuses: Mapping[str, NodeStatus | None], data: Settings)
                 backup=data.backup_target,
                 max_age=slow_checks.MAX_AGE_SECONDS,
             )
-            for settings in list(data.by_site.values())[1:]
-        }
-        return replace(status, further={site: answer for site, answer in answers.items() if answer is not None})
+            if status is not None:
+                statuses[settings.site_name] = status
+        return statuses
 
-    return _update_statuses(statuses, query_node)
+    _further_site_jobs[node] = gevent.spawn(query_sites)
+
+
+def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, NodeStatus | None]:
+    """Return the nodes' statuses with the results of :func:`start_further_site_queries`.
+
+    A node that could not read the first site is not waited for.
+    """
+    updated = _update_statuses(statuses, lambda name, status: replace(status, further=_further_site_jobs[name].get()))
+    gevent.killall(list(_further_site_jobs.values()), block=False)
+    return updated
 
 
 def list_sites_to_recheck(report: Report, data: Settings) -> list[str]:

@@ -39,7 +39,7 @@ from webha_node.values import NODE_CONFIG_PATH
 
 TIMER_UNIT = "webha-docroot.timer"
 # Starting Python costs more than a check, so one process runs several checks. The interval is the same as the timer's.
-CHECKS_PER_PROCESS, CHECK_INTERVAL_SECONDS = 30, 10.0
+CHECKS_PER_PROCESS, CHECK_INTERVAL_SECONDS = 90, 10.0
 # The number of consecutive failed checks, ten seconds apart, that triggers a repair. A working client tries to
 # reconnect every three seconds.
 FAILED_CHECK_LIMIT = 2

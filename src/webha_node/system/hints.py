@@ -126,6 +126,19 @@ def get_command_name(task: str) -> str:
     return "update" if task == "site" else task.removesuffix("_site")
 
 
+def format_task_files(files: str) -> str:
+    """Return the deploy files of a lock or a journal entry as ``webha`` commands, if the user runs that program."""
+    if not get_style().is_webha:
+        return files
+    commands = []
+    for file in files.split(", "):
+        task = file.removeprefix("tasks/").removesuffix(".py")
+        is_task = file in ("deploy.py", f"tasks/{task}.py")
+        with use_style(HintStyle()):
+            commands.append(str(TaskHint(task)) if is_task else file)
+    return ", ".join(commands)
+
+
 def format_assignment(key: str, value: str | int) -> str:
     """Return the option that sets a task's option or a setting, in the form that both programs accept."""
     return f"--data {key}={_quote_value(value)}"

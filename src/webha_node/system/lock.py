@@ -23,6 +23,7 @@ from typing import IO, Any
 from uuid import uuid4
 
 from webha_node.system import commands
+from webha_node.system.hints import format_task_files
 
 LOCK_PATH = Path("/var/lib/webha/lock")
 JOURNAL_PATH = LOCK_PATH.with_name("journal")  # the runs that changed something
@@ -55,7 +56,7 @@ class LockHolder:
     def __str__(self) -> str:
         """Return a description of the holder for use in a message."""
         prefix = "" if self.flock else "a run of "
-        return f"{prefix}{self.who} from {self.folder} ({self.task}, pid {self.pid}, {self.version})"
+        return f"{prefix}{self.who} from {self.folder} ({format_task_files(self.task)}, pid {self.pid}, {self.version})"
 
     def describe_lock(self, now: float) -> str:
         """Return a message that says who holds the lock and since when."""
