@@ -20,7 +20,6 @@ from webha.machine.releases import require_same_release
 from webha.machine.repository import repository
 from webha.machine.resources import read_sizes
 from webha.run import context, survey
-from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 
 if context.is_cluster_node():
@@ -30,9 +29,7 @@ if context.is_cluster_node():
     addresses = {member.name: member.address for member in nodes}
     local_node = context.get_current_node(nodes)
     encrypted = data.galera_tls
-    node_keys = (
-        context.call_or_abort(keys.get_or_issue_node_certificate, local_node, data.cluster_name) if encrypted else None
-    )
+    node_keys = deployment.get_node_keys() if encrypted else None
 
     require_same_release()
 

@@ -23,7 +23,6 @@ from webha.machine.releases import require_same_release
 from webha.programs.rights import get_program_rights
 from webha.programs.values import build_program_files
 from webha.run import context, survey
-from webha.secrets import keys
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 
 if context.is_cluster_node():
@@ -38,11 +37,7 @@ if context.is_cluster_node():
     mount = get_mount_unit_name(root)
 
     tls = data.gluster_tls
-    node_keys = (
-        context.call_or_abort(keys.get_or_issue_node_certificate, context.get_current_node(nodes), data.cluster_name)
-        if tls
-        else None
-    )
+    node_keys = deployment.get_node_keys() if tls else None
     debian = context.get_debian_release()
     options = preflight.choose_volume_options(nodes, tls=tls)
     volume_arguments: dict[str, Any] = {

@@ -3,6 +3,8 @@
 The parts are the certificates of the nodes and the site, the cluster's CA with all those certificates, Corosync's key,
 the site's database password, and the certificate that the nodes order with ``https = "acme"``.
 
+The part ca also repairs a cluster whose certificates have expired. That interrupts the site for some seconds.
+
 Options:
     --data part=certificates|ca|corosync|database|acme    the part to replace (required)
 
@@ -16,6 +18,8 @@ from webha.cluster import operations as cluster
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
+from webha.recover.expired_certificates import reconnect_nodes
+from webha.replace.operations import wait_for_readiness
 from webha.run import context, summary
 from webha.secrets import rotation
 from webha_node.system.hints import TaskHint
@@ -36,6 +40,20 @@ if context.is_cluster_node():
         renew_certificate(
             name="Rotate: new certificate from the CA", nodes=[node.name for node in nodes], _if=context.is_first_node
         )
+    elif part != "database" and deployment.has_expired_certificates():
+        (stage,) = context.call_or_abort(
+            rotation.prepare_stages, rotation.REVOKE_CA if part == "ca" else part, nodes, data
+        )
+
+        rotation.commit_stage(name="Rotate: new keys in secrets/", stage=stage.folder, _if=context.is_first_node)
+
+        with rotation.use_stage_directory(stage.folder):
+            reconnect_nodes([node.name for node in nodes])
+
+            if "apache" in stage.steps:
+                local.include("tasks/apache.py")
+
+        wait_for_readiness(name="Rotate: all nodes are ready to serve", health_port=data.health_port)
     else:
         deployment.require_current_secrets()
 

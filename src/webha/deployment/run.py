@@ -4,6 +4,7 @@ Each step of a deploy begins with :func:`start_step`, and each other command wit
 the nodes only, and before the task reads its settings.
 """
 
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -71,6 +72,20 @@ def use_live_secrets() -> None:
     """Take the secrets that the folder lacks, or has out of date, from the nodes."""
     run = _get_run()
     run.call_once(run.compare_secrets)
+
+
+def get_node_keys() -> keys.NodeCertificate:
+    """Return the current node's keys. Only a deploy extends a valid certificate, because Gluster then restarts."""
+    node, is_deploy = context.get_current_node(context.load_inventory_nodes()), _get_run().scope is None
+    cluster = context.get_settings().cluster_name
+    return context.call_or_abort(keys.get_or_issue_node_certificate, node, cluster, is_deploy)
+
+
+def has_expired_certificates() -> bool:
+    """Return True if a certificate between the nodes has expired."""
+    use_live_secrets()
+    run = _get_run()
+    return secret_check.find_node_certificate_expiry(run.live_secrets, run.settings.cluster_name) <= time.time()
 
 
 def require_current_secrets() -> None:

@@ -111,6 +111,12 @@ def select_issued_certificates(live: LiveSecrets, cluster: str) -> dict[str, str
     return issued
 
 
+def find_node_certificate_expiry(live: LiveSecrets, cluster: str) -> float:
+    """Return the time at which the first of the nodes' certificates expires. None of them outlasts its CA."""
+    pairs = [pair for name, pair in select_issued_certificates(live, cluster).items() if name != keys.SITE_FILE]
+    return min((certificates.parse_pem_certificates(pair)[0].ends for pair in pairs), default=float("inf"))
+
+
 def save_newer_certificates(live: LiveSecrets, cluster: str) -> list[str]:
     """Copy into secrets/ the certificates that another folder has issued with the same CA, and return their names."""
     saved = []

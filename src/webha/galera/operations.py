@@ -53,7 +53,7 @@ def build_synced_condition(size: int) -> str:
     )
 
 
-def _build_synced_wait_command(size: int, seconds: int) -> StringCommand:
+def build_synced_wait_command(size: int, seconds: int) -> StringCommand:
     return shell.build_wait_command(
         f"( {build_synced_condition(size)} )",
         seconds,
@@ -184,7 +184,7 @@ def bootstrap_cluster(nodes: Iterable[str], seconds: int = 120) -> Commands:
     verdict = decide_bootstrap(get_fact_from_hosts(Galera, nodes))
     if needs_action(verdict):
         yield shell.build_script("systemctl reset-failed mariadb.service || :; galera_new_cluster")
-        yield _build_synced_wait_command(1, seconds)
+        yield build_synced_wait_command(1, seconds)
 
 
 @operation()
@@ -258,7 +258,7 @@ def join_cluster(
         load_script("galera/join", DATADIR=DATADIR),
         choose_sst_donors(node, members, [name for name, devices in vip_devices.items() if devices]),
     )
-    yield _build_synced_wait_command(2, seconds)
+    yield build_synced_wait_command(2, seconds)
 
 
 @operation()
@@ -294,7 +294,7 @@ def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800)
     members = get_fact_from_hosts(Galera, nodes)
     if needs_action(decide_restart(node, members)):
         yield shell.build_command("systemctl", "restart", "mariadb.service")
-        yield _build_synced_wait_command(len(members), seconds)
+        yield build_synced_wait_command(len(members), seconds)
 
 
 @operation()

@@ -203,3 +203,10 @@ def describe_pending_heals(
         for target, count in sorted((counts or {}).items())
         if count and target not in excluded_nodes
     ]
+
+
+def has_former_machines(states: Mapping[str, GlusterNodeState | None]) -> bool:
+    """Return True if the pool knows a machine that is none of these, or one of these is taking another's place."""
+    known_states = [state for state in states.values() if state is not None]
+    peers = {peer.uuid for state in known_states for peer in state.pool or ()}
+    return bool(peers - {state.uuid for state in known_states}) or any(state.replacing for state in known_states)

@@ -28,6 +28,7 @@ _DELIBERATE = "It is an administrator's own change, and a node cannot tell wheth
 _NEEDS_ALL_NODES = "It shows only when the state of all nodes is compared, and a node cannot log in to the others."
 _NEEDS_FOLDER = "It is a difference from your folder, which the nodes cannot read."
 _SHOWN_BY_COMMAND = "It arises only in a deploy or an update, and never while the cluster is left alone."
+_FREE_SPACE = "[Free some space](troubleshooting.md#a-disk-is-full-or-read-only), or enlarge the disk."
 
 KINDS_BY_AREA = {
     "Machines": {
@@ -57,11 +58,11 @@ KINDS_BY_AREA = {
             Severity.ERROR, "A node's machine is new, and has not joined.", "Run `webha nodes`.", alerts=("node-away",)
         ),
         "node-slow": Kind(
-            Severity.ERROR, "All writes wait for one node.", "Give it CPU time, or run `webha evict NODE`."
+            Severity.ERROR, "All writes wait for one node.", "Check its CPU and disk, or run `webha evict NODE`."
         ),
         "node-evicted": Kind(
             Severity.ERROR,
-            "A node was shut out with `webha evict`.",
+            "A node was shut out by `webha evict` or `evict_slow_node`.",
             "When it is fast again, run `webha back NODE`.",
             alerts=("node-away",),
         ),
@@ -71,7 +72,24 @@ KINDS_BY_AREA = {
             "[Add new machines](recovery.md).",
             no_alert=_DELIBERATE,
         ),
-        "disk-full": Kind(Severity.ERROR, "A file system is nearly full.", "Free some space."),
+        "disk-full": Kind(Severity.ERROR, "A file system is 95% full.", _FREE_SPACE),
+        "inodes-full": Kind(Severity.ERROR, "A file system has used 95% of its inodes.", _FREE_SPACE),
+        "disk-low": Kind(Severity.NOTE, "A file system is 85% full.", _FREE_SPACE, alerts=("disk-low",)),
+        "inodes-low": Kind(
+            Severity.NOTE, "A file system has used 85% of its inodes.", _FREE_SPACE, alerts=("inodes-low",)
+        ),
+        "boot-full": Kind(
+            Severity.NOTE,
+            "`/boot` has no space for another kernel.",
+            "Remove old kernels with `apt-get autoremove --purge`, or enlarge `/boot`.",
+            alerts=("boot-full",),
+        ),
+        "memory-low": Kind(
+            Severity.NOTE,
+            "Less than 10% of a node's memory is available.",
+            "Run `webha restart` if a daemon has grown. Otherwise add memory.",
+            alerts=("memory-low",),
+        ),
         "disk-read-only": Kind(
             Severity.ERROR, "A file system cannot be written.", "Read `dmesg`, repair the disk and reboot."
         ),
@@ -123,8 +141,14 @@ KINDS_BY_AREA = {
         ),
         "node-certificate": Kind(
             Severity.WARNING,
-            "A certificate between the nodes is missing, or expires soon.",
-            "Run `webha deploy`, or `webha rotate --part ca` if the CA expires.",
+            "A certificate between the nodes is missing, or expires within 90 days.",
+            "Run `webha deploy` if it is missing, and otherwise `webha rotate --part ca`.",
+        ),
+        "node-certificate-expired": Kind(
+            Severity.ERROR,
+            "A certificate between the nodes has expired, so a node that restarts cannot rejoin.",
+            "Switch all nodes on, and run `webha rotate --part ca`.",
+            alerts=("node-certificate",),
         ),
         "firewall-open": Kind(
             Severity.WARNING, "The firewall's rules are not loaded.", "Run `webha deploy --step firewall`."

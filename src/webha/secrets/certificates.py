@@ -26,12 +26,17 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID, NameOID
 from webha.ground.conversions import JsonSerializable
 
 CA_LIFETIME_YEARS = 10  # lifetime of the CA's own certificate
-# The longest lifetime that Apple's systems accept from a user-trusted CA. It includes the first and the last second.
+# For the site's certificate: the longest lifetime that Apple's systems accept from a user-trusted CA. It includes the
+# first and the last second.
 CERTIFICATE_LIFETIME_DAYS = 825
 RENEW_BEFORE_DAYS = 90  # a run renews a certificate that expires within this many days
 _BACKDATE = timedelta(days=1)  # allows for clock skew
 _CURVE = ec.SECP256R1
 _TRANSPARENCY_EXTENSION = ExtensionOID.PRECERT_SIGNED_CERTIFICATE_TIMESTAMPS
+
+
+class ExpiredCaError(ValueError):
+    """The error of a CA that can no longer sign."""
 
 
 @dataclass(frozen=True)
@@ -141,28 +146,21 @@ def issue_certificate(ca_pair: str, names: Iterable[str], now: datetime, *, clie
 
     ``names`` are the host names and IP addresses; the first one becomes the common name. ``client`` also allows client
     authentication, which the nodes need. The site's certificate lacks it, so that its key gives no access to the
-    database or the volume.
+    database or the volume. A node's certificate lasts as long as the CA.
 
     Raise ValueError if the CA cannot sign: its key is not an elliptic curve key or does not match its certificate, or
-    the CA is about to expire.
+    the CA has expired.
     """
     name_list = list(names)
     ca_key, ca_certificate = _load_key_and_certificate(ca_pair)
-    ca_time_left = ca_certificate.not_valid_after_utc - now
-    if ca_time_left < timedelta(days=RENEW_BEFORE_DAYS):
-        raise ValueError(
-            f"the CA certificate expires on {ca_certificate.not_valid_after_utc:%Y-%m-%d}, too soon to sign new "
-            "certificates"
-        )
+    lifetime = ca_certificate.not_valid_after_utc - now
+    if lifetime <= timedelta(0):
+        raise ExpiredCaError(f"the cluster's CA expired on {ca_certificate.not_valid_after_utc:%Y-%m-%d}")
+    if not client:
+        lifetime = min(lifetime, timedelta(days=CERTIFICATE_LIFETIME_DAYS) - _BACKDATE - timedelta(seconds=1))
     key = ec.generate_private_key(_CURVE())
     signed = (
-        _make_certificate_builder(
-            _make_x509_name(name_list[0]),
-            ca_certificate.subject,
-            key,
-            now,
-            min(ca_time_left, timedelta(days=CERTIFICATE_LIFETIME_DAYS) - _BACKDATE - timedelta(seconds=1)),
-        )
+        _make_certificate_builder(_make_x509_name(name_list[0]), ca_certificate.subject, key, now, lifetime)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_make_key_usage(is_ca=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage(_list_extended_key_usages(client=client)), critical=False)
@@ -195,7 +193,14 @@ def describe_renewal_reason(
         _list_extended_key_usages(client=client)
     ):
         return "it is for another purpose"
-    return "it ends soon" if parsed.ends - now.timestamp() < RENEW_BEFORE_DAYS * 86400 else ""
+    seconds_left = parsed.ends - now.timestamp()
+    if seconds_left > 0 and not is_ending_before_ca(pair, ca_pair):
+        return ""  # a new one would end on the same day
+    return "it ends soon" if seconds_left < RENEW_BEFORE_DAYS * 86400 else ""
+
+
+def is_ending_before_ca(pair: str, ca_pair: str) -> bool:
+    return parse_pem_certificates(pair)[0].ends < parse_pem_certificates(ca_pair)[0].ends
 
 
 def extract_ca_certificate(ca_pair: str) -> str:

@@ -17,6 +17,7 @@ from webha.ground.problem import (
     build_unknown,
 )
 from webha.secrets.certificates import (
+    RENEW_BEFORE_DAYS,
     Certificate,
     encode_private_key,
     encode_public_key,
@@ -124,13 +125,15 @@ def describe_expiry(certificates: Iterable[Certificate], now: float) -> str:
         < min(EXPIRY_WARNING_DAYS * _SECONDS_PER_DAY, (certificate.ends - certificate.begins) / 4)
     )
     first = min(expiring, key=lambda certificate: certificate.ends, default=None)
-    if first is None:
-        return ""
-    if first.ends <= now:
-        return f"the certificate {first.subject!r} expired on {_format_date(first.ends)}"
+    return _describe_end(first, now) if first else ""
+
+
+def _describe_end(certificate: Certificate, now: float) -> str:
+    if certificate.ends <= now:
+        return f"the certificate {certificate.subject!r} expired on {_format_date(certificate.ends)}"
     return (
-        f"the certificate {first.subject!r} expires in {(first.ends - now) // _SECONDS_PER_DAY:.0f} days, "
-        f"on {_format_date(first.ends)}"
+        f"the certificate {certificate.subject!r} expires in {(certificate.ends - now) // _SECONDS_PER_DAY:.0f} days, "
+        f"on {_format_date(certificate.ends)}"
     )
 
 
@@ -212,7 +215,7 @@ def find_node_certificate_problems(
 ) -> list[Problem]:
     """Return a problem for each node whose own certificate is unreadable, missing or about to expire.
 
-    ``task`` is the step that installs the certificate.
+    ``task`` is the step that installs the certificate. No certificate outlasts its CA, so that needs no check.
     """
     problems = []
     for name, chain in chains_by_node.items():
@@ -220,9 +223,9 @@ def find_node_certificate_problems(
             problem = build_unknown("cannot read its node certificate", task)
         elif not chain:
             problem = build_problem("node-certificate", "its node certificate is missing", task)
-        elif warning := describe_expiry(chain, now):
-            advice = f"run {task}, or {TaskHint('rotate', part='ca')} if it is the CA certificate that expires"
-            problem = build_problem("node-certificate", warning, task, advice)
+        elif chain[0].ends - now < RENEW_BEFORE_DAYS * _SECONDS_PER_DAY:
+            code = "node-certificate" if chain[0].ends > now else "node-certificate-expired"
+            problem = build_problem(code, _describe_end(chain[0], now), TaskHint("rotate", part="ca"))
         else:
             continue
         problems.append(problem.found_on(name))

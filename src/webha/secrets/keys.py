@@ -41,14 +41,15 @@ class NodeCertificate:
     accepted: str  # the CAs that the nodes may be using before a run; a foreign CA is never overwritten
 
 
-def get_or_issue_node_certificate(node: Node, cluster: str) -> NodeCertificate:
+def get_or_issue_node_certificate(node: Node, cluster: str, extend: bool = False) -> NodeCertificate:
     """Return a node's key and certificate, issuing them if they are missing or about to expire.
 
+    With ``extend``, a certificate that ends before the CA is replaced too. Versions up to 0.5.0 issued such ones.
     Raise ValueError if the CA cannot sign, or if the stored certificate is from another CA.
     """
     names = list(dict.fromkeys((node.name, node.fqdn, node.address)))
     folder = _get_secrets_directory()
-    pair = _get_or_issue_certificate(cluster, names, folder, get_node_file(node.name), client=True)
+    pair = _get_or_issue_certificate(cluster, names, folder, get_node_file(node.name), client=True, extend=extend)
     key, certificate = certificates.split_key_and_certificate(pair)
     trusted_cas = read_trusted_cas(folder)
     return NodeCertificate(
@@ -74,6 +75,16 @@ def is_ca_key_missing(directory: Path) -> bool:
     """Return True if the nodes use a CA whose key is not in secrets/, and a rotation's stage has no new one."""
     has_new_ca = directory != SECRETS_DIR and (directory / CA_FILE).exists()
     return CA_CERTIFICATE_FILE in credentials.DEPLOYED and not has_new_ca
+
+
+def is_ca_expired(directory: Path) -> bool:
+    """Return True if the folder has the cluster's CA, and that has expired."""
+    if is_ca_key_missing(directory) or not (directory / CA_FILE).exists():
+        return False
+    try:
+        return certificates.parse_pem_certificates(read_current_ca(directory))[0].ends <= datetime.now(UTC).timestamp()
+    except (TypeError, ValueError):  # the attempt to sign explains a damaged file
+        return False
 
 
 def read_current_ca(directory: Path) -> str:
@@ -139,7 +150,7 @@ def validate_hsts(https: str, hsts: int | None) -> int | None:
 
 
 def _get_or_issue_certificate(
-    cluster: str, names: Iterable[str], directory: Path, file: str, *, client: bool = False
+    cluster: str, names: Iterable[str], directory: Path, file: str, *, client: bool = False, extend: bool = False
 ) -> str:
     now, name_list = datetime.now(UTC), list(names)
     if is_ca_key_missing(directory):
@@ -151,9 +162,12 @@ def _get_or_issue_certificate(
             file, lambda: certificates.issue_certificate(ca_pair, name_list, now, client=client), directory
         )
         _reject_foreign_certificate(directory / file, pair, ca_certificate)
-        if certificates.describe_renewal_reason(pair, ca_pair, name_list, now, client=client):
+        reason = certificates.describe_renewal_reason(pair, ca_pair, name_list, now, client=client)
+        if reason or (extend and certificates.is_ending_before_ca(pair, ca_pair)):
             pair = certificates.issue_certificate(ca_pair, name_list, now, client=client)
             credentials.write_secret_file(file, pair, directory)
+    except certificates.ExpiredCaError as error:
+        raise ValueError(f"{error}: create a new one with {TaskHint('rotate', part='ca')}") from error
     except (TypeError, ValueError) as error:
         if str(directory / file) in str(error):
             raise

@@ -24,7 +24,7 @@ from webha.settings.schema import Settings
 from webha_node.system.hints import OptionHint, TaskHint
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
-REVOKE_CA = "revoke-ca"  # only for tasks/recover.py
+REVOKE_CA = "revoke-ca"  # for a recovery, and after certificates have expired
 _stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 _SELF_SIGNED_MODES = ("self-signed", "acme")  # "acme" serves the self-signed certificate until it has its own
 
@@ -123,20 +123,22 @@ def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list
     if part in _stages_by_part:
         return _stages_by_part[part]
     node_list, base = list(nodes), keys.SECRETS_DIR
+    if part == "ca" and keys.is_ca_expired(base):
+        return prepare_stages(REVOKE_CA, node_list, settings)
     root = base / credentials.STAGES_SUBDIRECTORY
     if root.exists():
         shutil.rmtree(root)
     base.mkdir(mode=0o700, exist_ok=True)
-    if not keys.is_ca_key_missing(base):
+    if keys.is_ca_key_missing(base):
+        if part == "certificates":
+            raise ValueError(f"no certificate can be issued, because {keys.MISSING_CA_KEY_ADVICE}")
+    elif part != REVOKE_CA:
         generate_missing_secrets(node_list, settings)
-    elif part == "certificates":
-        raise ValueError(f"no certificate can be issued, because {keys.MISSING_CA_KEY_ADVICE}")
     prepared: list[Stage] = []
     previous_directory = base
     for number, change in enumerate(_plan_stage_changes(part, base, settings.cluster_name), 1):
-        steps = _list_affected_tasks(
-            part, settings, certificates_change=change in (_delete_issued_certificates, _switch_to_next_ca)
-        )
+        certificates_change = part == REVOKE_CA or change in (_delete_issued_certificates, _switch_to_next_ca)
+        steps = _list_affected_tasks(part, settings, certificates_change=certificates_change)
         stage = root / str(number)
         stage.mkdir(parents=True, mode=0o700)
         for path in previous_directory.iterdir():

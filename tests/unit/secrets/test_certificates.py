@@ -206,7 +206,7 @@ def test_pem_bundle_contains_only_the_key_and_each_certificate_once() -> None:
             encode_key(rsa.generate_private_key(65537, 2048)) + CA_CERTIFICATE,
             "the private key is not an elliptic curve key",
         ),
-        (generate_ca("old", add_days(-3600)), "the CA certificate expires on 2027-01-17, too soon"),
+        (generate_ca("old", add_days(-3700)), "the cluster's CA expired on 2026-10-09"),
     ],
 )
 def test_issuing_a_certificate_fails_with_the_reason_if_the_ca_is_unusable(ca: str, message: str) -> None:
