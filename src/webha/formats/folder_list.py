@@ -13,6 +13,7 @@ from typing import Any
 
 from webha.formats.member import ArchiveMember
 from webha.ground.atomic_file import write_atomically
+from webha.ground.cache_dir import remove_old_files
 
 MAGIC = b"\0whl"
 TOP_DIR = "project/"
@@ -20,6 +21,7 @@ TOP_DIR = "project/"
 
 def write_folder_list(folder: Path, members: Iterable[ArchiveMember], cache: Path) -> Path:
     """Write the list of ``folder`` into ``cache``, and return its path. The members' names start with ``TOP_DIR``."""
+    remove_old_files(cache, "project-*", days=7)
     content = MAGIC + json.dumps([list(vars(member).values()) for member in members]).encode()
     path = cache / f"project-{sha256(content).hexdigest()[:16]}.list"
     with write_atomically(path) as temporary_path:

@@ -140,6 +140,7 @@ def upgrade_node_release(values: Values, to: str) -> str:
         _keep_sysctl_settings()
         boot_loader.update_arm64_cloud_loader()
     if BOOT_ID_FILE.read_text().strip() in UPGRADE_RECORD_FILE.read_text():
+        packages.remove_unused_files()
         print("the machine restarts", flush=True)
         return "reboot"
     return node_standby.return_to_service(values)

@@ -1,5 +1,6 @@
 """List and install Debian package upgrades without starting or stopping any service except sshd."""
 
+import platform
 import re
 import time
 from collections.abc import Collection, Generator, Sequence
@@ -18,6 +19,7 @@ SPARE_DISK_BYTES = 500 << 20  # must stay free on top of the space that apt says
 POLICY_RC_D = Path("/usr/sbin/policy-rc.d")
 POLICY_MARKER = "webha: services stay down while their packages install"
 DATABASE_PACKAGE_PATTERN = re.compile(r"(mariadb-(server|plugin|backup)|galera-)")
+_KERNEL_PATTERN = re.compile(r"linux-(image|headers|kbuild)-\d")
 _APT_GET = (
     *("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=600", "-o", "Acquire::Retries=3"),
     *("-o", "Dpkg::Options::=--force-confdef", "-o", "Dpkg::Options::=--force-confold"),
@@ -94,6 +96,22 @@ def install_upgrades() -> None:
         _run_apt(*_APT_GET, *UPGRADE_ARGS, seconds=7200)
     if names := list_unfinished_packages():
         raise UpkeepError(f"apt has ended, but {', '.join(names)} are not fully installed: see 'dpkg --audit'")
+
+
+def remove_unused_files() -> None:
+    """Remove the downloaded packages, and the old kernels that apt considers unused. All other packages stay."""
+    if list_unfinished_packages():  # the repair may need the downloads
+        return
+    _run_apt(*_APT_GET, "clean", seconds=300)
+    unused = _simulate_removal("autoremove")
+    kernels = sorted(name for name in unused if _KERNEL_PATTERN.match(name) and not name.endswith(platform.release()))
+    if kernels and _simulate_removal("purge", *kernels) == set(kernels):
+        print(f"removing old kernels: {' '.join(kernels)}", flush=True)
+        _run_apt(*_APT_GET, "purge", *kernels, seconds=1800)
+
+
+def _simulate_removal(*apt_args: str) -> set[str]:
+    return set(re.findall(r"^(?:Remv|Purg) (\S+)", _simulate_apt(apt_args), re.MULTILINE))
 
 
 def _finish_interrupted_run(*options: str) -> None:

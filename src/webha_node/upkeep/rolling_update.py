@@ -50,6 +50,8 @@ def upgrade_and_restart_node(values: Values, upgrade: bool, restart: bool, reboo
     code. ``reboot`` is ``needed``, ``always`` or ``never``. The result is ``reboot`` if the caller must reboot the
     machine before the node can return.
     """
+    if upgrade:
+        packages.remove_unused_files()  # makes room in /boot
     update_plan = _build_update_plan(upgrade=upgrade)
     planned_reboot_reason = update_plan.machine if reboot != REBOOT_NEVER else ""
     if not (
@@ -70,6 +72,7 @@ def upgrade_and_restart_node(values: Values, upgrade: bool, restart: bool, reboo
             services.stop_units(services.DATABASE_UNIT)
         packages.install_upgrades()
         postponed_upgrades.record_postponement("")
+        packages.remove_unused_files()
     outdated_units = outdated.find_outdated_units()
     reboot_reason = outdated.describe_reboot_reason(outdated_units)
     if reboot == REBOOT_ALWAYS or (reboot_reason and reboot == REBOOT_IF_NEEDED):

@@ -1,8 +1,10 @@
 """Validate a whole database dump on the control machine before any of it is sent to a node."""
 
+import atexit
 import gzip
 import io
 import lzma
+import os
 import re
 import shutil
 import tarfile
@@ -24,6 +26,7 @@ from webha.formats.compression import READ_CHUNK_BYTES, ZIP_MAGIC, open_decompre
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.formats.unsupported_sites import reject_updraft_part
 from webha.ground.atomic_file import write_atomically
+from webha.ground.cache_dir import remove_old_files
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.sql.database import MAX_PACKET_BYTES
@@ -47,9 +50,12 @@ _conversion_lock = threading.Lock()
 def prepare_dump(path: Path, folder: Path) -> ImportFile:
     """Convert a dump in any supported encoding and compression to gzipped SQL in ``folder``.
 
-    The dump is read once per run, for all nodes. Raises ReleaseError, with a remedy, if the file is not a dump or is
-    incomplete.
+    The dump is read once per run, for all nodes, and the result is deleted when the run ends. Raises ReleaseError, with
+    a remedy, if the file is not a dump or is incomplete.
     """
+    remove_old_files(folder, f"dump-{'?' * 16}.sql.gz", days=0)  # versions up to 0.5.0 kept these
+    for pattern in ("*import-*.sql.gz*", "extracted-*"):  # of runs that were killed
+        remove_old_files(folder, pattern, days=1)
     with _conversion_lock:
         return convert_dump(path, folder)
 
@@ -102,7 +108,8 @@ def _extract_dump(path: Path, target: IO[bytes]) -> str:
 def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:
     """Convert the dump in ``file``. Messages call it ``path``."""
     checksum = compute_file_checksum(file)
-    output_path = folder / f"dump-{checksum[-16:]}.sql.gz"
+    output_path = folder / f"import-{os.getpid()}-{checksum[-16:]}.sql.gz"
+    atexit.register(output_path.unlink, missing_ok=True)
     tables: set[str] = set()
     try:
         with (

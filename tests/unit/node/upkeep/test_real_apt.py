@@ -101,3 +101,19 @@ def test_apt_hook_finds_the_unattended_upgrade_process_and_not_its_short_lived_f
     program.chmod(0o755)
     upgrade, found = subprocess.run([program, hook], check=True, capture_output=True, text=True).stdout.split()
     assert found == upgrade
+
+
+def test_cleanup_removes_downloads_and_unused_kernels_but_no_other_package(root, monkeypatch):
+    manual, running, old, newest = (f"linux-image-6.1.0-{number}-amd64" for number in range(1, 5))
+    for name in (manual, running, old, newest, "library"):
+        publish_package(root, name)
+    publish_package(root, "linux-image-amd64", newest)
+    packages.refresh_lists()
+    for name in (manual, running, old, "library", "linux-image-amd64"):
+        packages.install_package(name)
+    subprocess.run(["apt-mark", "auto", running, old, "library"], check=True, capture_output=True)
+    monkeypatch.setattr(packages.platform, "release", lambda: running.removeprefix("linux-image-"))
+    assert list(root.glob("var/cache/apt/archives/*.deb"))
+    packages.remove_unused_files()
+    assert not list(root.glob("var/cache/apt/archives/*.deb"))
+    assert [name for name in (manual, running, old, newest, "library") if not packages.is_installed(name)] == [old]
