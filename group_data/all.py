@@ -27,6 +27,10 @@ control_group = "control"
 # machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md.
 failover = "document"
 
+# Whether the other nodes shut out a passive node for which their writes have waited for a minute. It stays out
+# until `webha back`. With False, they only send an alert. See docs/troubleshooting.md.
+evict_slow_node = False
+
 # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
 # gluster_options or wsrep_provider_options. The other timers can only be set here. A profile that your own table
 # lacks keeps the package's timers.

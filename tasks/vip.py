@@ -96,6 +96,9 @@ if context.is_cluster_node():
     if data.vip_interface:
         assert_public_link(name="VIP: public link works")
 
+    if data.evict_slow_node:
+        machine.packages(name="VIP: packet filter for evictions", names=("nftables",))
+
     machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
 
     machine.daemon(name="VIP: address guard service", unit=manifest.GUARD_UNIT, program="guard")

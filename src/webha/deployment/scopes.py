@@ -22,6 +22,7 @@ _STEPS_BY_KEYS = (
     (("fencing", "sbd_*", "stonith_enabled"), ("fencing",)),
     (("metrics",), ("metrics",)),
     (("vip*", "floating_ip*", "openstack_*", "apache_timeouts", "apache_monitor_interval"), ("vip",)),
+    (("evict_slow_node",), ("vip",)),
     (("drupal_*",), ("drupal",)),
     (
         ("php_*", "apache_*", "https*", "acme_*", "htaccess", "client_limits*", "page_cache_*", "status_page"),

@@ -89,6 +89,7 @@ def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
         "nodes": addresses,
         "ready nodes": len(addresses),
         "peers": addresses,
+        "evicts": int(settings.evict_slow_node),
         "cluster": settings.cluster_name,
         "vip": settings.active_address,
         "site vip": settings.site_address,  # the site program uses it only as a host name

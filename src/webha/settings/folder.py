@@ -57,6 +57,7 @@ MANUAL_PAGES = (
     "security.md",
     "team.md",
     "large-sites.md",
+    "old-clusters.md",
     "problems.md",
     "data.md",
     "manual-changes.md",

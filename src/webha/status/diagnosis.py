@@ -14,6 +14,8 @@ from webha_node.system.hints import TaskHint
 
 # A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.
 _LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip")
+# These make units and whole layers fail.
+_ROOT_CAUSES = ("disk-full", "inodes-full", "node-certificate-expired")
 # What the healthy nodes report about a failed one.
 _SYMPTOMS = ("database-size", "node-away", "gluster-peer")
 # These need no line of their own if they concern only nodes that the diagnosis names as absent.
@@ -26,6 +28,7 @@ _CONSEQUENCES_OF_RECOVERY = ("recovery-unfinished", "fence-setting", "fence-devi
 _INDEPENDENT_OF_ABSENCE = (
     *("disk-full", "disk-read-only", "clock-skew", "firewall-open", "firewall-rules", "web-configuration"),
     *("node-certificate", "database-unsafe", "unit-disabled", "unit-failed", "code-changed", "restore-space"),
+    *("node-certificate-expired", "inodes-full", "disk-low", "inodes-low", "memory-low"),
 )
 _NODES, _RECOVER = TaskHint("nodes"), TaskHint("recover")
 
@@ -62,7 +65,7 @@ def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
         return Diagnosis("node-evicted", cause, f"when it is fast again, run {command}", command, (name,))
     if name := next((record.slow_node for record in records if record.slow_node), ""):
         cause, command = describe_slow_node(name)
-        return Diagnosis("node-slow", cause, f"give it CPU time, or shut it out: {command}", command, (name,))
+        return Diagnosis("node-slow", cause, f"check its CPU and disk, or shut it out: {command}", command, (name,))
     return None
 
 
@@ -146,7 +149,10 @@ def diagnose_problems(layers: Mapping[str, LayerStatus]) -> Diagnosis | None:
         for problem in layers[name].findings:
             if not problem.is_note:
                 is_warning, is_symptom = problem.severity == Severity.WARNING, problem.code in _SYMPTOMS
-                ranks.setdefault(problem, (is_warning, problem.unknown, position, not problem.advice, is_symptom))
+                is_other = problem.code not in _ROOT_CAUSES
+                ranks.setdefault(
+                    problem, (is_other, is_warning, problem.unknown, position, not problem.advice, is_symptom)
+                )
     return _build_diagnosis(min(ranks, key=lambda problem: ranks[problem])) if ranks else None
 
 

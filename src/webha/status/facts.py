@@ -27,6 +27,7 @@ from webha.status import site_queries
 from webha.status.parsers import (
     parse_apache_config_error,
     parse_brick_status,
+    parse_capacity,
     parse_disk_usage,
     parse_heal_count,
     parse_mac_addresses,
@@ -47,8 +48,9 @@ from webha.status.state import (
 from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import eviction, slow_node
+from webha_node.monitor.capacity import MONITORED_DIRS
 from webha_node.monitor.watch import failovers
-from webha_node.monitor.watch.checks import MONITORED_DIRS, parse_failed_units
+from webha_node.monitor.watch.checks import parse_failed_units
 from webha_node.site.model import Site
 from webha_node.system.sites import FIRST_SITE
 
@@ -124,7 +126,7 @@ class Status(ParallelProbe[NodeStatus]):
     + folders: the writable folders, as for ``SiteFiles``; None skips the searches of the site's files and tables
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
-    + peers: whether to ask which other node is slow or evicted
+    + peers: whether to ask the node's programs about a slow or evicted node, and about shortages
     + max_age: the seconds for which the node's stored results of the slow checks are reused
 
     Example::
@@ -228,6 +230,8 @@ class Status(ParallelProbe[NodeStatus]):
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
+            # The programs of 0.5.0 lack it.
+            queries["capacity"] = f"{build_program_command('capacity')} || :"
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -312,6 +316,7 @@ class Status(ParallelProbe[NodeStatus]):
                 failed=parse_or_none(parse_failed_units, answers["failed"]),
                 daemons=parse_or_none(_parse_unit_states, answers["daemons"]),
                 pace=_parse_latency(answers),
+                capacity=parse_or_none(parse_capacity, answers.get("capacity", _NOT_ASKED)),
             ),
             firewall=parse_nested_fact(FirewallState(), answers["firewall"]),
             galera=parse_nested_fact(Galera(), answers["galera"]),

@@ -13,7 +13,7 @@ from webha.ground.problem import (
 )
 from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.system.hints import TaskHint
 
 DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and Gluster need free space
@@ -79,14 +79,26 @@ def _find_system_problems(status: NodeStatus) -> Iterator[Problem]:
     system = status.system
     if None in (status.machine, system.disks, system.read_only, system.failed):
         yield build_unknown("the machine did not report its state in time")
-    for path, used in (system.disks or {}).items():
-        if used >= DISK_FULL_PERCENT:
-            advice = "free some space, before the database and the volume stop"
-            yield build_problem("disk-full", f"{path} is {used} % full", f"du -xhd 3 -t 100M {quote(path)}", advice)
+    yield from _find_shortages(system.disks or {}, system.capacity or Capacity())
     for path in system.read_only or ():
         yield build_problem("disk-read-only", f"{path} is read-only", "dmesg", "look at dmesg")
     for unit in system.failed or ():
         yield build_problem("unit-failed", f"{unit} has failed", f"journalctl -u {quote(unit)}")
+
+
+def _find_shortages(disks: Mapping[str, int], capacity: Capacity) -> Iterator[Problem]:
+    def advise_cleanup(code: str, directory: str) -> str:
+        if users := capacity.users.get(f"{code} {directory}"):
+            return f"free some space. The largest folders are {users}"
+        return "free some space, before the database and the volume stop"
+
+    for path, used in disks.items():
+        if used >= DISK_FULL_PERCENT:
+            command = f"du -xhd 3 -t 100M {quote(path)}"
+            yield build_problem("disk-full", f"{path} is {used} % full", command, advise_cleanup("disk-full", path))
+    for shortage in capacity.shortages:
+        advice = advise_cleanup(shortage.code, shortage.about) if shortage.code == "inodes-full" else None
+        yield build_problem(shortage.code, shortage.text, shortage.help, advice)
 
 
 def find_daemon_problems(status: NodeStatus, is_checked: Callable[[str], bool]) -> Iterator[Problem]:

@@ -23,7 +23,7 @@ from webha.ground.manifest import UNIT_DIR
 from webha.lock.manifest import JOURNAL_FILE
 from webha.machine.operations import File
 from webha.programs.rights import INSPECTION_RIGHTS
-from webha.secrets.decisions import EXPIRY_WARNING_DAYS
+from webha.secrets.certificates import RENEW_BEFORE_DAYS
 from webha.settings.schema import Settings
 from webha.site.served_files import list_served_writable_folders
 from webha.site.state import IMPORTING_TABLE
@@ -42,6 +42,7 @@ from webha_node.system.sql import LOGIN_DENIED_PATTERN
 from webha_node.web.fpm import SITE_UNIT
 
 _SEARCH_SECONDS = 120
+_REMINDER_DAYS = 14
 _CANNOT_TELL = "exit 124"  # as after a timeout
 
 
@@ -97,12 +98,17 @@ def list_node_checks(data: Settings) -> Iterator[Check]:
         yield Check("unit-disabled", unit, f"systemctl is-enabled {quote(unit)} | grep -E 'disabled|masked|runtime'")
     certificates = []
     if data.galera_tls:
-        certificates += [galera.TLS_KEY_PAIR_PATH, galera.TLS_CA_PATH]
+        certificates.append(galera.TLS_KEY_PAIR_PATH)
     if data.gluster_tls:
-        certificates += [gluster.TLS_CERTIFICATE_PATH, gluster.TLS_CA_PATH]
+        certificates.append(gluster.TLS_CERTIFICATE_PATH)
     if certificates:
-        is_valid = f"openssl x509 -noout -checkend {EXPIRY_WARNING_DAYS * 86400} -in"
-        yield Check("node-certificate", "", " || ".join(f"! {is_valid} {path}" for path in certificates))
+        # Each has an alert of its own, so that one missed message does not end the site.
+        for days in (RENEW_BEFORE_DAYS, _REMINDER_DAYS):
+            yield Check("node-certificate", str(days), _build_expiry_condition(certificates, days))
+
+
+def _build_expiry_condition(paths: list[str], days: int) -> str:
+    return " || ".join(f"! openssl x509 -noout -checkend {days * 86400} -in {path}" for path in paths)
 
 
 def _list_backup_checks(data: Settings, target: str) -> Iterator[Check]:

@@ -3,6 +3,7 @@
 A parser of plain text raises one of ``PARSE_ERRORS`` if the output has an unexpected form.
 """
 
+import json
 from collections.abc import Callable
 from typing import TypeVar
 from xml.etree import ElementTree as ET
@@ -10,7 +11,10 @@ from xml.etree import ElementTree as ET
 from webha.cluster.state import PageResponse, parse_page
 from webha.ground import probe
 from webha.ground.fact import PARSE_ERRORS
+from webha.ground.problem_codes import KINDS
+from webha.status.state import Capacity
 from webha_node.gluster.heal_info import parse_heal_counts
+from webha_node.monitor.state import Problem as NodeProblem
 
 T = TypeVar("T")
 
@@ -76,3 +80,10 @@ def parse_apache_config_error(answer: probe.Answer) -> str | None:
         line for line in answer.lines if "Syntax error" in line or not (line.startswith("AH") or ":warn]" in line)
     ]
     return " ".join(error_lines[:2]) if answer.status == 1 and error_lines else None
+
+
+def parse_capacity(text: str) -> Capacity:
+    """Parse a node's report, without the problems that only a newer version knows."""
+    report = json.loads(text)
+    shortages = (NodeProblem(**fields) for fields in report["shortages"] if fields["code"] in KINDS)
+    return Capacity(tuple(shortages), report["users"])

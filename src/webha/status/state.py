@@ -23,6 +23,7 @@ from webha.site.table_copies import TableCopies
 from webha.site.tables import TableProblem
 from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover
+from webha_node.monitor.state import Problem as NodeProblem
 
 JOURNAL_LINES = 3  # journal entries shown in the report
 SITE_SEPARATOR = " | "  # between the sites' parts of a layer's state, each of which gets a line on the screen
@@ -40,6 +41,14 @@ class UnitStatus(NamedTuple):
 
 
 @dataclass(frozen=True)
+class Capacity:
+    """The report of :mod:`webha_node.monitor.capacity`."""
+
+    shortages: tuple[NodeProblem, ...] = ()
+    users: Mapping[str, str] = field(default_factory=dict)  # what fills a file system, by "CODE DIRECTORY"
+
+
+@dataclass(frozen=True)
 class SystemStatus:
     """The state of a node's file systems and systemd units."""
 
@@ -48,6 +57,7 @@ class SystemStatus:
     failed: tuple[str, ...] | None = None  # failed systemd units
     daemons: Mapping[str, UnitStatus] | None = None  # the project's own units and the stack's services, by name
     pace: float | None = None  # latency: seconds taken to read the uptime while all other queries ran
+    capacity: Capacity | None = None
 
     @property
     def is_slow(self) -> bool:

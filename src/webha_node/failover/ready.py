@@ -26,11 +26,11 @@ from webha_node.gluster import verification
 from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
+from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.vip import is_handover_requested, is_vip_local
 from webha_node.web import account, fpm
 
 MYSQL_DATA_DIR = "/var/lib/mysql"
-MIN_FREE_MB = 200  # On the database's disk. The virtual IP moves to a node with more space before the disk is full.
 READY_SCORE = attributes.MAX_READY_SCORE
 SCORE_PER_SERVICE = 250  # On a node that is not ready, each working service adds this much to the score.
 # Without its public link, a node ranks below every node that has one. If all lose it, the order among them stays.
@@ -62,6 +62,7 @@ class Values:
     hang_timeout: float = math.inf  # Timeout in seconds of a check whose service does no work meanwhile.
     vip: str | None = None
     peers: dict[str, str] = field(default_factory=dict)  # Node name to address, including this node.
+    evicts: int = 0  # 1 if a slow node is evicted automatically.
 
 
 class CheckFailedError(Exception):
@@ -192,10 +193,8 @@ class ReadinessChecks:
 
     def check_free_space(self) -> None:
         """Check that the database's disk has enough free space."""
-        disk = os.statvfs(MYSQL_DATA_DIR)
-        free_mb = disk.f_bavail * disk.f_frsize // 1_000_000
-        if free_mb < MIN_FREE_MB:
-            raise CheckFailedError(f"{free_mb} MB free in {MYSQL_DATA_DIR}, but {MIN_FREE_MB} are needed")
+        if shortage := describe_database_shortage(MYSQL_DATA_DIR):
+            raise CheckFailedError(shortage)
 
     def check_public_link(self) -> None:
         """Check the virtual IP's own interface and its gateway, if it has them."""
@@ -334,7 +333,7 @@ def main(values: Values) -> None:
     tasks: list[Callable[[], None]] = [
         *(partial(run_check_forever, check, statuses[name], values.interval) for name, check in checks_by_name.items()),
         policy.shared.exchange_forever,
-        partial(slow_node.watch_forever, values.peers, is_volume_slow),
+        partial(slow_node.watch_forever, values.root, values.peers, is_volume_slow, may_evict=bool(values.evicts)),
         partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
     ]
     for task in tasks:

@@ -1,86 +1,109 @@
 """Detection of a node that answers so slowly that every write to the volume waits for it.
 
-While this node's own writes are slow, it times a request to each node's glusterd. A node is named if it alone was slow
-in most rounds. Nothing is done about it automatically (decision 0037).
+Gluster's client times each of its requests to each brick. While this node's own writes are slow, those times show which
+node they wait for, whether that lacks CPU time or has a slow disk or network (decision 0037).
 """
 
-import socket
+import re
+import sys
 import time
 from collections import Counter, deque
-from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from webha_node.system import files
+from webha_node.system.commands import run
 from webha_node.system.hints import TaskHint
-from webha_node.system.reachability import GLUSTERD_PORT
 
 REPORT_PATH = Path("/run/webha/slow-node")  # holds the node's name, and is rewritten in every round
 MAX_REPORT_AGE_MINUTES = 1
-SLOW_WRITE_SECONDS = 0.15  # ten times a usual synced write
+SLOW_WRITE_SECONDS = 0.5  # thirty times a usual synced write
 SLOW_RESPONSE_SECONDS, SLOW_RESPONSE_FACTOR = 0.04, 5  # the factor compares with the next slowest node
-RESPONSE_TIMEOUT_SECONDS = 2.0
-ROUND_SECONDS, WINDOW_ROUNDS = 3.0, 15
-ROUNDS_TO_NAME, ROUNDS_TO_KEEP = 10, 5
+HEALTHY_RESPONSE_SECONDS = 0.25  # the limit for all other nodes
+ROUND_SECONDS, AVERAGED_ROUNDS = 3.0, 7
+SECONDS_TO_NAME, SECONDS_TO_CLEAR = 60.0, 12.0
+VOTE_UNIT = "webha-sideline.service"
+# Every brick gets these requests. Locks are left out, because they wait for other clients.
+_LATENCY_PATTERN = re.compile(r"latency\.(LOOKUP|OPEN|WRITE|FSYNC|FXATTROP|FTRUNCATE) = \S+ CNT:(\d+) TOTAL:(\d+)")
 
 
-def measure_response(address: str, port: int = GLUSTERD_PORT) -> float | None:
-    """Return how long the daemon takes to close a connection, or None if it accepts none.
+def read_profiles(root: str) -> dict[str, str]:
+    """Return the client's statistics since the last call, by the node of each brick. Raises OSError."""
+    meta = Path(root, ".meta")
+    profiles = {}
+    for client in (meta / "graphs/active").glob("*-client-*"):
+        profiles[(client / "options/remote-host").read_text().strip()] = (client / "profile").read_text()
+    if not any(map(_LATENCY_PATTERN.search, profiles.values())):
+        (meta / "measure_latency").write_text("1\n")  # a change of the volume's options turns it off
+    return profiles
 
-    The kernel alone accepts a connection, so only the closing shows that the node's processes get CPU time.
-    """
-    started_at = time.monotonic()
-    try:
-        connection = socket.create_connection((address, port), timeout=RESPONSE_TIMEOUT_SECONDS)
-    except OSError:
-        return None
-    with connection, suppress(OSError):
-        connection.shutdown(socket.SHUT_WR)
-        while connection.recv(256):
-            pass
-    return time.monotonic() - started_at
+
+def compute_response_time(profiles: Iterable[str]) -> float | None:
+    """Return the mean seconds of a brick's slowest kind of request, or None if it has answered none."""
+    counts, nanoseconds = Counter[str](), Counter[str]()
+    for kind, count, total in _LATENCY_PATTERN.findall("\n".join(profiles)):
+        counts[kind] += int(count)
+        nanoseconds[kind] += int(total)
+    return max((nanoseconds[kind] / count / 1e9 for kind, count in counts.items() if count), default=None)
 
 
 def find_outlier(responses: Mapping[str, float | None]) -> str | None:
     """Return the one node that answered far slower than all others, or None."""
     ranked = sorted(((seconds, name) for name, seconds in responses.items() if seconds is not None), reverse=True)
-    if len(ranked) > 1 and ranked[0][0] >= max(SLOW_RESPONSE_SECONDS, SLOW_RESPONSE_FACTOR * ranked[1][0]):
-        return ranked[0][1]
-    return None
+    if len(ranked) <= 1:
+        return None
+    (slowest, name), (next_slowest, _) = ranked[:2]
+    is_alone = next_slowest <= HEALTHY_RESPONSE_SECONDS and slowest >= SLOW_RESPONSE_FACTOR * next_slowest
+    return name if is_alone and slowest >= SLOW_RESPONSE_SECONDS else None
 
 
 class SlowNodeTracker:
-    """The outliers of the last rounds, and the node that they name."""
+    """The node that has been the outlier for a minute, with at most brief interruptions."""
 
     def __init__(self) -> None:
-        self._outliers: deque[str | None] = deque(maxlen=WINDOW_ROUNDS)
-        self.named: str | None = None
+        self._suspect: str | None = None
+        self._first_seen = self._last_seen = 0.0
 
-    def record_round(self, outlier: str | None) -> None:
-        self._outliers.append(outlier)
-        counts = Counter(filter(None, self._outliers))
-        self.named = next(
-            (name for name in counts if counts[name] >= (ROUNDS_TO_KEEP if name == self.named else ROUNDS_TO_NAME)),
-            None,
-        )
+    @property
+    def named(self) -> str | None:
+        return self._suspect if self._last_seen - self._first_seen >= SECONDS_TO_NAME else None
+
+    def record_round(self, outlier: str | None, now: float) -> None:
+        if outlier == self._suspect:
+            self._last_seen = now
+        elif outlier or now - self._last_seen > SECONDS_TO_CLEAR:
+            self._suspect, self._first_seen, self._last_seen = outlier, now, now
+            print(f"writes wait for {outlier}" if outlier else "writes no longer wait for one node", flush=True)
 
 
-def watch_forever(nodes: Mapping[str, str], is_volume_slow: Callable[[], bool]) -> None:
-    """Keep the report current; ``nodes`` maps all node names, including this node's, to addresses."""
-    tracker = SlowNodeTracker()
+def watch_forever(root: str, nodes: Collection[str], is_volume_slow: Callable[[], bool], *, may_evict: bool) -> None:
+    """Keep the report current. With ``may_evict``, vote on the eviction of the node that it names."""
+    tracker, rounds = SlowNodeTracker(), deque[dict[str, str]](maxlen=AVERAGED_ROUNDS)
     while True:
-        responses = {}
+        profiles = {}
         if is_volume_slow():
-            with ThreadPoolExecutor(len(nodes)) as pool:
-                responses = dict(zip(nodes, pool.map(measure_response, nodes.values()), strict=True))
-        tracker.record_round(find_outlier(responses))
+            with suppress(OSError):
+                profiles = read_profiles(root)
+        # The first statistics also cover all the time in which writes were fast.
+        rounds.append(profiles if any(rounds) else dict.fromkeys(profiles, ""))
+        responses = {name: compute_response_time(earlier.get(name, "") for earlier in rounds) for name in nodes}
+        outlier = find_outlier(responses) if profiles else None
+        tracker.record_round(outlier, time.monotonic())
         with suppress(OSError):
             if tracker.named:
                 files.write_atomically(REPORT_PATH, f"{tracker.named}\n")
             else:
                 REPORT_PATH.unlink(missing_ok=True)
+        if may_evict and outlier and tracker.named:
+            _start_vote()
         time.sleep(ROUND_SECONDS)
+
+
+def _start_vote() -> None:
+    """Start :mod:`webha_node.upkeep.sideline` unless it runs. It needs privileges that this daemon lacks."""
+    options = ("--quiet", "--collect", f"--unit={VOTE_UNIT}", "-p", "RuntimeMaxSec=120", "-E", "LC_ALL=C.UTF-8")
+    run("systemd-run", *options, sys.executable, "-I", sys.argv[0], "sideline")
 
 
 def read_slow_node() -> str:

@@ -15,12 +15,12 @@ from webha_node.galera.decisions import LocalObservation, RecoveredPosition
 from webha_node.galera.grastate import RECOVERY_COMMAND, Grastate, parse_grastate, parse_start_position
 from webha_node.system import attributes, files, sql
 from webha_node.system.commands import capture_stdout
+from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.reachability import probe_tcp_port
 
 DATA_DIR = Path("/var/lib/mysql")
 RUNTIME_DIR = Path("/run/webha")
 GALERA_PORT = 4567
-MIN_FREE_BYTES = 200_000_000
 RECOVERY_TIMEOUT_SECONDS = 900.0
 _DATABASE_PROGRAMS = (b"mariadbd", b"mysqld", b"mariadb-backup", b"mariabackup")
 _UNIT_PROPERTIES = "ActiveState,Job,UnitFileState,InactiveEnterTimestampMonotonic,MainPID"
@@ -102,8 +102,7 @@ class Machine:
         with contextlib.suppress(OSError):
             cmdline = Path(f"/proc/{int(pid)}/cmdline").read_bytes()
         try:
-            disk = os.statvfs(DATA_DIR)
-            has_free_space = disk.f_bavail * disk.f_frsize >= MIN_FREE_BYTES and disk.f_bavail * 50 >= disk.f_blocks
+            has_free_space = not describe_database_shortage(DATA_DIR)
         except OSError:
             has_free_space = False
         self.observation = replace(
@@ -131,7 +130,8 @@ class Machine:
         """Write ``reason`` to the journal and to the status file, if it differs from the previous one."""
         if self.observation.room is False:
             reason += (
-                "; the data directory has less than 200 MB or 2 % free: the database is not started until it has more"
+                "; the data directory has less than 200 MB or 500 inodes free: the database is not started until it "
+                "has more"
             )
         if reason != self.last_reason:
             self.last_reason = reason

@@ -34,12 +34,15 @@ def format_heal_report(counted_at: float, pending: Mapping[str, int]) -> str:
     return json.dumps({"at": round(counted_at, 1), "pending": dict(pending)})
 
 
-def format_heartbeat(now: float) -> str:
-    """Return this node's heartbeat, with its heal report if it has one."""
-    report = ""
+def read_heal_report() -> str:
+    """Return this node's heal report, or an empty string if it has none."""
     with suppress(OSError):
-        report = HEAL_REPORT_PATH.read_text(encoding="utf-8")
-    return f"{now:.0f}\n{report}\n"
+        return HEAL_REPORT_PATH.read_text(encoding="utf-8")
+    return ""
+
+
+def format_heartbeat(now: float) -> str:
+    return f"{now:.0f}\n{read_heal_report()}\n"
 
 
 def parse_heartbeat(node: str, written_at: float, report: str) -> Heartbeat:

@@ -24,7 +24,7 @@ MESSAGES = {
     "unit-stopped": ("hosts", "{} does not run"),
     "unit-disabled": ("hosts", "{} will not start at the next boot"),
     "firewall-open": ("hosts", "the firewall's rules are not loaded"),
-    "node-certificate": ("hosts", "the certificate of a node or of the CA expires soon, has expired or is missing"),
+    "node-certificate": ("hosts", "a certificate between the nodes expires within {} days, has expired or is missing"),
     "database-login": ("galera", "root cannot log in to MariaDB"),
     "database-unsafe": ("galera", "a MariaDB variable puts acknowledged writes at risk"),
     "web-configuration": ("apache", "Apache refuses the configuration on disk, and would not start again"),

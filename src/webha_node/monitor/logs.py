@@ -37,7 +37,16 @@ UNITS = {
     "cron": ("webha-cron.service",),
     "cluster": tuple(
         f"{name}.service"
-        for name in ("corosync", "pacemaker", "glusterd", "webha-guard", "webha-ready", "webha-aside", "webha-docroot")
+        for name in (
+            "corosync",
+            "pacemaker",
+            "glusterd",
+            "webha-guard",
+            "webha-ready",
+            "webha-aside",
+            "webha-docroot",
+            "webha-sideline",
+        )
     ),
 }
 KINDS = (*FILES, *UNITS)

@@ -10,14 +10,13 @@ from typing import Any
 from webha_node.acme.report import AcmeReport
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
-from webha_node.monitor import backup_problems, inspection
+from webha_node.monitor import backup_problems, capacity, inspection
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
 from webha_node.system.hints import TaskHint
 from webha_node.system.readiness import ReadinessReport
 
-MIN_FREE_RATIO = 0.05  # Galera and Gluster need free disk space to keep working.
 DAY_SECONDS = 86400.0
 CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS  # Time before expiry. The status task warns earlier.
 MAX_UPGRADE_DELAY_SECONDS = 3 * DAY_SECONDS  # One skipped day is not a problem yet.
@@ -61,6 +60,7 @@ class MonitorSnapshot:
     - ``overloaded_sites``: the sites that are overloaded, if there are several.
     - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
     - ``inspected``: the findings of the node's last inspection.
+    - ``shortages``: the warnings about disk space, inodes and memory.
     """
 
     seen: Measurements
@@ -87,6 +87,7 @@ class MonitorSnapshot:
     failing_sites: Mapping[str, str] | None = field(default_factory=dict)
     further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)
     inspected: tuple[Problem, ...] | None = ()
+    shortages: tuple[Problem, ...] | None = ()
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -108,6 +109,7 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         backup_problems.CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
         ("site-failing",): facts.failing_sites is None,
         tuple(inspection.MESSAGES): facts.inspected is None,
+        capacity.CODES: facts.shortages is None,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
 
@@ -131,6 +133,7 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
         yield from backup_problems.find_problems(facts.points or {}, facts.seen, facts.point_age)
     yield from _find_site_problems(facts, now)
     yield from facts.inspected or ()
+    yield from facts.shortages or ()
 
 
 def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
@@ -223,7 +226,7 @@ def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
         message = "overloaded: visitors get 503 because all PHP workers are busy"
         yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")
     for directory, free_ratio in facts.seen.disk_free.items():
-        if free_ratio < MIN_FREE_RATIO:
+        if free_ratio < capacity.FULL_RATIO:
             yield Problem(
                 "disk-full", "hosts", f"{directory} is {1 - free_ratio:.0%} full", f"df -h {directory}", directory
             )

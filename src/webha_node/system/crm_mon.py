@@ -107,7 +107,8 @@ class CrmMonOutput:
 
 def parse_output(text: str) -> CrmMonOutput:
     """Parse crm_mon's XML. Missing elements count as empty; raises ParseError if the XML is damaged."""
-    root = ET.fromstring(text)  # noqa: S314 (from a node's root-only command)
+    document, end_tag, _messages = text.partition("</pacemaker-result>")  # it may log errors although it succeeds
+    root = ET.fromstring(document + end_tag)  # noqa: S314 (from a node's root-only command)
     unclean = frozenset(node.get("name", "") for node in root.iterfind("nodes/node[@unclean='true']"))
     active: dict[str, frozenset[str]] = {}
     for resource in (resource for resource in root.iter("resource") if resource.get("active") == "true"):

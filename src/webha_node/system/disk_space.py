@@ -1,5 +1,6 @@
 """Check that a command's data fits on the node's disks."""
 
+import os
 import shutil
 from collections import Counter
 from collections.abc import Mapping
@@ -8,6 +9,7 @@ from pathlib import Path
 from webha_node.system.refusal import ChangeRefusedError
 
 BLOCK_BYTES = 4096
+DATABASE_FREE_MB, DATABASE_FREE_INODES = 200, 500  # with less, the node is not ready, and MariaDB is not started
 _RESERVED_SHARE, _MAX_RESERVED_BYTES = 0.02, 2_000_000_000
 
 
@@ -20,9 +22,21 @@ def round_to_blocks(size: int) -> int:
     return -(-size // BLOCK_BYTES) * BLOCK_BYTES
 
 
+def describe_database_shortage(directory: Path | str) -> str:
+    """Return why the database's disk is too full, or an empty string. Raises OSError."""
+    disk = os.statvfs(directory)
+    free_mb = disk.f_bavail * disk.f_frsize // 1_000_000
+    if free_mb < DATABASE_FREE_MB:
+        return f"{free_mb} MB free in {directory}, but {DATABASE_FREE_MB} are needed"
+    if disk.f_files and disk.f_favail < DATABASE_FREE_INODES:
+        return f"fewer than {DATABASE_FREE_INODES} inodes are free in {directory}"
+    return ""
+
+
 def compute_reserve(disk_bytes: int) -> int:
     """Return the bytes of a disk that stay free for the site's own writes."""
-    return min(int(disk_bytes * _RESERVED_SHARE), _MAX_RESERVED_BYTES)
+    for_database = min(DATABASE_FREE_MB * 1_500_000, disk_bytes // 10)
+    return max(for_database, min(int(disk_bytes * _RESERVED_SHARE), _MAX_RESERVED_BYTES))
 
 
 def require_free_space(bytes_by_folder: Mapping[Path, int], purpose: str) -> None:

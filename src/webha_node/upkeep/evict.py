@@ -17,19 +17,21 @@ _COMPLETE_STATES = ("Synced", "Donor/Desynced")  # a donor may be the one that t
 
 
 def report_obstacles(values: Values, node: str) -> str:
-    """Return, as a JSON list, why this node and the other healthy ones could not go on without ``node``."""
+    return json.dumps(list_obstacles(values, node))
+
+
+def list_obstacles(values: Values, node: str) -> list[str]:
+    """Return why this node and the other healthy ones could not go on without ``node``."""
     status = pacemaker.query_status()
     if status is None:
-        return json.dumps([f"Pacemaker does not answer on {values.name}"])
-    return json.dumps(
-        [
-            *(["maintenance-mode is on"] if maintenance.is_enabled() else []),
-            *health.find_node_problems(values, status, None, [node]),
-            *(f"{name} is out of service" for name in sorted(status.standby - {node})),
-            *_find_database_obstacles(values),
-            *_find_volume_obstacles(values, node),
-        ]
-    )
+        return [f"Pacemaker does not answer on {values.name}"]
+    return [
+        *(["maintenance-mode is on"] if maintenance.is_enabled() else []),
+        *health.find_node_problems(values, status, None, [node]),
+        *(f"{name} is out of service" for name in sorted(status.standby - {node})),
+        *_find_database_obstacles(values),
+        *_find_volume_obstacles(values, node),
+    ]
 
 
 def _find_database_obstacles(values: Values) -> list[str]:

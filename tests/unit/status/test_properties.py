@@ -53,7 +53,7 @@ def list_faults(text: str) -> dict[str, tuple[str, dict[str, Any]]]:
         "unit-failed": (B, {"failed": (f"{C}.service",)}),
         "unit-stopped": (B, {"daemons": UNITS | {"webha-watch.service": UnitStatus(False, "enabled")}}),
         "firewall-open": (A, {"firewall": replace(CLOSED, loaded=False)}),
-        "node-certificate": (B, {"galera": replace(MEMBER, certificates=EXPIRED)}),
+        "node-certificate-expired": (B, {"galera": replace(MEMBER, certificates=EXPIRED)}),
         "database-unsafe": (A, {"galera": replace(MEMBER, status=MEMBER.status | {"wsrep_osu_method": "RSU"})}),
         "web-server": (B, {"health": text}),
         "web-configuration": (A, {"refused": text}),

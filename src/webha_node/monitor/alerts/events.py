@@ -45,6 +45,8 @@ NODE_DOWN_CODES = ("node-away", "node-left")  # problems of a node other than th
 LOCAL_VIEW_CODES = (*NODE_DOWN_CODES, *SITE_DELAY_SECONDS)  # problems that each node determines for itself
 OTHER_DELAY_SECONDS = {
     "disk-full": (25.0, 60.0),
+    "inodes-full": (25.0, 60.0),
+    "node-certificate": (25.0, 25.0),
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
@@ -52,7 +54,7 @@ OTHER_DELAY_SECONDS = {
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR_SECONDS, HOUR_SECONDS),
     "gluster-heal": (1800.0, 1800.0),  # counted only while the cluster is otherwise healthy
-    "node-slow": (10.0, 10.0),  # webha-ready has already watched it for half a minute
+    "node-slow": (10.0, 10.0),  # webha-ready has already watched it for a minute
     "node-silent": (300.0, 900.0),
     "address-restless": (25.0, 25.0),
     "address-shared": (45.0, 120.0),  # two checks, because one may see the address while it moves

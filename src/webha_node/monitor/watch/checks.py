@@ -10,7 +10,7 @@ import ssl
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Generic, TypeVar
 
@@ -28,8 +28,6 @@ from webha_node.web.fpm import SITE_UNIT
 from webha_node.web.front_page import LOGIN_FILE
 
 T = TypeVar("T")
-# The directories that hold the system, the database, the logs and the volume.
-MONITORED_DIRS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/mysql", "/var/lib/glusterd")  # noqa: S108 (not used for temporary files)
 STALE_AFTER_INTERVALS = 3  # A result expires if its check has not finished again within this many intervals.
 STALE_SLACK_SECONDS = 15.0  # Added to that time.
 MAX_RETRY_SECONDS = 60.0  # A check without a result is repeated after at most this long.
@@ -77,26 +75,6 @@ class PeriodicCheck(Generic[T]):
             if time.monotonic() - self._finished_at <= STALE_AFTER_INTERVALS * self.interval + STALE_SLACK_SECONDS
             else None
         )
-
-
-def measure_free_space(directories: Iterable[str]) -> dict[str, float]:
-    """Return the free fraction of each file system that holds one of ``directories``.
-
-    Each file system is listed under the first of its directories that exists.
-    """
-    by_device: dict[int, tuple[str, float]] = {}
-    for directory in directories:
-        try:
-            dir_stat, disk = Path(directory).stat(), os.statvfs(directory)
-        except FileNotFoundError:
-            continue
-        # Excludes blocks reserved for root, as df(1) does.
-        usable_blocks = disk.f_blocks - disk.f_bfree + disk.f_bavail
-        # A directory that the systemd unit hides appears as an empty directory from /run without any permissions
-        # (systemd.exec(5), InaccessiblePaths=).
-        if dir_stat.st_dev not in by_device and usable_blocks and dir_stat.st_mode & 0o777:
-            by_device[dir_stat.st_dev] = directory, round(disk.f_bavail / usable_blocks, 4)
-    return dict(by_device.values())
 
 
 def is_gluster_mounted(root: str, mounts: str) -> bool:

@@ -12,7 +12,7 @@ from pathlib import Path
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import inspection, metrics, state
+from webha_node.monitor import capacity, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.backup_problems import compute_record_age
@@ -82,7 +82,8 @@ class NodeMonitor:
         corosync = Votequorum(values.nodes)
         # After a Corosync restart only the second query succeeds.
         self.members = PeriodicCheck(lambda: corosync.query_membership() or corosync.query_membership(), 5)
-        self.disks = PeriodicCheck(lambda: checks.measure_free_space((*checks.MONITORED_DIRS, values.brick)), 30)
+        self.disks = PeriodicCheck(lambda: capacity.measure_free_space((*capacity.MONITORED_DIRS, values.brick)), 30)
+        self.shortages = PeriodicCheck(lambda: capacity.find_shortages(values.brick), 60)
         self.bricks = PeriodicCheck(lambda: checks.count_connected_bricks(values.root), 30)
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)
         self.units = PeriodicCheck(checks.list_failed_units, 60)
@@ -110,6 +111,7 @@ class NodeMonitor:
             check.start()
         self.failing_sites.start()
         self.inspection.start()
+        self.shortages.start()
         self.queue_timeouts.start()
         if self.values.point_age:
             self.restore_points.start()
@@ -181,6 +183,7 @@ class NodeMonitor:
             overloaded_sites=overloaded_sites,
             failing_sites=self.failing_sites.get_latest_result(),
             inspected=inspected,
+            shortages=self.shortages.get_latest_result(),
             further_points=self.further_restore_points.get_latest_result(),
         )
 

@@ -117,7 +117,7 @@ def test_low_disk_space_lowers_a_nodes_health_score_enough_to_move_the_vip():
 
 @pytest.mark.parametrize(("free", "problem"), [(200, None), (199, "199 MB free in /var/lib/mysql, but 200 are needed")])
 def test_health_check_fails_below_200_mb_free_in_the_database_directory(monkeypatch, free, problem):
-    disk = SimpleNamespace(f_bavail=free * 1_000_000 // 500, f_frsize=500, f_bfree=10**9)
+    disk = SimpleNamespace(f_bavail=free * 1_000_000 // 500, f_frsize=500, f_bfree=10**9, f_files=0)
     monkeypatch.setattr(ready.os, "statvfs", {"/var/lib/mysql": disk}.get)
     if problem is None:
         CHECKS.check_free_space()

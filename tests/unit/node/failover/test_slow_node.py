@@ -1,9 +1,7 @@
 """A node is named as slow only if it alone answers slowly, and keeps doing so."""
 
 import os
-import socket
 import time
-from threading import Timer
 
 import pytest
 
@@ -12,18 +10,16 @@ from webha_node.monitor.problems import MonitorSnapshot, find_problems
 from webha_node.monitor.state import Measurements
 
 
-def test_slow_node_probe_times_the_daemons_response_and_not_the_tcp_handshake():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        port = server.getsockname()[1]
-        started_at = time.monotonic()
+def format_latency(kind: str, count: int, seconds: float) -> str:
+    """Return a line of a client's profile, as Gluster 11 writes it."""
+    return f"fs_ha-client-0.latency.{kind} = AVG:1.000000 CNT:{count} TOTAL:{seconds * 1e9:.0f} MIN:1 MAX:1\n"
 
-        def close_connection():
-            server.accept()[0].close()
 
-        Timer(0.3, close_connection).start()
-        head_start = time.monotonic() - started_at
-        assert slow_node.measure_response("127.0.0.1", port) > 0.25 - head_start
-    assert slow_node.measure_response("127.0.0.1", port) is None
+def test_slow_disk_shows_among_many_fast_requests_and_waiting_for_a_lock_does_not():
+    fast = format_latency("LOOKUP", 1000, 1) + format_latency("FINODELK", 1, 30)
+    assert slow_node.compute_response_time([fast]) == pytest.approx(0.001)
+    assert slow_node.compute_response_time([fast + format_latency("FSYNC", 1, 3), format_latency("FSYNC", 1, 1)]) == 2
+    assert slow_node.compute_response_time(["[fs_ha-client-0.latency]"]) is None
 
 
 @pytest.mark.parametrize(
@@ -36,8 +32,18 @@ def test_slow_node_probe_times_the_daemons_response_and_not_the_tcp_handshake():
         ((0.2, 0.3, 0.4), None),
         ((0.001, 0.002, None), None),
         ((0.3, None, None), None),
+        ((0.001, 0.4, 9), None),
     ],
-    ids=["one slow", "one slow and one dead", "merely busy", "two slow", "all slow", "one dead", "nothing to compare"],
+    ids=[
+        "one slow",
+        "one slow and one dead",
+        "merely busy",
+        "two slow",
+        "all slow",
+        "one dead",
+        "nothing to compare",
+        "one slow and one slower",
+    ],
 )
 def test_node_is_a_latency_outlier_only_if_it_alone_is_slow(seconds, outlier):
     assert slow_node.find_outlier(dict(zip(("web1", "web2", "web3"), seconds, strict=True))) == outlier
@@ -45,10 +51,11 @@ def test_node_is_a_latency_outlier_only_if_it_alone_is_slow(seconds, outlier):
 
 def test_node_is_flagged_as_slow_only_after_sustained_latency_and_stays_flagged_during_a_brief_recovery():
     tracker, named = slow_node.SlowNodeTracker(), []
-    for outlier in [*["web2", "web3", None] * 10, *[None] * 15, *["web3"] * 10, *[None] * 11]:
-        tracker.record_round(outlier)
+    outliers = [*["web2", "web3", None] * 10, *[None] * 15, *["web3"] * 21, *[None] * 5]
+    for number, outlier in enumerate(outliers):
+        tracker.record_round(outlier, number * 3.0)
         named.append(tracker.named)
-    assert named == [*[None] * 54, *["web3"] * 11, None]
+    assert named == [*[None] * 65, *["web3"] * 5, None]
 
 
 def test_stale_slow_node_report_is_ignored(tmp_path, monkeypatch):

@@ -30,7 +30,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(machine, "RUNTIME_DIR", runtime_dir)
     monkeypatch.setattr(machine, "is_mariadb_running", lambda: False)
     monkeypatch.setattr(machine, "is_galera_port_closed", lambda _address: True)
-    monkeypatch.setattr(machine.os, "statvfs", lambda _: SimpleNamespace(f_bavail=9**9, f_frsize=4096, f_blocks=9**9))
+    monkeypatch.setattr(machine.os, "statvfs", lambda _: SimpleNamespace(f_bavail=9**9, f_frsize=4096, f_files=0))
     set_unit_state(programs, "failed")
     fake_program(programs, "galera_new_cluster", f"echo new >> {tmp_path}/done")
     fake_program(programs, "runuser", f"echo '--wsrep_start_position={CLUSTER_UUID}:12,0-1-3'")

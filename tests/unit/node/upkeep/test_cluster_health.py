@@ -3,6 +3,7 @@
 import pytest
 
 from webha_node.upkeep import drain, health, pacemaker
+from webha_node.upkeep.pacemaker import parse_status_xml
 from webha_node.upkeep.values import UpkeepError, Values
 
 from ...captured_facts import CONVERGED, read_capture
@@ -89,3 +90,8 @@ SOCKETS = """\
 @pytest.mark.parametrize(("address", "client_count"), [("10.0.0.133", 1), ("10.0.0.134", 2), ("10.0.0.135", 0)])
 def test_gluster_brick_clients_are_counted_per_node_address(address, client_count):
     assert health.count_brick_clients(SOCKETS, "7731", address) == client_count
+
+
+def test_error_that_crm_mon_logs_after_its_complete_xml_is_ignored():
+    text = '<pacemaker-result><nodes><node name="web1" online="true"/></nodes></pacemaker-result>\nerror: no STONITH'
+    assert parse_status_xml(text).online == {"web1"}

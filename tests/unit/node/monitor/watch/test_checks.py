@@ -10,6 +10,7 @@ import time
 import pytest
 
 from tests.unit.stubs import fake_program
+from webha_node.monitor import capacity
 from webha_node.monitor.watch import checks
 from webha_node.system import readiness
 from webha_node.system.readiness import ReadinessReport
@@ -40,7 +41,7 @@ def test_monitor_treats_an_outdated_check_result_as_unknown(monkeypatch):
 
 def test_free_space_is_reported_once_per_file_system_under_its_first_path(tmp_path):
     (tmp_path / "a").mkdir()
-    free_space = checks.measure_free_space([str(tmp_path), str(tmp_path / "a"), str(tmp_path / "none")])
+    free_space = capacity.measure_free_space([str(tmp_path), str(tmp_path / "a"), str(tmp_path / "none")])
     disk = os.statvfs(tmp_path)
     assert list(free_space) == [str(tmp_path)]
     assert free_space[str(tmp_path)] == pytest.approx(
@@ -50,7 +51,7 @@ def test_free_space_is_reported_once_per_file_system_under_its_first_path(tmp_pa
 
 def test_free_space_check_skips_a_directory_hidden_by_the_systemd_sandbox(tmp_path):
     (tmp_path / "hidden").mkdir(mode=0)
-    assert list(checks.measure_free_space([str(tmp_path / "hidden"), str(tmp_path)])) == [str(tmp_path)]
+    assert list(capacity.measure_free_space([str(tmp_path / "hidden"), str(tmp_path)])) == [str(tmp_path)]
 
 
 def test_docroot_counts_as_mounted_only_if_it_is_a_glusterfs_mount_point():

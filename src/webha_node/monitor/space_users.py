@@ -1,0 +1,43 @@
+"""Name the folders that fill a disk, and say what is safe to delete in each."""
+
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from webha_node.system.commands import run
+
+_MEASURE_SECONDS = 4  # within the time limit of the status
+_SHOWN_FOLDERS = 5
+_BRICK_ADVICE = "uploads and releases; delete them only through the site"
+_FOREIGN_FOLDERS = ("/home", "/opt", "/root", "/srv", "/tmp", "/var/backups", "/var/mail", "/var/tmp")  # noqa: S108 (they are only measured)
+ADVICE_BY_FOLDER = {
+    "/var/lib/mysql": "the database; never delete files here",
+    "/var/lib/webha": "the sites' code; keep it",
+    "/var/lib/webha/backup": "its folders are safe to delete while no backup or restore runs",
+    "/var/lib/webha/changed-code": "safe to delete",
+    "/var/cache/apt": "safe: apt-get clean",
+    "/var/log": "files that end in .1 or .gz are safe to delete",
+    "/var/log/journal": "safe: journalctl --vacuum-size=20M",
+    "/var": "its other contents",
+    **dict.fromkeys(_FOREIGN_FOLDERS, "your own files"),
+}
+
+
+def describe_space_users(directory: str, brick: str, *, count_files: bool) -> str:
+    """Return the largest of the known folders on the file system of ``directory``, each with its size and advice."""
+    advice, device = {**ADVICE_BY_FOLDER, brick: _BRICK_ADVICE}, Path(directory).stat().st_dev
+    folders = [folder for folder in advice if Path(folder).is_dir() and Path(folder).stat().st_dev == device]
+
+    def measure_folder(folder: str) -> float:
+        # /var/www has the volume's mount, which may hang.
+        exclusions = [f"--exclude={other}" for other in (*advice, "/var/www") if other.startswith(f"{folder}/")]
+        unit = "--inodes" if count_files else "-B1000000"
+        words = run("du", "-sxD", unit, *exclusions, folder, seconds=_MEASURE_SECONDS).stdout.split()
+        return int(words[0]) if words else float("inf")
+
+    with ThreadPoolExecutor(len(advice)) as pool:
+        sizes = sorted(zip(pool.map(measure_folder, folders), folders, strict=True), reverse=True)
+    parts = []
+    for size, folder in sizes[:_SHOWN_FOLDERS]:
+        amount = "too large to measure now" if size == float("inf") else f"{size:,} {'files' if count_files else 'MB'}"
+        parts.append(f"{folder} {amount} ({advice[folder]})")
+    return ", ".join(parts)
