@@ -25,7 +25,7 @@ problem or its effect under those.
 def describe_alert(kind: Kind) -> str:
     if kind.no_alert:
         return "[no](#problems-without-an-alert)"
-    if kind.severity in (Severity.NOTE, Severity.INFO):
+    if kind.severity in (Severity.NOTE, Severity.INFO) and not kind.alerts:
         return "no"
     return ", ".join(f"`{code}`" for code in kind.alerts) or "yes"
 

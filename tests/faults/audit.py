@@ -140,7 +140,7 @@ def _parse_numbers(output: Mapping[str, str], key: str) -> set[int]:
     return {int(word) for word in output.get(key, "").split() if word.isdigit()}
 
 
-def _read_settled_status() -> tuple[int, str]:
+def read_settled_status() -> tuple[int, str]:
     """Return the status once it no longer reports requests that were rejected during the fault."""
     deadline = time.monotonic() + OVERLOAD_REPORT_SECONDS
     while True:
@@ -155,7 +155,7 @@ def audit(acknowledged: Iterable[int], tries: int = 2) -> Findings:
     expected = set(acknowledged)
     for _ in range(tries):
         findings = evaluate_outputs(*query_nodes(expected), expected)
-        code, text = _read_settled_status()
+        code, text = read_settled_status()
         if code != 0:
             status_lines = [line.strip() for line in text.splitlines() if line.strip()]
             findings.sentences.append(f"tasks/status.py ends with {code}: {' | '.join(status_lines)[:600]}")

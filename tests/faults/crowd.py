@@ -144,6 +144,10 @@ def compare_pages(node: str, seconds: int, times: int) -> dict[str, object]:
     return results
 
 
+def install_tools(node: str) -> None:
+    on(node, _INSTALL)
+
+
 def overload(node: str, seconds: int) -> dict[str, object]:
     cookie = log_in() or CACHE_BYPASS_COOKIE
     peak = measure_rate(node, 20, 80, cookie)
@@ -183,7 +187,7 @@ def main() -> None:
     node = find_active_node()
     if node is None:
         raise LabError("no single node holds the virtual IP: script/demo deploys the lab")
-    on(node, _INSTALL)
+    install_tools(node)
     before = on(node, _INCIDENTS)
     with limit_memory(node, given.memory):
         if given.part == "pages":

@@ -199,15 +199,19 @@ def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[st
 
 def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
     active, before, rounds = find_nodes()[0], read_incidents(), round(arguments.minutes / 3)
+    phases = {0.0: "pauses"}  # by their start
     with site.client() as requests:
         for _ in range(rounds):
+            phases[time.monotonic()] = "pauses"
             for name in itertools.islice(itertools.cycle((active, *ADDRESSES)), 6):
                 freeze_node(name, 3)
                 time.sleep(7)
+            phases[time.monotonic()] = "packet loss"
             run_lab_command("drop", active, "all", "--percent", "2")
             run_lab_command("drop", "all", active, "--percent", "2")
             time.sleep(60)
             run_lab_command("undrop", active)
+            phases[time.monotonic()] = "CPU load"
             reach.map_nodes(ADDRESSES, lambda name: query_node(name, _LOAD_CPU, 90))
             print(sorted(read_incidents() - before), file=sys.stderr, flush=True)
     return {
@@ -215,6 +219,19 @@ def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
         "incidents": sorted(read_incidents() - before),
         "requests": len(requests),
         "errors": sum(not request.good for request in requests),
+        "by_phase": summarize_phases(requests, phases),
+    }
+
+
+def summarize_phases(requests: list[Request], phases: dict[float, str]) -> dict[str, Any]:
+    """Return the requests' count and times for each phase, kind and HTTP status. 0 is the client's timeout."""
+    durations: dict[str, list[float]] = {}
+    for request in requests:
+        phase = phases[max(start for start in phases if start <= request.begin)]
+        durations.setdefault(f"{phase}, {request.kind}, {request.status}", []).append(request.end - request.begin)
+    return {
+        key: {"count": len(seconds), "median_s": round(median(seconds), 2), "slowest_s": round(max(seconds), 2)}
+        for key, seconds in sorted(durations.items())
     }
 
 

@@ -49,6 +49,7 @@ MODULES = (
         "replace",
         "admin_actions",
         "keys",
+        "old_cluster",
         "https",
         "lock",
         "team",
