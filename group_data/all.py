@@ -535,8 +535,7 @@ drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 # refused until drupal_archive names a release.
 drupal_releases = None
 
-# The application: "drupal", "wordpress", "bedrock", or "php" for your own code. The drupal_… settings for the
-# title, administrator, database and cron apply to all.
+# The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
 app = "drupal"
 
 # Your own site, to deploy instead of a plain release: a git URL, or a folder or an archive on the control machine.
@@ -545,6 +544,9 @@ site_source = None
 
 # The branch, tag or commit of the git repository in site_source. None: its default branch.
 site_ref = None
+
+# The subfolder of that repository or folder that holds the site, such as "sites/shop". None: all of it.
+site_folder = None
 
 # A shell command that builds a clean checkout of that repository, such as "composer install --no-dev".
 site_build = None
@@ -559,6 +561,20 @@ site_after_commands = []
 # True: dump the database before each update that may change data, because plugins migrate their tables when they
 # load. False: dump it only before database updates and site_database_commands, which is quicker on a large site.
 site_update_dump = True
+
+# The pages that must still work after an update, such as ["/checkout/"]. If one of them, the front page or the
+# login page breaks, the update is undone.
+site_check_paths = []
+
+# True, as in a new folder: the active node asks wordpress.org or drupal.org for updates four times a day. The
+# status lists them, and an insecure version sends an alert. See docs/updates.md.
+update_checks = False
+
+# The server from which the control machine gets WordPress, and with which it compares the updates from a node.
+wordpress_downloads = "https://downloads.wordpress.org"
+
+# WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download it.
+wordpress_archive = None
 
 # wp-cli for a site that has none of its own: a URL, or a file on the control machine.
 wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
@@ -584,6 +600,9 @@ drupal_install = True
 
 # Drupal's installation profile.
 drupal_profile = "standard"
+
+# The language of a new site, such as "es" for Drupal or "es_ES" for WordPress. None: English.
+site_language = None
 
 # The site's title.
 drupal_site_name = "Servidor Web HA"

@@ -25,6 +25,7 @@ from webha.site.changed_code import repair_code
 from webha.site.cron import choose_cron_minutes
 from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, build_cron_part
 from webha.site.writable_folders import writable_folders
+from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL
 
 if context.is_cluster_node():
@@ -95,6 +96,9 @@ if context.is_cluster_node():
                 choose_cron_minutes(data),
                 site.url,
                 account=site.account,
+                update_check=CheckUpdates(site.release.feed or "", site=site.further_name)
+                if data.has_update_checks
+                else None,
             ),
         )
 

@@ -5,7 +5,7 @@ The exit code is 0 only if every layer is healthy.
 Options:
     --data report=FILE    also write the status as JSON
     --data html=FILE      also write the status as an HTML page
-    --data recheck=True   compare the tables and search the code now, instead of using the nodes' last results
+    --data recheck=True   compare the tables, search the code and check for updates now
 """
 
 import time

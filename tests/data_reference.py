@@ -14,6 +14,8 @@ from io import StringIO
 from pathlib import Path
 from textwrap import dedent
 
+from webha.settings.names import get_preferred_name
+
 ROOT = Path(__file__).parents[1]
 SETTINGS_MODULES = [ROOT / f"src/webha/settings/{name}.py" for name in ("machines", "services", "site")]
 GROUP_DATA_FILE = ROOT / "group_data/all.py"
@@ -150,7 +152,8 @@ def render_table(settings: Sequence[Setting]) -> str:
         default = "below" if "\n" in setting.default else f"`{setting.default}`"
         if is_too_long(setting):
             default = f"see `webha settings {setting.key}`"
-        rows.append(f"| `{setting.key}` | {default} | {convert_comment_to_markdown(setting.meaning)} |")
+        names = " or ".join(f"`{name}`" for name in dict.fromkeys((get_preferred_name(setting.key), setting.key)))
+        rows.append(f"| {names} | {default} | {convert_comment_to_markdown(setting.meaning)} |")
     return "\n".join(["| key | default | meaning |", "|---|---|---|", *rows]) + "\n"
 
 

@@ -135,6 +135,7 @@ class ActivateRelease(SiteRequest, verb="update"):
     url: str = ""  # the site's public URL, for those commands
     wp_cli: str = ""  # the path of wp-cli for a site that has none
     dumps_database: bool = True  # False: only before database updates
+    check_paths: Sequence[str] = ()  # the pages that must still work
 
 
 class RunAfterCommands(SiteRequest, verb="after"):
@@ -211,6 +212,19 @@ class RunDrush(SiteRequest, verb="drush"):
 
 class CheckFrontPage(SiteRequest, verb="check-page"):
     """Print why this node does not serve the site's front page, or nothing if it does."""
+
+
+class CheckUpdates(SiteRequest, verb="check-updates"):
+    """Ask the publishers for updates, and store the result on the volume."""
+
+    feed: str = ""  # the URL of Drupal's list of releases
+
+
+class DownloadUpdates(SiteRequest, verb="download-updates"):
+    """Have WordPress download its updates, and print the directory with the result."""
+
+    selection: Mapping[str, Sequence[str]]  # see templates/wordpress/publishers.php.j2
+    with_code: bool = False  # also pack the running release
 
 
 class CompareSettings(SiteRequest, verb="compare-settings"):

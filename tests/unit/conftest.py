@@ -9,6 +9,7 @@ import pyinfra_cli  # noqa: F401
 import pytest
 from hypothesis import settings
 
+from tests.unit.publisher import private_cache, publisher  # noqa: F401 (fixtures)
 from webha.run import summary
 from webha.secrets import credentials
 

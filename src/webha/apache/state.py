@@ -116,7 +116,7 @@ def read_owner_rules(path: str | None) -> str:
     if path is None:
         return ""
     try:
-        return Path(path).expanduser().read_text(encoding="utf-8").rstrip()
+        return Path(path).expanduser().read_text(encoding="utf-8-sig").rstrip()
     except (OSError, UnicodeDecodeError) as error:
         raise ValueError(
             f"{path} (apache_rules): cannot be read on this machine ({error}): "

@@ -50,6 +50,9 @@ SECTIONS = {
             "--site-ref v1.2",
             settings=("site_source", "site_ref", "drupal_version", "site_code"),
         ),
+        TaskCommand(
+            "tasks/patch.py", "Update or add WordPress's plugins, themes, core and languages.", "--only woocommerce"
+        ),
         TaskCommand("tasks/rollback.py", "Return to an earlier release.", "--site main"),
         TaskCommand("tasks/export_site.py", "Download the code, database and uploads.", "--to export", asks=False),
     ),

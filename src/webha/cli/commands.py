@@ -7,6 +7,7 @@ import click
 
 from webha.cli import catalog, console, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
+from webha.settings.names import get_preferred_name
 from webha.settings.schema import VALIDATORS, Settings
 from webha_node.system.hints import HintStyle, use_style
 
@@ -47,17 +48,19 @@ def settings(word: str) -> None:
     To change a setting, write it into group_data/all.py and run 'webha deploy'.
     """
     if not word:
-        click.echo(textwrap.fill(", ".join(VALIDATORS), 100))
+        click.echo(textwrap.fill(", ".join(map(get_preferred_name, VALIDATORS)), 100))
         return
-    keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in key]
+    keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in f"{key} {get_preferred_name(key)}"]
     if not keys and word.lower().startswith("staging"):
         keys = ["further_sites"]
     if not keys:
         raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
     for key in keys:
         default = getattr(Settings, key)
-        click.echo(f"{key} = {pformat(default, width=100, sort_dicts=False)}  # the default")
+        click.echo(f"{get_preferred_name(key)} = {pformat(default, width=100, sort_dicts=False)}  # the default")
         description = read_descriptions()[key]
+        if get_preferred_name(key) != key:
+            description += f" Its other name is {key}."
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 
 

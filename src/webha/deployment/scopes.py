@@ -23,7 +23,7 @@ _STEPS_BY_KEYS = (
     (("metrics",), ("metrics",)),
     (("vip*", "floating_ip*", "openstack_*", "apache_timeouts", "apache_monitor_interval"), ("vip",)),
     (("evict_slow_node",), ("vip",)),
-    (("drupal_*",), ("drupal",)),
+    (("drupal_*", "update_checks", "site_language"), ("drupal",)),
     (
         ("php_*", "apache_*", "https*", "acme_*", "htaccess", "client_limits*", "page_cache_*", "status_page"),
         ("apache",),

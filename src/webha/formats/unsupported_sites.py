@@ -58,9 +58,15 @@ def _describe_layout(site: Site, names: Collection[str], app: App) -> str:
             f"is a Composer project that is served from {folder}/, which is not supported: rename {folder} to web, "
             "also in composer.json, and run composer install --no-dev"
         )
-    # WordPress looks for its wp-config.php one folder up, too (wp-load.php).
-    if site.app is WORDPRESS and join(parent, "wp-config.php") in names and join(parent, "index.php") in names:
-        extension = re.compile(rf"({re.escape(join(parent, ''))}[^/]+)/(plugins|themes)/")
+    if site.app is PHP and join(parent, "vendor/autoload.php") in names:
+        return (
+            f"is served from {folder}/, but needs the vendor/ beside it: rename {folder} to public, so that both are "
+            f"deployed. If the site does not need it, give {site.root} alone as site_source or site_folder"
+        )
+    if site.app is WORDPRESS and join(parent, "index.php") in names:
+        # WordPress looks for its wp-config.php one folder up, too (wp-load.php). A repository usually has none.
+        content_name = "[^/]+" if join(parent, "wp-config.php") in names else "(?:wp-content|content|app)"
+        extension = re.compile(rf"({re.escape(join(parent, ''))}{content_name})/(plugins|themes)/")
         outside = (extension.match(name) for name in names if not is_inside(name, site.root))
         if content := min((match[1] for match in outside if match), default=None):
             return (

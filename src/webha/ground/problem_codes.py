@@ -416,6 +416,18 @@ KINDS_BY_AREA = {
             "The code has a stray script, or PHP settings that have no effect.",
             "Remove the file from `site_source`, and update.",
         ),
+        "version-insecure": Kind(
+            Severity.NOTE,
+            "The publisher marks a running version as insecure.",
+            "[Update it](updates.md) now.",
+            alerts=("version-insecure",),
+        ),
+        "updates-available": Kind(Severity.NOTE, "The core or an extension has an update.", "[Apply it](updates.md)."),
+        "updates-unknown": Kind(
+            Severity.NOTE,
+            "The check for updates has failed, or has not run yet.",
+            "Let the nodes reach the publisher, then run `webha status --recheck`.",
+        ),
         "htaccess-rules": Kind(Severity.INFO, "The status lists how `.htaccess` files are applied.", "Nothing."),
         "slow-checks": Kind(Severity.INFO, "A slow check did not finish in time.", "Nothing. The nodes repeat it."),
     },

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import gevent
+from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State
 from pyinfra.connectors.ssh import SSHConnector
@@ -17,6 +18,8 @@ from webha.run import failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.commands import NeededNodes, find_scope
+from webha.settings.ignored_names import find_ignored_assignments
+from webha.settings.names import ALIASES
 from webha_node.system import hints
 
 STATUS_TASK_FILE = "status.py"
@@ -34,7 +37,7 @@ def get_deploy_files() -> list[str]:
 def get_raw_cli_data() -> dict[str, str]:
     """Return the ``--data`` values as typed, before pyinfra converts some of them to numbers."""
     return {
-        key: text
+        ALIASES.get(key, key): text
         for key, equals, text in (assignment.partition("=") for assignment in get_cli_parameter("data"))
         if equals
     }
@@ -46,10 +49,13 @@ def configure() -> None:
     No decision may be based on a partial view of the cluster. The exceptions are in :mod:`webha.settings.commands`.
     Inventory and group data files that Python cannot read are rejected here, before pyinfra loads them.
     """
-    files = user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data"))
+    files = list(user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data")))
     problems = [user_files.describe_file_problem(path) for path in files]
     if any(problems):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
+    for path in files:
+        for warning in find_ignored_assignments(path.read_text(encoding="utf-8")):
+            logger.warning("Warning: %s, %s", path, warning)
     hints.set_inventory(get_cli_parameter("inventory") or hints.DEFAULT_INVENTORY)
     pyinfra_patches.install_fast_introspection()
     scope = find_scope(get_deploy_files())

@@ -15,6 +15,7 @@ from webha.run import command_line, connection, deploy_lock, fact_cache, failure
 from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
 from webha.settings.commands import find_scope
+from webha.settings.names import resolve_inventory_aliases
 from webha_node.system.hints import format_limit_advice
 
 T = TypeVar("T")
@@ -25,10 +26,18 @@ _validated_inputs: dict[str, tuple[Any, ...]] = {}  # host name to the command l
 
 def get_settings() -> schema.Settings:
     """Return the current host's settings; invalid ones are rejected by :func:`start_run`."""
+    _resolve_aliases()
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if host.name not in _settings_by_host or _settings_by_host[host.name][0] != data:
         _settings_by_host[host.name] = data, schema.Settings(_route_overrides(data), command_line.get_raw_cli_data())
     return _settings_by_host[host.name][1]
+
+
+def _resolve_aliases() -> None:
+    loaded: Any = host.inventory
+    if not hasattr(loaded, "has_resolved_aliases"):
+        resolve_inventory_aliases(loaded)
+        loaded.has_resolved_aliases = True
 
 
 def _route_overrides(data: dict[str, Any]) -> dict[str, Any]:
@@ -270,6 +279,7 @@ _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is 
 
 def validate_values() -> None:
     """Raise PyinfraError for a setting that has the wrong type or is out of range."""
+    _resolve_aliases()
     host_data = _route_overrides(host.data.dict())  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if errors := schema.find_invalid_value_problems(host_data, command_line.get_raw_cli_data()):
         raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
@@ -277,6 +287,7 @@ def validate_values() -> None:
 
 def validate_settings() -> None:
     """Raise PyinfraError for misspelt or invalid settings, and for ``--no-wait`` or ``--serial``."""
+    _resolve_aliases()
     # pyinfra has no types for these.
     host_data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]
     override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]

@@ -9,6 +9,7 @@ INVENTORY_FIELDS = ("address", "ssh_hostname", "ssh_port")
 SOURCE_KEYS = (
     *("site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands"),
     *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
+    *("site_folder", "site_check_paths", "wordpress_archive", "wordpress_downloads"),
 )
 
 
@@ -50,6 +51,7 @@ SCOPES = {
     "import_site.py": Scope(),
     "maintenance.py": Scope(is_emergency=True),
     "nodes.py": _MEMBERSHIP,
+    "patch.py": Scope((*SOURCE_KEYS, "site_keep")),
     "promote.py": Scope(),
     "recover.py": Scope(_FENCING, is_emergency=True, nodes=NeededNodes.SURVIVOR, reconfigures=True),
     "replace.py": _MEMBERSHIP,

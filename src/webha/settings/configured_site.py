@@ -11,6 +11,7 @@ from webha_node.site.model import Site
 from webha_node.system.sites import get_site_path
 from webha_node.web.account import Account
 
+_ARCHIVE_URL = re.compile(r"\.(zip|tar|tgz|gz|bz2|xz|zst)$|[?]", re.IGNORECASE)
 _GIT_URL = re.compile(r"(ssh|git|file)://|[\w.-]+@[^/:]+:|.*\.git/?$")
 
 
@@ -33,6 +34,8 @@ class ConfiguredSite(Site):
     app: App
     source: str | None  # the owner's code, instead of a plain release
     reference: str | None  # of a git repository in ``source``
+    folder: str  # the part of ``source`` that is the site
+    language: str
     build_command: str | None
     database_commands: Sequence[str]
     after_commands: Sequence[str]
@@ -72,8 +75,11 @@ class ConfiguredSite(Site):
 
     @property
     def is_from_git(self) -> bool:
-        """True if ``source`` is a git repository. A folder or an https URL must end in .git, or have a reference."""
-        return self.source is not None and bool(self.reference or _GIT_URL.match(self.source))
+        """True if ``source`` is a git repository. A folder must end in .git, or have a reference."""
+        if self.source is None:
+            return False
+        is_web_page = self.source.startswith("https://") and not _ARCHIVE_URL.search(self.source)
+        return bool(self.reference or _GIT_URL.match(self.source) or (is_web_page and not self.release.checksum))
 
     @property
     def is_installer_closed(self) -> bool:

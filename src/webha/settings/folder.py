@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from webha.ground.package_data import DATA_ROOT, MONITORING_DIR, TASKS_DIR
+from webha.settings.names import get_preferred_name
 from webha.settings.schema import Settings
 
 # How a new cluster's behaviour differs from the package's defaults, which existing clusters rely on. The lab and the
@@ -31,6 +32,7 @@ INITIAL_SETTINGS = (
     *NEW_CLUSTER_SETTINGS,
     "drupal_site_name",
     "drupal_admin_mail",
+    "update_checks",
     "openstack_cloud",
     "floating_ip",
 )
@@ -47,6 +49,7 @@ MANUAL_PAGES = (
     "fencing.md",
     "recovery.md",
     "sites.md",
+    "updates.md",
     "web-server.md",
     "single-server.md",
     "operations.md",
@@ -128,8 +131,10 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
 
 def _render_group_data(settings: Mapping[str, Any]) -> str:
     values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
-    values |= {**NEW_CLUSTER_SETTINGS, **settings}
-    assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
+    values |= {**NEW_CLUSTER_SETTINGS, "update_checks": True, **settings}
+    assignments = "".join(
+        f"{get_preferred_name(key)} = {_format_python_literal(value)}\n" for key, value in values.items()
+    )
     docstring = '"""Your settings. All others have their default: see docs/data.md, or run webha settings."""'
     return f"{docstring}\n\n{assignments}"
 
@@ -162,6 +167,10 @@ def list_project_files(directory: Path) -> list[str]:
 def require_no_project(directory: Path) -> None:
     """Raise FileExistsError if ``directory`` has one of the files of a project folder."""
     existing = list_project_files(directory)
+    if existing and not {"inventory.py", "deploy.py"} & set(existing):
+        raise FileExistsError(
+            f"{directory} has {', '.join(existing[:3])} already: nothing was written. Rename that, or name a new folder"
+        )
     if existing:
         raise FileExistsError(
             f"{directory} has {', '.join(existing[:3])} already: nothing was written. "

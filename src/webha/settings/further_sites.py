@@ -11,7 +11,7 @@ ALL_SITES = "all"  # a value of the option site
 # A staging site takes these from the site that it copies, unless it has its own.
 INHERITED_KEYS = (
     *("app", "site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands", "site_keep"),
-    "site_update_dump",
+    *("site_update_dump", "site_folder", "site_check_paths", "site_language", "wordpress_archive"),
     *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
     *("writable_folders", "php_settings", "apache_rules", "page_cache_public", "object_cache", "object_cache_mb"),
 )

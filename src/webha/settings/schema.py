@@ -11,6 +11,7 @@ from webha.ground.inventory import Node, list_certificate_names, list_site_hostn
 from webha.settings import further_sites, types
 from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
+from webha.settings.names import ALIASES, get_preferred_name, resolve_aliases
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings
 from webha.settings.validators import (
@@ -83,6 +84,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         Nothing is validated here; see :func:`find_invalid_value_problems`. ``raw_values`` holds the command-line text
         of each value. The user's ``php_settings`` are merged over the defaults; an entry that is None is left to PHP.
         """
+        data = resolve_aliases(data)
         vars(self).update(
             {
                 key: key_validator.read(restore_raw_text(key, data[key], raw_values or {}))
@@ -130,6 +132,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         return [settings for settings in self.by_site.values() if settings.render_on_all_nodes]
 
     @property
+    def has_update_checks(self) -> bool:
+        """True if the site asks its publishers for updates. A staging site cannot reach them."""
+        return self.update_checks and bool(self.site.app.program) and not self.staging_of
+
+    @property
     def has_php_proxy(self) -> bool:
         """True if HAProxy runs between Apache and PHP-FPM."""
         return self.client_limits or bool(self.shared_sites)
@@ -171,6 +178,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
             app=APPS[self.app],
             source=self.site_source,
             reference=self.site_ref,
+            folder=self.site_folder or "",
+            language=self.site_language or "",
             build_command=self.site_build,
             database_commands=self.site_database_commands,
             after_commands=self.site_after_commands,
@@ -302,8 +311,9 @@ SECRET_SETTINGS = (
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
 _STAGING_VALIDATORS = collect_field_validators(further_sites.StagingSettings)
+PATCH_OPTIONS = ("only", "skip", "accept", "add_plugin", "add_theme", "add_language", "staging")
 # The last options count only on the command line, because an inventory may use those words for something else.
-TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site", "wait", "revert")
+TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site", "wait", "revert", *PATCH_OPTIONS)
 _ALL_VALIDATORS = {**VALIDATORS, **_TASK_OPTION_VALIDATORS}
 
 
@@ -333,16 +343,16 @@ def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: 
     from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # imported late: the decision modules import the settings and must not depend on pyinfra
 
     user_keys = set(inventory_keys)
-    known = {*VALIDATORS, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
+    known = {*VALIDATORS, *ALIASES, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
     problems = []
     for key in command_line_keys:
         if key not in known and not key.startswith("_"):
-            suggestions = get_close_matches(key, (*VALIDATORS, *TASK_OPTION_NAMES), 1)
+            suggestions = get_close_matches(key, (*VALIDATORS, *ALIASES, *TASK_OPTION_NAMES), 1)
             problems.append(
                 f"{key}: no such setting"
                 + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
             )
-    for key in sorted(user_keys - set(VALIDATORS) - set(TASK_OPTION_NAMES)):
+    for key in sorted(user_keys - set(VALIDATORS) - set(ALIASES) - set(TASK_OPTION_NAMES)):
         suggestions = get_close_matches(key, VALIDATORS, 1, 0.85)
         if suggestions and suggestions[0] not in user_keys:
             problems.append(f"{key}: no such setting, did you mean {suggestions[0]}?")
@@ -354,6 +364,7 @@ def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str
 
     ``raw_values`` holds the command-line text of each value.
     """
+    data = resolve_aliases(data)
     problems = _check_values(data, _ALL_VALIDATORS, raw_values)
     for name, entry in () if problems else (data.get("further_sites") or {}).items():
         problems += [f"further_sites, {name!r}: {problem}" for problem in _check_further_site(name, entry)]
@@ -386,14 +397,22 @@ def _check_values(
         if size_problem := describe_oversized_value(value):
             problems.append(f"{key} holds {size_problem}")
         elif not validator.fits(value):
-            is_number = isinstance(value, (int, float)) and not isinstance(value, bool)
-            quoting_hint = (
-                f'; write it in quotes: {key} = "{value}"' if is_number and validator.fits(str(value)) else ""
-            )
             shown = (
                 "not shown here"
                 if key in SECRET_SETTINGS and isinstance(value, (str, list, tuple, Mapping))
                 else repr(value)
             )
-            problems.append(f"{key} is {shown}: allowed is {validator.allowed}{quoting_hint}")
+            problems.append(
+                f"{key} is {shown}: allowed is {validator.allowed}{_suggest_correction(key, value, validator)}"
+            )
     return problems
+
+
+def _suggest_correction(key: str, value: Any, validator: Validator) -> str:
+    if isinstance(value, float) and validator.fits(str(value)):
+        return "; write it in quotes, because Python reads a number such as 1.10 as 1.1"
+    if isinstance(value, int) and not isinstance(value, bool) and validator.fits(str(value)):
+        return f'; write it in quotes: {key} = "{value}"'
+    if isinstance(value, tuple) and len(value) == 1 and validator.fits(value[0]):
+        return "; remove the comma at the end of its line"
+    return f" (its other name is {get_preferred_name(key)})" if key in ALIASES.values() else ""

@@ -181,7 +181,9 @@ BackupTarget = Annotated[
     ),
 ]
 BindAddress = Annotated[str, accept_text(r"[0-9A-Fa-f.:,*]+", "an address, several with commas, or *")]
-GitReference = Annotated[str, accept_text(r"(?!.*\.\.)\w[\w./+@-]*", "the name of a branch or tag, or a commit's ID")]
+GitReference = Annotated[
+    str, accept_text(r"(?!.*\.\.)(?u:\w[\w./+@#-]*)", "the name of a branch or tag, or a commit's ID")
+]
 CommandLine = Annotated[str, Validator("a command with balanced quotes", _is_command_line)]
 Checksum = Annotated[str, accept_text(r"sha(256:[0-9A-Fa-f]{64}|512:[0-9A-Fa-f]{128})", "sha256:… or sha512:…")]
 Destination = Annotated[str, Validator("a host name, an address or a network", _is_valid_destination)]
@@ -270,6 +272,9 @@ Port = Annotated[int, accept_number(1, 65535)]
 PrefixLength = Annotated[
     int | str, accept_either(accept_number(1, 30), accept_text(r"[1-9]|[12]\d|30", "the same as a text"))
 ]
+Subfolder = Annotated[str, accept_text(r"(?!(.*/)?\.\.(/|$))[^/\x00-\x1f][^\x00-\x1f]*", "a relative path without ..")]
+Language = Annotated[str, accept_text(r"[a-z]{2,3}([_-][A-Za-z0-9]+)*", "a language's code such as es or es_ES")]
+UrlPath = Annotated[str, accept_text(r"/[^\s\x00-\x1f]*", "a path that begins with /, such as /checkout/")]
 ProfileName = Annotated[str, accept_text(r"[a-z][a-z0-9_]*", "a profile's name")]
 ProviderOptions = Annotated[Mapping[str, str | float], accept_mapping(_PROVIDER_VALUE_VALIDATOR)]
 FallbackReleases = Annotated[

@@ -22,14 +22,16 @@ from webha.site import settings_files
 from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer
 from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
 from webha.site.manifest import TWIG_CACHE, get_installer_path
+from webha.site.source import own_code
 from webha.site.source.archive import Release, find_application_root
-from webha.site.source.composer import pack_project
 from webha.site.source.download import choose_release
 from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
+from webha.site.source.wp_content import add_wordpress
 from webha.site.state import ReleaseState
+from webha_node.site.apps import WORDPRESS
 from webha_node.site.state_folders import TEMPORARY_DIR
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import add_label
@@ -55,9 +57,11 @@ def plan_first_release(data: Settings) -> FirstRelease:
     if not data.site.is_from_git:
         named = _choose_release(data, has_code)
     elif not has_code:  # only an update follows a branch
-        named = context.call_or_abort(_build_git_release, data.site, is_local, None)
+        named = context.call_or_abort(_build_git_release, data, is_local, None)
     if named is not None and state is not None and not has_code:
         to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local)
+        _add_source_note(data.site)
+        _add_language_note(data.site, named)
     if data.site.staging_of and state is not None and not has_code:
         summary.add_final_note(
             f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
@@ -72,8 +76,9 @@ def plan_update(data: Settings) -> RequestedRelease:
     site = data.site
     volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
     is_local = is_stored_locally(site.code_location, volume)
+    _add_source_note(site)
     if site.is_from_git:
-        release = context.call_or_abort(_build_git_release, site, is_local, volume)
+        release = context.call_or_abort(_build_git_release, data, is_local, volume)
     else:
         release = _choose_release(data, None)
     return context.call_or_abort(_resolve_compatible_release, release, is_local)
@@ -87,10 +92,11 @@ def _resolve_compatible_release(release: Release, is_local: bool) -> RequestedRe
     return requested
 
 
-def _build_git_release(site: ConfiguredSite, is_local: bool, volume: ReleaseState | None) -> Release | None:
+def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | None) -> Release | None:
     """Fetch the configured commit, and build it unless its release is on the volume."""
+    site = data.site
     checkout = Checkout(site.source or "", CACHE_DIR)
-    origin = checkout.fetch(site.reference, site.build_command)
+    origin = own_code.fetch_origin(checkout, data)
     release = Release(origin.repository, None, site.app, origin)
     running = re.match(r"git-([0-9a-f]+)-", volume.running or "") if volume else None
     if running and checkout.is_ancestor(origin.commit, running[1]):
@@ -103,8 +109,7 @@ def _build_git_release(site: ConfiguredSite, is_local: bool, volume: ReleaseStat
         )
     if volume and resolve_release(release, is_local).name in volume.placed:
         return release
-    release = replace(release, archive=str(pack_project(checkout.build(origin), CACHE_DIR, site.app)))
-    find_application_root(Path(release.archive), site.app)  # reject an incomplete site before anything is changed
+    release = own_code.build_commit(checkout, origin, data, read_running_version(site))
     require_compatible_php(Path(release.archive), site.app, context.get_debian_release())
     return release
 
@@ -114,7 +119,43 @@ def _choose_release(data: Settings, has_code: bool | None) -> Release | None:
     uses_debian_package = site.app.package and not site.source and not has_code
     candidate = host.get_fact(AptCandidate, package=site.app.package) if uses_debian_package else None
     settings = read_release_settings(data, debian)
-    return context.call_or_abort(choose_release, settings, debian, site.release.feed, has_code, candidate)
+    if site.source and not has_code:
+        settings = replace(settings, archive=context.call_or_abort(_complete_source, site.source, data))
+    release = context.call_or_abort(choose_release, settings, debian, site.release.feed, has_code, candidate)
+    return replace(release, language=site.language) if release and release.package_version else release
+
+
+def _complete_source(source: str, data: Settings) -> str:
+    """Return the folder or archive to deploy. It differs from ``source`` with site_folder, or with only wp-content."""
+    folder = Path(source).expanduser()
+    if data.site.folder:
+        folder = own_code.locate_site_folder(folder, data.site)
+    if not folder.is_dir():
+        return source
+    return str(add_wordpress(folder, data, read_running_version(data.site)) if data.site.app is WORDPRESS else folder)
+
+
+def read_running_version(site: ConfiguredSite) -> str:
+    state = host.get_fact(SiteInstallation, **site.storage)
+    return (state.version or "") if state else ""
+
+
+def _add_source_note(site: ConfiguredSite) -> None:
+    if note := own_code.describe_unused_input(site):
+        summary.add_final_note(site.message_prefix + note)
+
+
+def _add_language_note(site: ConfiguredSite, release: Release) -> None:
+    """Say how to get the translation, if the code of a new WordPress lacks it."""
+    if site.app.family != "wordpress" or site.language in ("", "en_US") or release.package_version or release.is_url:
+        return
+    names = find_application_root(Path(release.archive).expanduser(), site.app).names
+    if not site.staging_of and not any(name.endswith(f"/languages/{site.language}.mo") for name in names):
+        command = TaskHint("patch", site=site.account.label, add_language=site.language)
+        summary.add_final_note(
+            f"{site.message_prefix}the code has no translation {site.language}, so the site is in English for now: run "
+            f"{command.line}. Without internet access, see docs/updates.md, Languages"
+        )
 
 
 def _get_admin_password(site: ConfiguredSite) -> str:
@@ -152,6 +193,7 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "host": data.site_address,
         "profile": site.profile,
         "site_name": site.title,
+        "language": site.language,
         "mail": site.admin_mail,
         "admin": site.admin,
         "password": context.call_or_abort(_get_admin_password, site),

@@ -16,6 +16,7 @@ from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
 from webha_node.site.model import DESCRIPTION_FILE
 from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
+from webha_node.site.updates.script import get_script_path
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
@@ -42,7 +43,7 @@ APP_SCRIPT_PATHS = tuple(
     path
     for app in APPS.values()
     if app.program and not app.variant_of
-    for path in (get_installer_path(app), get_cron_script_path(app), app.program)
+    for path in (get_installer_path(app), get_cron_script_path(app), get_script_path(app), app.program)
 )
 SCRIPTS = Component(
     "cron and scripts",

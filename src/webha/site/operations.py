@@ -58,6 +58,7 @@ from webha_node.site.file_list import FileList, decode_list
 from webha_node.site.layout import LOCAL_SUFFIX, LayoutError
 from webha_node.site.local_releases import get_list_path
 from webha_node.site.model import Site
+from webha_node.site.page_checks import NOTE_PREFIX
 from webha_node.system.hints import TaskHint
 
 RELEASE_CHANGE_TIMEOUT_SECONDS = 24 * 3600  # dumps and updates of a large database can take very long
@@ -398,9 +399,13 @@ def apply_release_change(
         )
         result = json.loads(output_lines[-1]) if output_lines else {}
         all_nodes.call_program_on_all([*others, active_node], protocol.ServeCurrentRelease())
+        for line in output_lines:
+            if line.startswith(NOTE_PREFIX):
+                add_final_note(where.message_prefix + line.removeprefix(NOTE_PREFIX))
         if result.get("why"):
+            outcome = "again" if getattr(request, "check_paths", ()) else "is unchanged and"
             raise PyinfraError(
-                f"the update failed, so the site is unchanged and runs the release {result['running']}: {result['why']}"
+                f"the update failed, so the site {outcome} runs the release {result['running']}: {result['why']}"
             )
         if result:
             note = f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}"

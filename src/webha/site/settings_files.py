@@ -1,10 +1,11 @@
 """Render the application's scripts for each node and the site's settings files for the volume."""
 
+from base64 import b64encode
 from collections.abc import Mapping
 from typing import Any
 
 from webha.ground import render
-from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR
+from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.machine.operations import File
 from webha.site.manifest import (
     CRON_SERVICE,
@@ -17,9 +18,12 @@ from webha.site.manifest import (
 )
 from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
+from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
+from webha_node.site.layout import RELEASE_MARKER_FILE
 from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
+from webha_node.site.updates import report, script
 from webha_node.system.sites import add_label, get_site_path
 from webha_node.web.account import APACHE_ACCOUNT, Account
 
@@ -35,18 +39,27 @@ def render_update_script(app: App, root: str = "") -> list[File]:
 
 
 def render_app_scripts(
-    app: App, root: str, vip: str, minutes: int | None, url: str, *, account: Account = APACHE_ACCOUNT
+    app: App,
+    root: str,
+    vip: str,
+    minutes: int | None,
+    url: str,
+    *,
+    account: Account = APACHE_ACCOUNT,
+    update_check: CheckUpdates | None = None,
 ) -> list[File]:
     """Return the application's install, update and cron scripts, with the systemd units for cron.
 
     Cron runs every ``minutes`` minutes, as if ``url`` had been requested; None leaves its units out. A plain PHP
-    application runs its own cron.php.
+    application runs its own cron.php. The same unit sends the request ``update_check`` when that is due.
     """
     cron_script = get_site_path(get_cron_script_path(app), root) if app.program else f"{root}/cron.php"
     files = []
     if app.program:
         installer = render.render(f"{app.family}/install.php.j2", core=app.core_dir)
+        publishers = render.render(f"{app.family}/publishers.php.j2", core=app.core_dir, prefix=script.RESULT_PREFIX)
         files += [
+            File(get_site_path(script.get_script_path(app), root), publishers),
             File(get_site_path(get_installer_path(app), root), installer),
             *render_update_script(app, root),
             File(cron_script, render.render(f"{app.family}/cron.php.j2", root=root, url=url, core=app.core_dir)),
@@ -59,6 +72,7 @@ def render_app_scripts(
         "drupal/webha-cron.service.j2",
         vip=vip,
         title=app.title,
+        update_check=update_check and _build_update_check(root, update_check),
         temporary=f"{root}/{TEMPORARY_DIR}",
         script=cron_script,
         needs=f"{root}/index.php" if app.program else cron_script,
@@ -69,6 +83,13 @@ def render_app_scripts(
     timer = render.render("drupal/webha-cron.timer.j2", minutes=minutes, title=app.title)
     units = {CRON_SERVICE: service, CRON_TIMER: timer}
     return [*files, *(File(f"{UNIT_DIR}/{get_site_path(unit, root)}", text) for unit, text in units.items())]
+
+
+def _build_update_check(root: str, request: CheckUpdates) -> str:
+    """Return the shell command that checks for updates, unless this release has a recent report."""
+    recent = f"find {root}/{report.REPORT_FILE} -mmin -{report.INTERVAL_MINUTES} -newer {root}/{RELEASE_MARKER_FILE}"
+    encoded = b64encode(request.encode().encode()).decode()  # systemd and the shell would interpret a URL's characters
+    return f"{recent} 2>/dev/null | grep -q . || echo {encoded} | base64 -d | {build_program_command(request.program)}"
 
 
 def build_password_file(password: str, root: str = "") -> File:
@@ -121,6 +142,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
         "replacing": f"{root}/{REPLACEMENT_MARKER}",
         "gates": gates,
         "is_staging": False,
+        "site_label": account.label,
         "cache_socket": None,
         **variables,
     }

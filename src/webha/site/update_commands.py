@@ -33,7 +33,12 @@ def read_update_commands(data: Settings) -> UpdateCommands:
         site.url,
         wp_cli.get_node_path(data.wp_cli_checksum),
         data.site_update_dump,
+        list_check_paths(data) if data.site_check_paths else (),
     )
+
+
+def list_check_paths(data: Settings) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(("/", f"/{data.site.app.login}", *data.site_check_paths)))
 
 
 def needs_wp_cli(commands: UpdateCommands) -> bool:

@@ -9,6 +9,7 @@ from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_interruption, find_site_problems
 from webha.site.served_files import describe_code_files
 from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
+from webha.status.updates import find_update_notes
 from webha.status.web_server import OVERLOAD_ADVICE
 from webha_node.site.htaccess import describe_ignored_directives
 from webha_node.system import hints
@@ -82,6 +83,8 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
                 name, _find_serving_problems(status.further.get(site.name, FurtherSiteStatus()), site.name)
             )
     findings += _find_notes(statuses, expected)
+    if expected.data.has_update_checks:
+        findings += find_update_notes((status.site for status in statuses.values()), site)
     commits = sorted({status.site.drupal.commit or "" for status in statuses.values() if status.site.drupal} - {""})
     state = release_decisions.format_active_releases(volumes.values())
     return LayerStatus(state + "".join(f", commit {commit}" for commit in commits), tuple(findings))

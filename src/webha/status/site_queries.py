@@ -20,7 +20,7 @@ from webha.settings.schema import Settings
 from webha.site import local_files, tables
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.served_files import list_served_writable_folders
-from webha.status import slow_checks
+from webha.status import slow_checks, updates
 from webha.status.parsers import parse_or_none
 from webha.status.slow_checks import Folders
 from webha.status.state import FurtherSiteStatus, NodeStatus, Report, SiteStatus
@@ -31,6 +31,7 @@ from webha_node.system.sites import FIRST_SITE, add_label
 from webha_node.web import fpm
 
 _SITE_TIMEOUT_SECONDS = 40  # longer than a request for the front page may take
+_HEAD_START_SECONDS = 1.5  # for the node's main queries, which measure whether it is slow
 _NOT_ASKED = probe.Answer("", 1)
 _further_site_jobs: "dict[str, gevent.Greenlet]" = {}  # by node
 
@@ -47,7 +48,8 @@ def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
 
 
 def build_search_queries(site: Site, brick: str, folders: Folders, max_age: int) -> dict[str, str]:
-    return slow_checks.reuse_results(site, slow_checks.build_queries(site, brick, folders), max_age)
+    queries = slow_checks.reuse_results(site, slow_checks.build_queries(site, brick, folders), max_age)
+    return {**queries, "updates": updates.build_report_query(site.root)}
 
 
 def build_overload_query(*labels: str) -> str:
@@ -138,7 +140,7 @@ def start_further_site_queries(node: str, data: Settings) -> None:
                 statuses[settings.site_name] = status
         return statuses
 
-    _further_site_jobs[node] = gevent.spawn(query_sites)
+    _further_site_jobs[node] = gevent.spawn_later(_HEAD_START_SECONDS if data.further_sites else 0, query_sites)
 
 
 def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, NodeStatus | None]:
@@ -163,7 +165,10 @@ def repeat_slow_checks(statuses: Mapping[str, NodeStatus | None], data: Settings
     """Return the nodes' statuses with new results of the slow checks of the site that has these settings."""
     site, folders, seconds = data.site, list_served_writable_folders(data), slow_checks.TIMEOUT_SECONDS
     queries = slow_checks.build_queries(site, data.gluster_brick, folders, search_seconds=seconds // 3)
-    command = StringCommand(probe.build_parallel_script(slow_checks.reuse_results(site, queries, 0), seconds))
+    queries = slow_checks.reuse_results(site, queries, 0)
+    if data.recheck and data.has_update_checks:
+        queries["updates"] = updates.build_recheck_query(site)
+    command = StringCommand(probe.build_parallel_script(queries, seconds))
 
     def query_node(name: str, status: NodeStatus) -> NodeStatus:
         output = run_or_none(inventory.get_host(name), command, seconds + TRANSFER_MARGIN_SECONDS)

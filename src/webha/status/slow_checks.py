@@ -13,6 +13,7 @@ from webha.status.parsers import parse_or_none
 from webha.status.state import SiteStatus
 from webha_node.monitor.inspection import RESULTS_DIR
 from webha_node.site.model import Site
+from webha_node.site.updates.report import parse_report
 from webha_node.system.sites import get_site_root
 
 REPEAT_SECONDS = 6 * 3600 - 600  # every sixth of the nodes' hourly inspections repeats the checks
@@ -62,4 +63,5 @@ def add_results(status: SiteStatus, answers: Mapping[str, probe.Answer]) -> Site
         files=parse_nested_fact(SiteFiles(), outputs["site files"]),
         table_copies=parse_or_none(table_copies.parse_table_copies, outputs["table copies"]),
         scan_age=max(ages),
+        updates=parse_report(answers["updates"].text) if "updates" in answers else status.updates,
     )

@@ -24,6 +24,7 @@ from webha.site.tables import TableProblem
 from webha_node.acme.report import AcmeReport
 from webha_node.monitor.state import Failover
 from webha_node.monitor.state import Problem as NodeProblem
+from webha_node.site.updates.report import UpdateReport
 
 JOURNAL_LINES = 3  # journal entries shown in the report
 SITE_SEPARATOR = " | "  # between the sites' parts of a layer's state, each of which gets a line on the screen
@@ -98,6 +99,7 @@ class SiteStatus:
     table_copies: TableCopies | None = None
     files: ServedFiles | None = None
     scan_age: int = 0  # seconds since the node ran the slow checks for astray, table_copies and files
+    updates: UpdateReport | None = None
 
 
 @dataclass(frozen=True)

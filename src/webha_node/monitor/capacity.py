@@ -89,7 +89,7 @@ def _check_memory() -> Iterator[Problem]:
 def main(values: Values) -> None:
     """Print, as JSON, the shortages and what fills each full file system, by problem code and directory."""
     directories = (*MONITORED_DIRS, values.brick)
-    users = {}
+    users: dict[str, str] = {}
     for code, measure in (("disk-full", measure_free_space), ("inodes-full", measure_free_inodes)):
         for directory, free in measure(directories).items():
             if free < _EXPLAINED_RATIO:

@@ -76,6 +76,7 @@ class UpdateCommands:
     url: str = ""
     wp_cli: str = ""
     dumps_database: bool = True
+    check_paths: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -179,6 +180,21 @@ class Application:
         hosts = (self.site.vip, *self.site.hosts.split())
         return front_page.fetch_front_page(hosts, address, login if login.exists() else None)
 
+    def fetch_page(self, path: str) -> front_page.Page:
+        """Request a page from this node under the site's name, as a visitor would."""
+        login = find_account(self.root).config_dir / front_page.LOGIN_FILE
+        hosts = (*self.site.hosts.split(), self.site.vip)
+        return front_page.fetch_front_page(hosts, login=login if login.exists() else None, path=path)
+
+    def read_schema(self) -> set[str]:
+        """Return a line for each column and each indexed column. It begins with the table's name and a tab."""
+        condition = f"WHERE table_schema = '{self.site.database}'"
+        query = (
+            f"SELECT table_name, column_name, column_type FROM information_schema.columns {condition}; "
+            f"SELECT table_name, column_name, index_name FROM information_schema.statistics {condition}"
+        )
+        return set(database.run_sql(query).splitlines())
+
     def describe_page_failure(self) -> str:
         """Return why this node does not serve the front page. Maintenance and overload are no failures here."""
         page = self.fetch_front_page()
@@ -218,9 +234,8 @@ class Application:
         except (IndexError, ValueError):
             result = None
         if process.returncode != 0 or not isinstance(result, dict):
-            output = " ".join(
-                line for line in (process.stderr + process.stdout).splitlines() if line.strip() and line[0] != "#"
-            )
+            messages = (process.stderr + process.stdout).partition("<!DOCTYPE")[0]  # without WordPress's error page
+            output = " ".join(line for line in messages.splitlines() if line.strip() and line[0] != "#")
             raise ChangeError(
                 f"the site's code of the release {release} fails ({action}): {output[:600] or process.returncode}"
             )

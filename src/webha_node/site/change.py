@@ -18,7 +18,8 @@ from webha_node.site import journal, layout
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
-from webha_node.site.release_store import differs_in_static_files_only
+from webha_node.site.page_checks import PageCheck
+from webha_node.site.release_store import UNDONE_DUMP_SUFFIX, differs_in_static_files_only
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
@@ -58,7 +59,7 @@ def change_release(
     old = layout.get_current_release(root)
     if old is None:
         raise ChangeError(f"there is no code on the volume to run the site from: run {TaskHint('site')}")
-    previous = journal.read_entry(root)
+    previous, pages = journal.read_entry(root), PageCheck(application, commands.check_paths, report)
     changes_schema = bool(check.updates or commands.database_commands)
     entry = Journal(
         old,
@@ -89,12 +90,27 @@ def change_release(
         application.rebuild_caches(new)
         for line in commands.database_commands:
             application.run_command(new, line, commands)
+        pages.require_working_pages(changes_schema or check.closed)
         application.wait_for_front_page(changes_schema or check.closed)
     except CHANGE_ERRORS as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
-        return revert_change(application, entry)
+        reverted = revert_change(application, entry)
+        return _add_aftermath(root, reverted, pages) if commands.check_paths and entry.phase != "begun" else reverted
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
+
+
+def _add_aftermath(root: Path, entry: Journal, pages: PageCheck) -> Journal:
+    """Add to a reverted change's reason whether the pages work, and which tables the new code has left altered."""
+    sentences = [entry.why, pages.describe_current_state()]
+    if tables := pages.list_changed_tables():
+        sentences.append(f"The database keeps all later writes, and the new code's changes to {', '.join(tables)}")
+    dump, kept = get_dump_path(root, entry.old), root / layout.RELEASES_DIR / f"{entry.new}{UNDONE_DUMP_SUFFIX}"
+    if not entry.schema and dump.exists():
+        if not kept.exists():  # the dump of a further attempt already has the new code's changes
+            kept.hardlink_to(dump)
+        sentences.append(f"The dump from before the update is {kept}")
+    return replace(entry, why=". ".join(sentences))
 
 
 def _may_change_data(root: Path, entry: Journal, commands: UpdateCommands) -> bool:

@@ -41,6 +41,7 @@ from webha_node.site.application import RESTORE_PID_FILE, Application, UpdateCom
 from webha_node.site.journal import Journal
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
+from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
@@ -305,6 +306,8 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.RemoveLocalCopies: remove_local_copies,
     protocol.CheckFrontPage: check_front_page,
     protocol.CompareSettings: print_identical_settings,
+    protocol.CheckUpdates: checks.check_for_updates,
+    protocol.DownloadUpdates: downloads.download_updates,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
     protocol.HandOverFiles: hand_over_files,

@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, replace
 
 STYLE_VARIABLE = "_WEBHA_HINT_STYLE"
 DEFAULT_INVENTORY = "inventory.py"
-SITE_TASKS = ("site", "rollback", "import_site", "export_site")  # with several sites, these need the option site
+SITE_TASKS = ("site", "patch", "rollback", "import_site", "export_site")  # with several sites, these need its name
 STEPS = (
     *("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "drupal", "backups"),
     *("watch", "metrics", "vip", "fencing", "cloud"),

@@ -3,7 +3,7 @@
 import http.client
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from subprocess import CompletedProcess
 
@@ -24,6 +24,7 @@ class Page:
     status: int
     text: str = ""
     state: str = ""  # why a 503 was sent, as prepend.php or Apache has labelled it
+    is_aborted: bool = field(default=False, compare=False)  # PHP has failed after it had sent the status
 
     @property
     def is_served(self) -> bool:
@@ -31,16 +32,22 @@ class Page:
         return 0 < self.status < http.client.INTERNAL_SERVER_ERROR
 
 
-def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1", login: Path | None = None) -> Page:
+def fetch_front_page(
+    hosts: Sequence[str], address: str = "127.0.0.1", login: Path | None = None, path: str = ""
+) -> Page:
     """Request the front page of the first of the site's ``hosts`` from the node at ``address``.
 
     A redirect proves little, because it is sent before the page is rendered, so those among ``hosts`` are followed on
     the same node. If only a proxy offers HTTPS, the request is sent as that proxy would send it. A redirect that leads
     elsewhere or in a circle is returned. ``login`` is a configuration file of curl with a user and a password.
+
+    With ``path``, request that page for an update's check. WordPress then answers although the site is closed.
     """
     site_url = re.compile(rf"https?://({'|'.join(map(re.escape, hosts))})(:80|:443)?([/?]|$)", re.IGNORECASE)
-    page, url = Page(0), f"http://{hosts[0]}/"
-    options = ("--config", str(login)) if login else ()
+    page, url = Page(0), f"http://{hosts[0]}{path or '/'}"
+    options = ["--config", str(login)] if login else []
+    if path:
+        options += ["-H", "X-Webha-Update-Check: 1"]
     for _attempt in range(MAX_REDIRECTS + 1):
         scheme, _, rest = url.partition(":")
         headers = ("-H", "X-Forwarded-Proto: https") if scheme.lower() == "https" else ()
@@ -51,7 +58,8 @@ def fetch_front_page(hosts: Sequence[str], address: str = "127.0.0.1", login: Pa
             return Page(0, result.stderr.strip())
         body, _, last_line = result.stdout.rpartition("\n")
         status, url, state = last_line.split("\t", 2)
-        page = Page(int(status), body[:300].strip(), state)
+        is_aborted = 'class="wp-die-message"' in body or ("<html" in body and "</html>" not in body)
+        page = Page(int(status), body[:300].strip(), state, is_aborted)
         if not site_url.match(url):
             break
     return page

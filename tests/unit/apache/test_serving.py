@@ -150,3 +150,11 @@ def test_applications_referrer_policy_header_replaces_apaches_default(server):
     server.publish("policy.php", "<?php header('Referrer-Policy: no-referrer'); header('X-Generator: Drupal 11');")
     headers = server.ask("/policy.php")[2]
     assert (headers.get_all("Referrer-Policy"), headers["X-Generator"]) == (["no-referrer"], None)
+
+
+@pytest.mark.parametrize(("method", "status"), [("GET", 200), ("HEAD", 200), ("GET", 206)])
+def test_download_from_php_keeps_its_length(server, method, status):
+    headers = f"header('Content-Type: application/zip', true, {status}); header('Content-Length: 500000');"
+    server.publish(f"download{status}.php", f"<?php {headers} echo str_repeat('x', 500000);")
+    code, body, received = server.ask(f"/download{status}.php", method=method)
+    assert (code, received["Content-Length"], len(body)) == (status, "500000", 500000 * (method == "GET"))

@@ -29,6 +29,7 @@ class GitOrigin:
     repository: str  # its URL, without a user name
     commit: str
     build: str
+    variant: str = ""  # the other settings that decide what the release contains
 
 
 @dataclass(frozen=True)
@@ -39,6 +40,7 @@ class Release:
     checksum: str | None  # ``sha512:…``, or None if not set
     app: App = apps.DRUPAL
     origin: GitOrigin | None = None
+    language: str = ""  # the translation to add to Debian's package
 
     @property
     def is_url(self) -> bool:

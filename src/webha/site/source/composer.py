@@ -22,7 +22,8 @@ _PLACEHOLDER_PAGE = b"""<!DOCTYPE html>
 <title>It works</title>
 <p>Your own site goes here: name it as site_source, and run tasks/site.py.</p>
 """
-EXCLUDED_DIRS = frozenset({".git", ".ddev"})  # directories that no site serves
+PARTIAL_DIR = ".webha-partial"  # an interrupted webha patch may leave it in the source
+EXCLUDED_DIRS = frozenset({".git", ".ddev", PARTIAL_DIR})  # directories that no site serves
 
 
 def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
@@ -31,7 +32,7 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
     The list includes vendor/ but not the uploads (sites/*/files). Raises ReleaseError if the project has not been
     built.
     """
-    folder = _find_project_folder(folder, app)
+    folder = find_project_folder(folder, app)
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
         raise ReleaseError(
             f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first, or in site_build"
@@ -46,14 +47,18 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
         raise ReleaseError(f"{folder} could not be packed: {error}") from error
 
 
-def _find_project_folder(folder: Path, app: App) -> Path:
+def find_project_folder(folder: Path, app: App) -> Path:
     """Return ``folder`` if it is a project, and otherwise the only site below it, as in an unpacked backup."""
     if (detected := detect_app_in_directory(folder, app)) is not None and detected[0] is app:
         return folder
     names = {str(Path(top, name).relative_to(folder)) for top, _, files in os.walk(folder) for name in files}
     sites = locate_site_parts(names).sites
-    require_single_candidate(folder, sites, "sites", "give one site's folder as site_source")
+    require_single_candidate(folder, sites, "sites", "give one site's folder as site_source, or name it in site_folder")
     unsupported_sites.require_supported_site(folder, names, sites, app)
+    if not sites and not app.beside:
+        raise ReleaseError(
+            f"{folder} has no index.php, so it is not a {app.title} site: correct site_source or site_folder"
+        )
     if not sites:
         return folder
     print_selection(describe_selection(folder, names, sites[0].root, "becomes the site's code"))

@@ -25,5 +25,9 @@ def build_package_metadata(release: Release) -> dict[str, str | None]:
 def build_pack_command(release: Release, archive: str) -> StringCommand:
     """Return the command that downloads the release's package version and archives it on the node."""
     return shell.build_script(
-        load_script("site/pack_debian_package"), release.app.package, release.package_version or "", archive
+        load_script("site/pack_debian_package"),
+        release.app.package,
+        release.package_version or "",
+        archive,
+        release.language,
     )

@@ -28,6 +28,7 @@ _CONFIG_OPTIONS = (
 )
 # Without --update-shallow, git skips a shallow repository's branches and still succeeds (builtin/fetch.c).
 _FETCH = ("fetch", "--quiet", "--update-shallow", "--no-recurse-submodules")
+_FULL_NAME = re.compile(r"(?:refs/)?(?:(?:heads|origin|remotes/origin)/(.+)|tags/(.+))")
 _LFS_POINTER = b"version https://git-lfs.github.com/spec/"
 
 
@@ -43,40 +44,40 @@ class Checkout:
     def fetch(self, reference: str | None, build_command: str | None) -> GitOrigin:
         """Update the clone, and return the commit that ``reference`` or the default branch names."""
         try:
-            _lock_until_exit(self.path)
+            lock_until_exit(self.path)
         except OSError as error:
             raise ReleaseError(f"{self.path} cannot be written: {error.strerror}") from error
         self._initialize_clone()
-        self._run_git("config", "remote.origin.url", self.url)  # relative URLs of submodules start from it
+        self.run_git("config", "remote.origin.url", self.url)  # relative URLs of submodules start from it
         refspecs = ["+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"]
         refspecs += [] if reference else [f"+HEAD:{_DEFAULT_BRANCH}"]
-        self._run_git(*_FETCH, "--prune", "origin", *refspecs, advice=_ACCESS_ADVICE)
+        self.run_git(*_FETCH, "--prune", "origin", *refspecs, advice=_ACCESS_ADVICE)
         return GitOrigin(self.shown_url, self._resolve(reference), build_command or "")
 
     def is_ancestor(self, commit: str, other: str) -> bool:
         """Return True if ``other`` comes after ``commit`` in the history. It may be abbreviated, or unknown here."""
-        descendant = self._find_commit(other)
+        descendant = self.find_commit(other)
         if descendant in ("", commit):
             return False
-        return not self._run_git("rev-list", "--max-count=1", f"{descendant}..{commit}", "--")
+        return not self.run_git("rev-list", "--max-count=1", f"{descendant}..{commit}", "--")
 
     def build(self, origin: GitOrigin) -> Path:
         """Check out the commit without any other file, run the build command, and return the directory."""
         # With its index, git would keep files that it wrote under other attributes or without git-lfs.
         (self.path / ".git/index").unlink(missing_ok=True)
-        self._run_git("checkout", "--quiet", "--force", "--detach", origin.commit)
-        self._run_git("clean", "--quiet", "-ffdx")
-        if "160000" in self._run_git("ls-files", "--stage").split():  # the mode of a submodule
-            self._run_git("submodule", "--quiet", "sync", "--recursive")
+        self.run_git("checkout", "--quiet", "--force", "--detach", origin.commit)
+        self.run_git("clean", "--quiet", "-ffdx")
+        if "160000" in self.run_git("ls-files", "--stage").split():  # the mode of a submodule
+            self.run_git("submodule", "--quiet", "sync", "--recursive")
             advice = _SUBMODULE_ADVICE.format(clone=self.path)
-            self._run_git("submodule", "--quiet", "update", "--init", "--recursive", "--force", advice=advice)
-            self._run_git("submodule", "--quiet", "foreach", "--recursive", "git clean --quiet -ffdx")
+            self.run_git("submodule", "--quiet", "update", "--init", "--recursive", "--force", advice=advice)
+            self.run_git("submodule", "--quiet", "foreach", "--recursive", "git clean --quiet -ffdx")
         if origin.build:
             print(f"    building {origin.commit[:10]}: {origin.build}", file=sys.stderr, flush=True)
             status = subprocess.call(  # noqa: S603 (the owner's own command)
                 ["/bin/sh", "-ec", origin.build],
                 cwd=self.path,
-                env=_build_environment(),
+                env=build_environment(),
                 stdin=subprocess.DEVNULL,
                 stdout=2,
             )
@@ -88,16 +89,27 @@ class Checkout:
         self._refuse_lfs_pointers()
         return self.path
 
+    def list_development_paths(self) -> list[str]:
+        """Return the built checkout's paths that are marked export-ignore, and the node_modules that git lacks."""
+        paths = self.run_git("ls-tree", "-rtz", "--name-only", "HEAD").split("\0")
+        folders = [f"{path}/" for path in paths if path and (self.path / path).is_dir()]  # a pattern may end in /
+        fields = self.run_git("check-attr", "-z", "--stdin", "export-ignore", text="\0".join(folders + paths)).split(
+            "\0"
+        )
+        marked = {path.rstrip("/") for path, value in zip(fields[::3], fields[2::3], strict=False) if value == "set"}
+        untracked = self.run_git("ls-files", "-z", "--others", "--directory").split("\0")
+        return sorted(marked | {path.rstrip("/") for path in untracked if path.endswith("node_modules/")})
+
     def _initialize_clone(self) -> None:
         """Create the clone with the repository's hash function, because git cannot fetch between SHA-1 and SHA-256."""
         options = []
         if not (self.path / ".git").exists():
-            references = self._run_git("ls-remote", self.url, advice=_ACCESS_ADVICE)
+            references = self.run_git("ls-remote", self.url, advice=_ACCESS_ADVICE)
             options = [f"--object-format={'sha256' if re.match(r'[0-9a-f]{64}', references) else 'sha1'}"]
-        self._run_git("init", "--quiet", *options)
+        self.run_git("init", "--quiet", *options)
 
     def _refuse_lfs_pointers(self) -> None:
-        for name in self._run_git("ls-files", "-z", ":(attr:filter=lfs)").split("\0"):
+        for name in self.run_git("ls-files", "-z", ":(attr:filter=lfs)").split("\0"):
             with suppress(OSError), (self.path / name).open("rb") as file:  # the build may have removed it
                 if file.read(len(_LFS_POINTER)) == _LFS_POINTER:
                     raise ReleaseError(
@@ -107,12 +119,15 @@ class Checkout:
 
     def _resolve(self, reference: str | None) -> str:
         names = [f"refs/remotes/origin/{reference}", f"refs/tags/{reference}"] if reference else [_DEFAULT_BRANCH]
-        commits = set(filter(None, map(self._find_commit, names)))
+        commits = set(filter(None, map(self.find_commit, names)))
+        if not commits and (full_name := _FULL_NAME.fullmatch(reference or "")):
+            name = f"refs/remotes/origin/{full_name[1]}" if full_name[1] else f"refs/tags/{full_name[2]}"
+            commits = set(filter(None, [self.find_commit(name)]))
         if not commits and reference and re.fullmatch(r"[0-9a-fA-F]{7,64}", reference):
-            if not self._find_commit(reference):
+            if not self.find_commit(reference):
                 with suppress(ReleaseError):  # a commit on no branch, such as a merge request's
-                    self._run_git(*_FETCH, "origin", reference)
-            commits = set(filter(None, [self._find_commit(reference)]))
+                    self.run_git(*_FETCH, "origin", reference)
+            commits = set(filter(None, [self.find_commit(reference)]))
         if len(commits) > 1:
             raise ReleaseError(f"{reference} is both a branch and a tag in {self.shown_url}: set site_ref to a commit")
         if not commits:
@@ -122,14 +137,14 @@ class Checkout:
             )
         return commits.pop()
 
-    def _find_commit(self, name: str) -> str:
-        return self._run_git("rev-list", "--max-count=1", "--ignore-missing", f"{name}^{{commit}}", "--")
+    def find_commit(self, name: str) -> str:
+        return self.run_git("rev-list", "--max-count=1", "--ignore-missing", f"{name}^{{commit}}", "--")
 
-    def _run_git(self, *arguments: str, advice: str = "") -> str:
+    def run_git(self, *arguments: str, advice: str = "", text: str = "") -> str:
         command = ["git", "-C", str(self.path), *_CONFIG_OPTIONS, *arguments]
         try:
             process = subprocess.run(  # noqa: S603 (no shell, and the settings refuse values that look like options)
-                command, env=_build_environment(), stdin=subprocess.DEVNULL, capture_output=True, check=False
+                command, env=build_environment(), input=text.encode(), capture_output=True, check=False
             )
         except OSError as error:
             raise ReleaseError("site_source is a git repository, but git is not installed on this machine") from error
@@ -145,7 +160,7 @@ def _hide_user_name(text: str) -> str:
     return re.sub(r"(https?://)[^/@\s]*@", r"\1", text)
 
 
-def _build_environment() -> dict[str, str]:
+def build_environment() -> dict[str, str]:
     """Return this process's environment without the cluster's secrets."""
     return {
         name: value
@@ -155,7 +170,7 @@ def _build_environment() -> dict[str, str]:
 
 
 @cache
-def _lock_until_exit(path: Path) -> None:
+def lock_until_exit(path: Path) -> None:
     """Keep other runs out of the checkout, whose files are read until the release has been sent."""
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(path, os.O_RDONLY)

@@ -40,7 +40,9 @@ def resolve_release(release: Release, local: bool) -> RequestedRelease:
     With ``local`` the release is stored on each node's local disk. Raises ReleaseError if its file is missing.
     """
     if release.origin:  # a build need not be reproducible, so its result cannot name the release
-        inputs = compute_text_checksum(f"{release.origin.commit} {release.app.name} {release.origin.build}")
+        inputs = compute_text_checksum(
+            f"{release.origin.commit} {release.app.name} {release.origin.build}{release.origin.variant}"
+        )
         return RequestedRelease(release, build_release_name(f"git-{release.origin.commit[:10]}", inputs, local), None)
     if release.package_version is not None:
         return RequestedRelease(

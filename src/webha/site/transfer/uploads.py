@@ -126,6 +126,10 @@ def _find_uploads_directory(contents: ArchiveContents) -> ArchiveContents:
     ):
         nested = next(filter(_UPLOADS_PATH.fullmatch, contents.iter_enclosing_dirs()), None)
         return contents.descend_into(nested or "")
+    # Backup and Migrate packs the content of Drupal's uploads, whose .htaccess is always there.
+    has_other_part = any(name in (*UPLOAD_DIR_NAMES, "private") or ".sql" in name for name in top_level_names)
+    if ".htaccess" in top_level_names and not has_other_part:
+        return contents
     if len(top_level_names) != 1:
         raise ReleaseError(
             f"{contents.path} does not have exactly one folder of uploads (its top has "

@@ -47,6 +47,7 @@ OTHER_DELAY_SECONDS = {
     "disk-full": (25.0, 60.0),
     "inodes-full": (25.0, 60.0),
     "node-certificate": (25.0, 25.0),
+    "version-insecure": (25.0, 25.0),
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
@@ -72,7 +73,7 @@ CLUSTER_WIDE_CODES = (
     *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme", "site-failing"),
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
-    *("gluster-peer", "backup-target"),
+    *("gluster-peer", "backup-target", "version-insecure"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 

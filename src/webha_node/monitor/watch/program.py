@@ -12,7 +12,7 @@ from pathlib import Path
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import capacity, inspection, metrics, state
+from webha_node.monitor import capacity, insecure_versions, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.backup_problems import compute_record_age
@@ -95,6 +95,7 @@ class NodeMonitor:
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
         self.inspection = PeriodicCheck(inspection.poll_findings, 60)
+        self.insecure = PeriodicCheck(lambda: insecure_versions.find_problems(values.root), 60)
         self.fencing = PeriodicCheck(query_fencing_state, 15)
         self.queue_timeouts: PeriodicCheck[None] = PeriodicCheck(QueueTimeoutWatcher().mark_overloaded_sites, 5)
         self.known_problems = state.read_previous_problems()
@@ -112,6 +113,7 @@ class NodeMonitor:
         self.failing_sites.start()
         self.inspection.start()
         self.shortages.start()
+        self.insecure.start()
         self.queue_timeouts.start()
         if self.values.point_age:
             self.restore_points.start()
@@ -183,6 +185,7 @@ class NodeMonitor:
             overloaded_sites=overloaded_sites,
             failing_sites=self.failing_sites.get_latest_result(),
             inspected=inspected,
+            insecure=self.insecure.get_latest_result(),
             shortages=self.shortages.get_latest_result(),
             further_points=self.further_restore_points.get_latest_result(),
         )

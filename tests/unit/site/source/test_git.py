@@ -230,12 +230,31 @@ def test_update_warns_only_if_its_commit_is_an_ancestor_of_the_running_one(repos
     monkeypatch.setattr(deploy_plan, "CACHE_DIR", tmp_path / "cache")
 
     def warns(commit, running):
-        site = Settings({"app": "php", "site_source": repository.path.as_uri(), "site_ref": commit}).site
-        stored = resolve_release(Release("", None, site.app, GitOrigin("", commit, "")), True).name
+        data = Settings({"app": "php", "site_source": repository.path.as_uri(), "site_ref": commit})
+        stored = resolve_release(Release("", None, data.site.app, GitOrigin("", commit, "")), True).name
         volume = SimpleNamespace(running=f"git-{running[:10]}-0a1b2c3d-local", placed=[stored])
         with patch.object(deploy_plan.logger, "warning") as warning:
-            deploy_plan._build_git_release(site, True, volume)
+            deploy_plan._build_git_release(data, True, volume)
         return warning.called
 
     assert warns(first, second)
     assert not any([warns(second, first), warns(second, second), warns(sibling, second), warns(first, "0" * 40)])
+
+
+@pytest.mark.parametrize(
+    "reference",
+    ["origin/main", "refs/heads/main", "remotes/origin/main", "tags/v1", "refs/tags/v1", "diseño", "fix-#7"],
+)
+def test_reference_may_be_written_as_git_prints_it(repository, checkout, reference):
+    commit = repository.commit("first")
+    for arguments in (("tag", "v1"), ("branch", "diseño"), ("branch", "fix-#7")):
+        repository.git(*arguments)
+    assert not find_invalid_value_problems({"site_ref": reference}, {})
+    assert checkout.fetch(reference, None).commit == commit
+
+
+def test_https_url_is_a_repository_unless_it_has_a_checksum_or_names_an_archive():
+    url = "https://git.example.org/team/site"
+    assert Settings({"site_source": url}).site.is_from_git
+    assert not Settings({"site_source": f"{url}.ZIP"}).site.is_from_git
+    assert not Settings({"site_source": url, "drupal_checksum": "sha256:" + "0" * 64}).site.is_from_git

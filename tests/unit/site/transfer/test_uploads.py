@@ -35,6 +35,7 @@ def transfer_and_unpack(path):
 @pytest.mark.parametrize(
     "folder",
     [
+        "",  # as Backup and Migrate packs them
         *("files/", "./files/", "./", "sites/default/files/", "/var/www/web/sites/default/files/"),
         *("wp-content/uploads/", "./web/sites/default/files/", "./wp-content/uploads/", "./default/files/"),
     ],

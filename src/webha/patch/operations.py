@@ -1,0 +1,47 @@
+"""The operations before and after the release with the updates is deployed."""
+
+from pyinfra.context import host
+
+from webha.ground import shell
+from webha.machine.operations import Commands
+from webha.patch.plan import PatchPlan
+from webha.run.fact_cache import operation
+from webha.run.remote import run_or_refuse
+from webha.run.summary import add_final_note
+from webha.site.facts import SiteReleases
+
+
+@operation()
+def assert_same_release(plan: PatchPlan) -> Commands:
+    """Refuse if another run has updated the site while this one downloaded the updates. It changes nothing.
+
+    + plan: the run's plan
+
+    Example::
+
+        assert_same_release(plan=plan)
+    """
+    site = plan.source.data.site
+    volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
+    if volume is None or volume.running not in (plan.base, plan.release.name):
+        yield shell.build_refusal("the site's release has changed since this run began: run this again")
+    else:
+        host.noop("the release is still the same")
+
+
+@operation()
+def store_updates(plan: PatchPlan) -> Commands:
+    """Write the updates into the site's source on the control machine. Run this on one node only. It always acts.
+
+    + plan: the run's plan
+
+    Example::
+
+        store_updates(plan=plan)
+    """
+
+    def store_and_report() -> None:
+        add_final_note(plan.source.data.site.message_prefix + plan.source.store(plan.patch))
+        plan.patch.discard()
+
+    yield from run_or_refuse(store_and_report)

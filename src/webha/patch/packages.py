@@ -1,0 +1,121 @@
+"""Check the packages that come back from a node. The site's code has produced them, so nothing in them is trusted."""
+
+import re
+import shutil
+import tarfile
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from tempfile import TemporaryDirectory
+
+from webha.formats.errors import ReleaseError
+from webha.site.source.wordpress_org import download_package
+from webha_node.site.apps import WORDPRESS
+from webha_node.system.files import compute_sha256
+
+NAME_PATTERN = re.compile(r"\w[\w.+-]{0,99}", re.ASCII)
+MAX_UNPACKED_BYTES = 4 << 30
+_CORE_ENTRY = re.compile(rf"(?!wp-config\.)({WORDPRESS.entry_points})|wp-admin|wp-includes|readme\.html|license\.txt")
+
+
+@dataclass(frozen=True)
+class Package:
+    """A version of the core, a plugin or a theme. With ``language``, it is only that version's translation."""
+
+    kind: str
+    name: str
+    version: str
+    language: str = ""
+
+    def __post_init__(self) -> None:
+        fields = (self.name, self.version, self.language or "none")
+        has_known_kind = self.kind in ("plugin", "theme") or (self.kind, self.name) == ("core", "wordpress")
+        if not has_known_kind or not all(isinstance(text, str) and NAME_PATTERN.fullmatch(text) for text in fields):
+            raise ReleaseError(f"the node has returned an update with an invalid name, {fields!a}: check the site")
+
+    def __str__(self) -> str:
+        return f"{self.name} {self.version}" + (f" in {self.language}" if self.language else "")
+
+    @property
+    def folder_name(self) -> str:
+        return f"{self.kind}@{self.name}@{self.language}"
+
+    @property
+    def url_path(self) -> str:
+        """The package's path on downloads.wordpress.org."""
+        if self.language:
+            project = "core" if self.kind == "core" else f"{self.kind}/{self.name}"
+            return f"translation/{project}/{self.version}/{self.language}.zip"
+        return (
+            f"release/wordpress-{self.version}.zip"
+            if self.kind == "core"
+            else f"{self.kind}/{self.name}.{self.version}.zip"
+        )
+
+    def map_paths(self, folder: Path) -> dict[str, Path]:
+        """Return the paths of the site that the package in ``folder`` replaces, each with its new content."""
+        if self.language:
+            return self._map_translation(folder)
+        if self.kind != "core":
+            return {f"wp-content/{self.kind}s/{self.name}": folder}
+        return {path.name: path for path in sorted(folder.iterdir()) if _CORE_ENTRY.fullmatch(path.name)}
+
+    def _map_translation(self, folder: Path) -> dict[str, Path]:
+        target, prefix = f"wp-content/languages/{self.kind}s", re.escape(f"{self.name}-")
+        if self.kind == "core":
+            target, prefix = "wp-content/languages", "([a-z-]+-)?"
+        allowed = re.compile(rf"{prefix}{re.escape(self.language)}(\.[mp]o|\.l10n\.php|-[\w-]+\.json)")
+        for path in folder.iterdir():
+            if not (path.is_file() and allowed.fullmatch(path.name)):
+                raise ReleaseError(f"the translation of {self} has {path.name!r}, which is not part of it")
+        return {f"{target}/{path.name}": path for path in sorted(folder.iterdir())}
+
+
+def unpack_from_node(archive: Path, folder: Path, *, is_release: bool = False) -> None:
+    """Unpack plain files and folders below ``folder``, and raise ReleaseError for anything else.
+
+    A release's links to the shared settings, uploads and writable folders are left out instead.
+    """
+    total_bytes = 0
+    folder.mkdir(parents=True)
+    with tarfile.open(archive, "r|gz") as members:
+        for member in members:
+            path = PurePosixPath(member.name)
+            if is_release and member.issym() and "/.webha-" in member.linkname:
+                continue
+            is_outside = path.is_absolute() or not {"..", ".git"}.isdisjoint(part.lower() for part in path.parts)
+            if is_outside or not (member.isfile() or member.isdir()):
+                raise ReleaseError(f"the node has returned {member.name!r}, which is a link or a forbidden path")
+            total_bytes += member.size + 4096
+            if total_bytes > MAX_UNPACKED_BYTES:
+                raise ReleaseError(f"the node has returned over {MAX_UNPACKED_BYTES >> 30} GB: update fewer at a time")
+            if content := members.extractfile(member):
+                (folder / path).parent.mkdir(parents=True, exist_ok=True)
+                with (folder / path).open("wb") as file:
+                    shutil.copyfileobj(content, file)
+                if is_release and member.mode & 0o100:
+                    (folder / path).chmod(0o755)
+
+
+def hash_files(path: Path) -> dict[str, str]:
+    """Return the checksum of each file at or below ``path``."""
+    return {str(file.relative_to(path)): compute_sha256(file) for file in (path, *path.rglob("*")) if file.is_file()}
+
+
+def describe_doubt(package: Package, folder: Path, server: str) -> str:
+    """Return why the files in ``folder`` may not be the publisher's, or an empty string. Raises ReleaseError."""
+    with TemporaryDirectory(dir=folder.parent) as scratch:
+        original = Path(scratch, "original")
+        if not download_package(f"{server.rstrip('/')}/{package.url_path}", original):
+            return "wordpress.org does not publish it"
+        differences = hash_files(original).items() ^ hash_files(folder).items()
+    return f"its file {min(differences)[0]!r} DIFFERS from wordpress.org's" if differences else ""
+
+
+def is_newer(version: str, other: str) -> bool:
+    """Return True if ``version`` comes after ``other``. 1.0-beta1 comes before 1.0."""
+
+    def build_key(text: str) -> tuple[list[int], bool, str]:
+        suffix = text.lstrip("v").lstrip("0123456789.")
+        return [int(number) for number in re.findall(r"\d+", text.removesuffix(suffix))], not suffix, suffix
+
+    return build_key(version) > build_key(other)

@@ -1,0 +1,82 @@
+"""The user's choice of updates, and the decision on each package that the node has returned."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, fields
+from pathlib import Path
+
+from webha.formats.errors import ReleaseError
+from webha.patch.packages import NAME_PATTERN, Package, describe_doubt, is_newer
+from webha.site.source.wp_content import read_extension_version
+from webha_node.site.apps import WORDPRESS
+from webha_node.system.hints import OptionHint
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The names in each of the options of tasks/patch.py."""
+
+    only: tuple[str, ...] = ()
+    skip: tuple[str, ...] = ()
+    accept: tuple[str, ...] = ()
+    add_plugin: tuple[str, ...] = ()
+    add_theme: tuple[str, ...] = ()
+    add_language: tuple[str, ...] = ()
+
+    @classmethod
+    def parse(cls, options: Mapping[str, object]) -> "Selection":
+        """Read the command line's options. Raises ReleaseError."""
+        lists = {}
+        for key in options.keys() & {entry.name for entry in fields(cls)}:
+            lists[key] = tuple(dict.fromkeys(name.strip() for name in str(options[key]).split(",")))
+            if not all(NAME_PATTERN.fullmatch(name) and not name.endswith(".zip") for name in lists[key]):
+                raise ReleaseError(
+                    f"{OptionHint(key, str(options[key]))} is not a list of names such as woocommerce or es_ES. "
+                    "To add a zip file, unpack it in site_source (docs/updates.md)"
+                )
+        return cls(**lists)
+
+    def allows(self, package: Package, is_installed: bool) -> bool:
+        """Return True if the user has asked for this package."""
+        added = {"plugin": self.add_plugin, "theme": self.add_theme}.get(package.kind, ())
+        if package.name in added or package.language in self.add_language:
+            return True
+        is_limited = self.only or self.add_plugin or self.add_theme or self.add_language
+        return is_installed and package.name not in self.skip and (package.name in self.only or not is_limited)
+
+
+def read_version(package: Package, folder: Path) -> str | None:
+    """Return the version that the code in ``folder`` declares, or None if there is no code of the package's kind."""
+    if package.kind != "core":
+        return read_extension_version(folder, package.kind)
+    path = folder / WORDPRESS.sign
+    match = re.search(WORDPRESS.version, path.read_text(errors="replace")) if path.is_file() else None
+    return match[1] if match else None
+
+
+def review_package(
+    package: Package, folder: Path, docroot: Path, selection: Selection, server: str
+) -> tuple[bool, str]:
+    """Return whether to apply the package in ``folder`` to the source in ``docroot``, and a line that says so.
+
+    Raises ReleaseError for a package that a healthy site would not have returned.
+    """
+    installed = docroot if package.kind == "core" else docroot / f"wp-content/{package.kind}s/{package.name}"
+    current = read_version(package, installed)
+    if not selection.allows(package, current is not None):
+        raise ReleaseError(f"the node has returned {package}, which is not in site_source or was not asked for")
+    line = str(package)
+    if not package.language:
+        actual = read_version(package, folder)
+        if actual is None or (current is not None and not is_newer(actual, current)):
+            raise ReleaseError(f"the download of {package} has the version {actual!r}, but the site has {current}")
+        line = f"{package.name} {current} → {package.version}" if current is not None else f"{package}, new"
+    if package.name in selection.accept:
+        return True, f"{line} (accepted without verification)"
+    if doubt := describe_doubt(package, folder, server):
+        return (
+            False,
+            f"{line} is left out, because {doubt}. To trust the site's download, add "
+            f"{OptionHint('accept', package.name)}",
+        )
+    return True, f"{line} (verified)"

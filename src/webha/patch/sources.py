@@ -1,0 +1,187 @@
+"""The three kinds of source that receive updates: a folder, a git repository, and a folder that is yet to be made.
+
+Each builds the new release without touching the owner's files, and stores the updates only once that release runs.
+"""
+
+import json
+import posixpath
+import re
+import shutil
+import stat
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+
+from webha.formats.archive_reader import iter_members
+from webha.formats.errors import ReleaseError
+from webha.formats.site_locator import is_inside
+from webha.ground.cache_dir import CACHE_DIR
+from webha.patch.packages import hash_files
+from webha.patch.pending import PendingPatch
+from webha.patch.tree import SourceTree, is_composer_project, write_replacements
+from webha.settings.schema import Settings
+from webha.site.source import own_code, wp_content
+from webha.site.source.archive import Release, find_application_root
+from webha.site.source.git import Checkout, build_environment
+from webha_node.site.file_list import FileList
+from webha_node.site.layout import BUNDLED_SHARED_DIR
+from webha_node.system.hints import TaskHint
+
+SETTINGS_FILE = Path("group_data/all.py")
+
+
+def build_composer_refusal() -> ReleaseError:
+    return ReleaseError(
+        f"Composer manages this site's code: run composer update -W in its project, then {TaskHint('site')}"
+    )
+
+
+class FolderSource:
+    """The owner's folder. All methods raise ReleaseError."""
+
+    def __init__(self, folder: Path, data: Settings, running_version: str) -> None:
+        self.folder, self.data, self.running_version = folder, data, running_version
+        if is_composer_project(folder):
+            raise build_composer_refusal()
+
+    def require_deployed(self, running: FileList) -> None:
+        """Refuse if the folder differs from the running release, whose files are ``running``."""
+        site = self.data.site
+        release = own_code.pack_site(self.folder, self.data, self.running_version)
+        contents = find_application_root(Path(release.archive), site.app)
+        members = zip(iter_members(contents.path), contents.paths, strict=True)
+        own = {name: member.digest for (member, _), name in members if name and member.kind == "file"}
+        deployed = {name: entry.content for name, entry in running.items() if stat.S_ISREG(entry.mode)}
+        shared = [
+            posixpath.normpath(posixpath.join(docroot, name))
+            for docroot in site.app.docroots
+            for name in (*site.app.links, *site.writable_folders, BUNDLED_SHARED_DIR)
+        ]
+        for name, _ in sorted(own.items() ^ deployed.items()):
+            if not any(is_inside(name, path) for path in shared):
+                raise ReleaseError(
+                    f"{self.folder} differs from the running release, for example in {name}. If that is your change, "
+                    f"first deploy it with {TaskHint('site')}. Otherwise get the folder that was deployed"
+                )
+
+    def build_release(self, patch: PendingPatch) -> Release:
+        tree = SourceTree.locate(self.folder)
+        if not patch.release:
+            paths = list(tree.map_replacements(patch.packages, patch.folder))
+            _require_committed(tree.root, paths)
+            patch.checksums = {str(path): hash_files(path) for path in paths}
+        copy = tree.copy_to(wp_content.create_scratch_folder() / "site")
+        write_replacements(copy.map_replacements(patch.packages, patch.folder))
+        return own_code.pack_site(copy.root, self.data, self.running_version)
+
+    def store(self, patch: PendingPatch) -> str:
+        """Write the updates into the source, and return a note for the owner."""
+        replacements = SourceTree.locate(self.folder).map_replacements(patch.packages, patch.folder)
+        for path, new in replacements.items():
+            if hash_files(path) not in ({}, patch.checksums.get(str(path)), hash_files(new)):
+                raise ReleaseError(
+                    f"the site has the updates, but {path} was edited meanwhile: move it out of site_source, and run "
+                    f"{TaskHint('patch')} again"
+                )
+        write_replacements(replacements)
+        return f"the updates are also in {self.folder}"
+
+
+def _require_committed(root: Path, paths: list[Path]) -> None:
+    def run_git(*arguments: str) -> str:
+        command = ["git", "-C", str(root), *arguments, "--", *(str(path.relative_to(root)) for path in paths)]
+        process = subprocess.run(command, env=build_environment(), capture_output=True, check=False)  # noqa: S603 (no shell)
+        return process.stdout.decode(errors="replace")
+
+    if shutil.which("git") and run_git("ls-files") and (changes := run_git("status", "--porcelain")):
+        raise ReleaseError(
+            f"the update would replace {changes.splitlines()[0][3:]}, which is not committed: commit it first"
+        )
+
+
+class NewSource(FolderSource):
+    """The running code, which becomes the source of a site that had none or only an archive."""
+
+    def __init__(self, patch: PendingPatch, data: Settings, running_version: str) -> None:
+        super().__init__(patch.folder / "code", data, running_version)
+        self.target = Path("-".join(filter(None, ("site", data.site.further_name))))
+        if self.target.exists() and not patch.release:
+            raise ReleaseError(
+                f"{self.target} exists, but site_source does not name it: set that, or rename the folder"
+            )
+
+    def store(self, patch: PendingPatch) -> str:
+        super().store(patch)
+        if self.target.exists() and hash_files(self.target) != hash_files(self.folder):
+            raise ReleaseError(f"the site has the updates, but {self.target} exists: rename it, and run this again")
+        write_replacements({self.target: self.folder})
+        name = self.data.site.further_name
+        variable = f'further_sites["{name}"]["{{}}"]' if name else "{}"
+        lines = [f"{variable.format('site_source')} = {json.dumps(str(self.target))}"]
+        if self.data.site.release.checksum:
+            lines.append(f"{variable.format('site_checksum')} = None")
+        text = SETTINGS_FILE.read_text(encoding="utf-8") if SETTINGS_FILE.exists() else ""
+        if not text or (name and not re.search(rf"""(?ms)^further_sites\b.*["']{name}["']""", text)):
+            return f"the site's code is now in the folder {self.target}. Add this to your settings: {'; '.join(lines)}"
+        with SETTINGS_FILE.open("a", encoding="utf-8") as file:
+            file.write("\n".join(["", *lines, ""]))
+        return (
+            f"the site's code is now in the folder {self.target}, which {SETTINGS_FILE} names as site_source. Keep it"
+        )
+
+
+class GitSource(FolderSource):
+    """The owner's repository. The updates become a commit on top of the running one."""
+
+    def __init__(self, data: Settings, running_version: str, running_release: str) -> None:
+        self.checkout = Checkout(data.site.source or "", CACHE_DIR)
+        origin = own_code.fetch_origin(self.checkout, data)
+        match = re.match(r"git-([0-9a-f]+)-", running_release)
+        commit = self.checkout.find_commit(match[1]) if match else ""
+        if not commit:
+            raise ReleaseError(
+                f"the site runs {running_release}, which is no commit of {origin.repository}: push that commit, or "
+                f"run {TaskHint('site')}"
+            )
+        self.origin = replace(origin, commit=commit)
+        folder = self.checkout.build(replace(self.origin, build=""))
+        super().__init__(own_code.locate_site_folder(folder, data.site), data, running_version)
+
+    def require_deployed(self, running: FileList) -> None:
+        """Do nothing, because the checkout has the running commit."""
+
+    def build_release(self, patch: PendingPatch) -> Release:
+        if not patch.commit:
+            git = self.checkout.run_git
+            replacements = SourceTree.locate(self.folder).map_replacements(patch.packages, patch.folder)
+            write_replacements(replacements)
+            git("add", "--force", "--all", "--", *map(str, replacements))
+            options = []
+            if not git("config", "--default=", "user.email"):
+                options = ["-c", "user.name=webha patch", "-c", "user.email=webha@localhost"]
+            message = "\n".join(["Update WordPress and its extensions", "", *map(str, patch.packages)])
+            patch.commit = git(*options, "commit-tree", git("write-tree"), "-p", "HEAD", "-m", message)
+            git("update-ref", f"refs/heads/{_name_branch(patch)}", patch.commit)
+        origin = replace(self.origin, commit=patch.commit)
+        return own_code.build_commit(self.checkout, origin, self.data, self.running_version)
+
+    def store(self, patch: PendingPatch) -> str:
+        """Put the commit on a new branch of a clone in the cluster's folder. Nothing else in that clone changes."""
+        git, branch, clone = (
+            self.checkout.run_git,
+            _name_branch(patch),
+            Path(f"updates-{self.data.site_name}").absolute(),
+        )
+        if not (clone / ".git").exists():
+            git("clone", "--quiet", "--single-branch", "--branch", branch, ".", str(clone), advice=f"rename {clone}")
+            git("-C", str(clone), "remote", "remove", "origin")
+            git("-C", str(clone), "remote", "add", "origin", self.checkout.url)
+        git("-C", str(clone), "fetch", "--quiet", "--update-head-ok", str(self.checkout.path), f"{branch}:{branch}")
+        return (
+            f"the updates are the commit {patch.commit[:10]}. Push and merge it, or the next update undoes them: "
+            f"git -C {clone.name} push origin {branch}"
+        )
+
+
+def _name_branch(patch: PendingPatch) -> str:
+    return f"updates-{patch.commit[:10]}"

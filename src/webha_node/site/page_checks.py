@@ -1,0 +1,56 @@
+"""Compare the site's important pages before and after a change of its release."""
+
+import time
+from collections.abc import Callable, Sequence
+from http import HTTPStatus
+
+from webha_node.site.application import Application
+from webha_node.system.refusal import ChangeError
+
+NOTE_PREFIX = "note: "  # marks a line that the run shows at its end
+ATTEMPTS, PAUSE_SECONDS = 3, 1.0  # one failed request may have another cause
+
+
+class PageCheck:
+    """The pages among ``paths`` that work before the change, and the database's schema at that time."""
+
+    def __init__(self, application: Application, paths: Sequence[str], report: Callable[[str], None]) -> None:
+        self._application = application
+        broken = self._find_failures(paths)
+        self._paths = [path for path in paths if path not in broken]
+        if broken:
+            report(f"{NOTE_PREFIX}not checked, because it failed before the update: {', '.join(broken.values())}")
+        self._schema = application.read_schema() if paths else None
+
+    def require_working_pages(self, is_closed: bool) -> None:
+        """Raise ChangeError if a page no longer works. A closed site may answer with its maintenance page."""
+        if failures := self._find_failures(self._paths, is_closed):
+            raise ChangeError(f"a page that worked before fails with the new code: {', '.join(failures.values())}")
+
+    def list_changed_tables(self) -> list[str]:
+        if self._schema is None:
+            return []
+        return sorted({line.partition("\t")[0] for line in self._schema ^ self._application.read_schema()})
+
+    def describe_current_state(self) -> str:
+        """Check the pages again after the old code is back."""
+        if failures := self._find_failures(self._paths):
+            return f"THE OLD CODE FAILS TOO: {', '.join(failures.values())}"
+        return "The pages work again"
+
+    def _find_failures(self, paths: Sequence[str], is_closed: bool = False) -> dict[str, str]:
+        failures = {}
+        for path in paths:
+            for _ in range(ATTEMPTS):
+                page = self._application.fetch_page(path)
+                if is_closed and page.status == HTTPStatus.SERVICE_UNAVAILABLE:
+                    break
+                has_good_status = 0 < page.status < HTTPStatus.BAD_REQUEST
+                if has_good_status and not page.is_aborted:
+                    break
+                time.sleep(PAUSE_SECONDS)
+            else:
+                failures[path] = (
+                    f"{path} is incomplete" if has_good_status else f"{path} answers {page.status or 'nothing'}"
+                )
+        return failures

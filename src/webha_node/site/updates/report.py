@@ -1,0 +1,47 @@
+"""The result of a site's last check for updates. It is on the volume, so it survives a failover."""
+
+import json
+from dataclasses import dataclass
+from pathlib import Path
+
+from webha_node.site.layout import RELEASES_DIR
+
+REPORT_FILE = f"{RELEASES_DIR}/.updates.json"
+INTERVAL_MINUTES = 360
+MAX_AGE_SECONDS = 2 * 86400
+
+
+@dataclass(frozen=True)
+class Notice:
+    """The core or an extension, with its running version."""
+
+    name: str
+    version: str
+    latest: str = ""  # the version to update to, if there is one
+    is_insecure: bool = False
+
+
+@dataclass(frozen=True)
+class UpdateReport:
+    """The notices for a release. ``unknown`` says what could not be checked, and why."""
+
+    at: float
+    release: str
+    notices: tuple[Notice, ...] = ()
+    unknown: str = ""
+
+
+def parse_report(text: str) -> UpdateReport | None:
+    try:
+        fields = json.loads(text)
+        return UpdateReport(**fields | {"notices": tuple(Notice(**notice) for notice in fields["notices"])})
+    except (ValueError, KeyError, TypeError):
+        return None
+
+
+def read_report(root: Path) -> UpdateReport | None:
+    """Return the site's report, or None if it has none. Raises OSError."""
+    try:
+        return parse_report((root / REPORT_FILE).read_text(encoding="utf-8"))
+    except FileNotFoundError:
+        return None

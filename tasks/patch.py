@@ -1,0 +1,78 @@
+"""Update or add WordPress's plugins, themes, core and translations, and write them into site_source.
+
+WordPress downloads them on the active node, and this machine verifies them against wordpress.org. They are deployed as
+a new release, which is undone if it breaks a page. The core's name is wordpress. See docs/updates.md.
+
+Options:
+    --data site=NAME                 the site, if there are several
+    --data only=NAME,NAME            update only these
+    --data skip=NAME,NAME            update all but these
+    --data accept=NAME,NAME          trust these without verification, such as paid plugins
+    --data add_plugin=NAME,NAME      add these plugins from wordpress.org
+    --data add_theme=NAME,NAME       add these themes from wordpress.org
+    --data add_language=NAME,NAME    add these languages, such as es_ES
+    --data staging=NAME              update and check this staging site first
+"""
+
+from dataclasses import replace
+
+from pyinfra.context import host
+
+from webha.deployment import run as deployment
+from webha.patch.operations import assert_same_release, store_updates
+from webha.patch.plan import plan_patch, select_sites
+from webha.patch.selection import Selection
+from webha.run import context
+from webha.site import operations, preflight, update_commands
+from webha.site.source.requested import resolve_release
+
+if context.is_cluster_node():
+    names = [node.name for node in deployment.start_step("update")]
+    live, options = context.get_site_settings(), context.get_command_line_data()
+    sites = context.call_or_abort(select_sites, live, options.get("staging"))
+    selection = context.call_or_abort(Selection.parse, options)
+
+    preflight.require_same_application(live)
+
+    if context.is_first_node() and (plan := context.call_or_abort(plan_patch, live, selection)):
+        assert_same_release(name="Patch: no other update meanwhile", plan=plan)
+
+        for data in host.loop(sites):  # type: ignore[no-untyped-call]
+            site, step = data.site, data.site.name_step("Patch")
+            release = plan.release if data is live else resolve_release(plan.release.release, local=True)
+            commands = replace(
+                update_commands.read_update_commands(data),
+                dumps_database=True,
+                check_paths=update_commands.list_check_paths(data),
+            )
+
+            operations.unpack_release(name=f"{step}: release unpacked", wanted=release, where=site)
+
+            if update_commands.needs_wp_cli(commands):
+                update_commands.supply_wp_cli(
+                    name=f"{step}: wp-cli on the nodes",
+                    source=data.wp_cli_phar,
+                    checksum=data.wp_cli_checksum,
+                    release=release.name,
+                    nodes=names,
+                    where=site,
+                )
+
+            operations.activate_release(
+                name=f"{step}: release active and pages checked",
+                wanted=release,
+                nodes=names,
+                where=site,
+                commands=commands,
+            )
+
+            if data is live:
+                store_updates(name=f"{step}: updates in site_source", plan=plan)
+
+            update_commands.run_after_commands(
+                name=f"{step}: commands after the update", commands=commands, nodes=names, where=site
+            )
+
+            operations.prune_releases(
+                name=f"{step}: old releases removed", keep=site.releases_to_keep, nodes=names, where=site
+            )

@@ -1,0 +1,74 @@
+"""The check for updates, from the publishers' answers to the status's notes."""
+
+import time
+from types import SimpleNamespace
+from unittest.mock import patch
+
+import pytest
+
+from tests.publishers import format_drupal_feed
+from tests.unit.publisher import write_files
+from tests.unit.stubs import ROOT
+from webha.settings.schema import Settings
+from webha.status.updates import find_update_notes
+from webha_node.site.updates import checks
+from webha_node.site.updates.drupal_feed import evaluate_feed
+from webha_node.site.updates.report import Notice, UpdateReport, read_report
+
+
+@pytest.mark.parametrize(
+    ("version", "latest", "is_insecure"),
+    [("2.1.0", "", False), ("2.0.2", "2.1.0", False), ("2.0.1", "2.1.0", True), ("8.x-1.4", "3.0.0", False)],
+)
+def test_drupal_project_is_offered_the_newest_stable_release_of_its_major_version(version, latest, is_insecure):
+    feed = format_drupal_feed("token", "2.0.,2.1.,3.0.", "3.0.0", "2.1.1-rc1", "2.1.0", "2.0.2", "2.0.1!", "8.x-1.4")
+    assert evaluate_feed("token", version, feed.encode()) == Notice("token", version, latest, is_insecure)
+
+
+@pytest.mark.parametrize(
+    "feed",
+    [b"", b"<error>No release history</error>", (ROOT / "tests/unit/site/source/current.xml").read_bytes()],
+    ids=len,
+)
+def test_version_that_the_feed_lacks_is_not_taken_for_up_to_date(feed):
+    with pytest.raises(ValueError, match="is not a"):
+        evaluate_feed("drupal", "99.0.0", feed)
+
+
+def test_insecure_versions_stay_in_the_report_while_their_feeds_fail(tmp_path, publisher):
+    names = ("token", "drupal")
+    write_files(publisher.folder, {f"{name}/current": format_drupal_feed(name, "1.", "1.1", "1.0!") for name in names})
+    for missing in ("", *names):
+        (publisher.folder / missing / "current").unlink(missing_ok=True)
+        with patch.object(checks, "run_script", return_value={"projects": dict.fromkeys(names, "1.0")}):
+            checks.check_for_updates(SimpleNamespace(root=tmp_path), f"{publisher.url}/drupal/current")
+        report = read_report(tmp_path)
+        assert set(report.notices) == {Notice(name, "1.0", "1.1", is_insecure=True) for name in names}
+        assert (bool(report.unknown), missing in report.unknown) == (bool(missing), True)
+
+
+def find_notes(report, **settings):
+    status = SimpleNamespace(updates=report, releases=SimpleNamespace(running="running"))
+    return list(find_update_notes([status], Settings(settings).site))
+
+
+def test_missing_old_or_failed_check_is_unknown():
+    now = time.time()
+    assert not find_notes(UpdateReport(now, "running"))
+    for report in (
+        None,
+        UpdateReport(0, "running"),
+        UpdateReport(now, "other"),
+        UpdateReport(now, "running", (), "timeout"),
+    ):
+        assert [note.code for note in find_notes(report)] == ["updates-unknown"]
+
+
+@pytest.mark.parametrize(
+    ("settings", "command"),
+    [({"app": "wordpress"}, "patch"), ({"site_source": "site"}, "composer update -W drupal/token")],
+)
+def test_note_names_the_versions_and_the_command(settings, command):
+    (note,) = find_notes(UpdateReport(time.time(), "running", (Notice("token", "1.0", "1.1", True),)), **settings)
+    assert "INSECURE: token 1.0 → 1.1" in note.message
+    assert command in note.message

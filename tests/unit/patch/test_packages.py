@@ -1,0 +1,99 @@
+"""Packages from a node are accepted only if they were asked for, are newer, and equal the publisher's."""
+
+import tarfile
+
+import pytest
+
+from tests.publishers import build_plugin, write_zip
+from tests.unit.publisher import build_wordpress, write_files
+from webha.formats.errors import ReleaseError
+from webha.patch.packages import Package, is_newer, unpack_from_node
+from webha.patch.selection import Selection, review_package
+
+PUBLISHED = build_plugin("forms", "1.10")
+
+
+@pytest.fixture
+def review(tmp_path, publisher):
+    write_files(tmp_path / "site/wp-content/plugins", build_plugin("forms", "1.9") | build_plugin("paid", "1.0"))
+    write_zip(publisher.folder / "plugin/forms.1.10.zip", PUBLISHED)
+
+    def review_files(files, server=publisher.url, **options):
+        (folder,) = write_files(tmp_path / "returned", files).iterdir()
+        package = Package("plugin", folder.name, "1.10")
+        return review_package(package, folder, tmp_path / "site", Selection.parse(options), server)
+
+    return review_files
+
+
+def test_package_that_equals_the_published_one_is_accepted(review):
+    assert review(PUBLISHED) == (True, "forms 1.9 → 1.10 (verified)")
+
+
+@pytest.mark.parametrize(
+    ("files", "reason"),
+    [
+        (PUBLISHED | {"forms/extra.php": ""}, "'extra.php' DIFFERS"),
+        (build_plugin("forms", "1.10", "echo 1;"), "'forms.php' DIFFERS"),
+        (build_plugin("paid", "1.10"), "does not publish it"),
+    ],
+)
+def test_unverified_package_needs_to_be_accepted_by_name(review, files, reason):
+    is_accepted, line = review(files)
+    assert (is_accepted, reason in line) == (False, True)
+    assert review(files, accept="forms, paid")[0]
+
+
+@pytest.mark.parametrize(
+    ("files", "options", "error"),
+    [
+        (build_plugin("other", "1.10"), {}, "was not asked for"),
+        (PUBLISHED, {"skip": "forms"}, "was not asked for"),
+        (PUBLISHED, {"add_plugin": "other"}, "was not asked for"),
+        (build_plugin("forms", "1.2"), {"accept": "forms"}, "but the site has 1.9"),
+        (PUBLISHED, {"server": "http://127.0.0.1:1"}, "without HTTPS"),
+        (PUBLISHED, {"add_plugin": "forms.zip"}, "To add a zip file"),
+    ],
+)
+def test_unrequested_older_or_unverifiable_package_stops_the_run(review, files, options, error):
+    with pytest.raises(ReleaseError, match=error):
+        review(files, **options)
+
+
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [
+        *((name, tarfile.REGTYPE) for name in ("../outside", "{}/outside", "0/.Git/config")),
+        *(("0/link", kind) for kind in (tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE)),
+    ],
+)
+def test_links_and_paths_outside_the_package_are_refused(tmp_path, name, kind):
+    member = tarfile.TarInfo(name.format(tmp_path))
+    member.type, member.linkname = kind, "target"
+    with tarfile.open(tmp_path / "packages.tar.gz", "w:gz") as archive:
+        archive.addfile(member)
+    with pytest.raises(ReleaseError, match="a link or a forbidden path"):
+        unpack_from_node(tmp_path / "packages.tar.gz", tmp_path / "unpacked")
+    assert {path.name for path in tmp_path.rglob("*")} == {"packages.tar.gz", "unpacked"}
+
+
+@pytest.mark.parametrize(
+    "fields", [("plugin", "..", "1"), ("plugin", "a", "1/2"), ("core", "a", "1"), ("theme", 1, "1")]
+)
+def test_package_with_an_invalid_name_is_refused(fields):
+    with pytest.raises(ReleaseError, match="invalid name"):
+        Package(*fields)
+
+
+def test_core_and_translations_replace_only_their_own_paths(tmp_path):
+    core = write_files(tmp_path / "core", build_wordpress("7.1") | {"wp-config.php": "", ".htaccess": ""})
+    expected = {"index.php", "wp-load.php", "wp-settings.php", "wp-admin", "wp-includes"}
+    assert set(Package("core", "wordpress", "7.1").map_paths(core)) == expected
+    with pytest.raises(ReleaseError, match="not part of it"):
+        Package("plugin", "forms", "1", "es_ES").map_paths(write_files(tmp_path / "es", {"other-es_ES.l10n.php": ""}))
+
+
+def test_versions_are_ordered_by_their_numbers():
+    versions = ["1.9", "1.10-beta1", "1.10", "v1.10.1", "2"]
+    for index, version in enumerate(versions):
+        assert [other for other in versions if is_newer(version, other)] == versions[:index]

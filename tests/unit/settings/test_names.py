@@ -1,0 +1,90 @@
+"""The two names of a site's settings, and settings that are written as people write them."""
+
+import pytest
+
+from tests.unit.prepared import prepare
+from webha.apache.state import read_owner_rules
+from webha.settings.conflicts import find_setting_conflicts
+from webha.settings.folder import require_no_project
+from webha.settings.ignored_names import find_ignored_assignments
+from webha.settings.names import ALIASES, resolve_aliases
+from webha.settings.schema import VALIDATORS, Settings, find_invalid_value_problems
+
+
+def test_both_names_of_a_setting_render_the_same_files():
+    def render(**settings):
+        return [text for *_, text in prepare("tasks/drupal.py", **settings).rendered]
+
+    assert set(ALIASES.values()) <= set(VALIDATORS)
+    assert (
+        render(site_cron_minutes=7, site_database_name="shop")
+        == render(drupal_cron_minutes=7, drupal_db="shop")
+        != render()
+    )
+
+
+def test_further_sites_take_both_names():
+    resolved = resolve_aliases({"further_sites": {"shop": {"site_title": "Shop", "drupal_admin": "owner"}}})
+    assert resolved == {"further_sites": {"shop": {"drupal_site_name": "Shop", "drupal_admin": "owner"}}}
+
+
+@pytest.mark.parametrize(
+    ("source", "advice"),
+    [
+        ("site_branch = 'main'", "did you mean site_ref?"),
+        ("site_url = 'a.example'", "did you mean server_name?"),
+        ("SITE_SOURCE = 'site'", "write site_source"),
+        ("Vip = '10.0.0.9'", "write vip"),
+        ("further_sites = {'a': {}}\nfurther_sites = {'b': {}}", "line 2: further_sites replaces its value in line 1"),
+        ("php_settings = {'a': 1}\nphp_settings = {'b': 2}", "merge the two"),
+    ],
+)
+def test_assignment_without_an_effect_gets_a_warning(source, advice):
+    (warning,) = find_ignored_assignments(source)
+    assert advice in warning
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "office = 'Madrid'",
+        "site_title = 'Shop'",
+        "DOMAIN = 'a.example'\ndomain = DOMAIN",
+        "vip = None\nvip = '10.0.0.9'",
+    ],
+)
+def test_own_variables_and_settings_get_no_warning(source):
+    assert not list(find_ignored_assignments(source))
+
+
+@pytest.mark.parametrize(
+    ("line", "is_refused"),
+    [
+        *(
+            (line, True)
+            for line in ("drush cr && drush cim", "drush cr; drush cim", "drush st | cat", "drush cr >/dev/null")
+        ),
+        *((line, False) for line in ("drush eval 'a(); b();'", "sh -c 'true && true'")),
+    ],
+)
+def test_command_with_a_shell_operator_is_refused(line, is_refused):
+    problems = find_setting_conflicts(Settings({"site_after_commands": [line]}))
+    assert any("needs a shell" in problem for problem in problems) == is_refused
+
+
+@pytest.mark.parametrize(("value", "advice"), [(1.10, "quotes"), (("main",), "comma")])
+def test_value_that_python_has_misread_gets_fitting_advice(value, advice):
+    (problem,) = find_invalid_value_problems({"site_ref": value}, {})
+    assert advice in problem
+    assert '"1.1"' not in problem
+
+
+def test_init_in_a_repository_with_its_own_readme_does_not_advise_a_refresh(tmp_path):
+    (tmp_path / "README.md").write_text("Our servers")
+    with pytest.raises(FileExistsError, match=r"Rename that, or name a new folder$"):
+        require_no_project(tmp_path)
+
+
+def test_byte_order_mark_of_apache_rules_is_dropped(tmp_path):
+    (tmp_path / "rules.conf").write_text("Redirect /a /b\n", encoding="utf-8-sig")
+    assert read_owner_rules(str(tmp_path / "rules.conf")) == "Redirect /a /b"
