@@ -74,6 +74,7 @@ MODULES = (
         "large_rows",
         "cluster",
         "wordpress",
+        "updates",
         "backups_remote",
         "settings_in_daemons",
         "cloud_errors",

@@ -8,6 +8,8 @@ import shutil
 import signal
 import subprocess
 import time
+import shutil
+from tests.sequence.lab_folder import ADDED_PLUGIN
 from pathlib import Path
 
 from lab import access, network
@@ -190,6 +192,9 @@ class LabDriver:
     def prepare_source(self, release: Release, row: str) -> tuple[str, ...]:
         (SOURCE / "version.txt").write_text(release.version)
         (SOURCE / ".env").write_text(release.env)
+        if not release.env:
+            (SOURCE / ".env").unlink()
+        shutil.rmtree(SOURCE / "wp-content/plugins" / ADDED_PLUGIN, ignore_errors=True)
         command = f"wp eval \"sequence_insert('notes', '{row}');\""
         return ("--data", f"site_database_commands={json.dumps([command])}") if row else ()
 

@@ -3,6 +3,7 @@
 import json
 import shutil
 import time
+from tests.lab import publisher
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ SECOND_FOLDER = STATE_DIR / "sequence-second"
 SOURCE = FOLDER / "source"
 HOSTS = {name: f"{name}.example.org" for name in (LIVE, STAGING, OTHER)}
 SOURCE_KEY = "key-live"
+ADDED_PLUGIN = "patched"  # plugin.php appends its name to the version of a release that has it
 _WORDPRESS = {"app": "wordpress", "site_source": str(SOURCE), "object_cache": True}
 FURTHER_SITES = {
     STAGING: {"staging_of": LIVE, "server_name": HOSTS[STAGING]},
@@ -33,11 +35,13 @@ def create_folder(wordpress: Path, wp_cli: Path) -> None:
     shutil.copytree(wordpress, SOURCE)
     (SOURCE / "wp-content/mu-plugins").mkdir(exist_ok=True)
     shutil.copy(Path(__file__).with_name("plugin.php"), SOURCE / "wp-content/mu-plugins/sequence.php")
+    (SOURCE / "wp-content/mu-plugins/publishers.php").write_text(publisher.REDIRECTING_PLUGIN)
     (SOURCE / "version.txt").write_text("first")
     (SOURCE / "wp-config.local.php").write_text(format_local_settings(SOURCE_KEY))
     change_settings(
         **_WORDPRESS,
         further_sites=FURTHER_SITES,
+        wordpress_downloads=publisher.URL,
         galera_binlog=True,
         backup_target=TARGET,
         backup_at=time.strftime("%H:%M", time.gmtime(time.time() - 3600)),  # the model knows no scheduled backups

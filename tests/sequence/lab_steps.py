@@ -1,5 +1,8 @@
 """The steps of a sequence that need real nodes."""
 
+from dataclasses import replace
+from tests.lab.publisher import publish_plugin, run_publisher
+from tests.sequence.model import LIVE
 from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
 from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
@@ -30,6 +33,18 @@ class LabSequence(Sequence):
         names = (STAGING, OTHER) if site.is_served else (STAGING,)
         lab_folder.change_settings(further_sites={name: lab_folder.FURTHER_SITES[name] for name in names})
         self.run(name, "deploy")
+
+    def patch(self, _name: str, number: int) -> None:
+        """Add a plugin from its publisher to the live site, whose source is first made equal to its release."""
+        plugin = lab_folder.ADDED_PLUGIN
+        if self.sites[LIVE].content.release.version.endswith(plugin):
+            self.update(LIVE, number)
+        release = self.sites[LIVE].content.release
+        self.driver.prepare_source(release, "")
+        with run_publisher() as folder:
+            publish_plugin(folder, plugin, "1.0")
+            result = self.run(LIVE, "patch", "--site", LIVE, "--add-plugin", plugin)
+        self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
 
     def switch_folder(self, _name: str, number: int) -> None:
         """Let the other admin run the next commands. The second admin begins with a deploy, which must be refused."""

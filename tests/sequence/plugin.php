@@ -40,6 +40,7 @@ function sequence_read(): array {
         $files[substr($path, strlen($folder))] = file_get_contents($path);
     }
     $release = [file_get_contents(ABSPATH . 'version.txt'), (string) @file_get_contents(ABSPATH . '.env')];
+    $release[0] .= is_dir(WP_PLUGIN_DIR . '/patched') ? '+patched' : '';
     $key = defined('SEQUENCE_KEY') ? SEQUENCE_KEY : '';
     return ['tables' => (object) $tables, 'files' => (object) $files, 'release' => $release, 'key' => $key];
 }

@@ -30,7 +30,7 @@ LAYERS = [
 ]
 # reset needs a confirmation, and guards and status only check. The last three need deployed nodes: see
 # tests/unit/replace and tests/unit/recover.
-EXCLUDED_TASKS = ("reset", "guards", "status", "replace", "nodes", "recover")
+EXCLUDED_TASKS = ("reset", "guards", "status", "replace", "nodes", "recover", "patch")
 TASKS = sorted(path.stem for path in (ROOT / "tasks").glob("*.py") if path.stem not in EXCLUDED_TASKS)
 
 

@@ -4,6 +4,7 @@ import ast
 import re
 import subprocess
 import tomllib
+from webha.settings.names import ALIASES
 from collections.abc import Iterator
 
 import pytest
@@ -107,7 +108,7 @@ def test_every_setting_assigned_in_the_docs_exists(page):
     templates = "\n".join(path.read_text() for path in ROOT.glob("templates/**/*.j2"))
     options = re.findall(r"--data (\w+)=", text)
     assigned = re.findall(r"^(?:echo ')?([a-z]+(?:_[a-z]+)+) = ", text, re.MULTILINE)
-    assert sorted(name for name in {*options, *assigned} if not hasattr(Settings, name) and name not in templates) == []
+    assert sorted(name for name in {*options, *assigned} if not hasattr(Settings, ALIASES.get(name, name)) and name not in templates) == []
 
 
 def list_source_strings() -> Iterator[str]:
@@ -154,7 +155,7 @@ def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from
         ("the database's disk is full", "database-disk"),
         ("the site is not served", "site-down"),
         ("no majority", "no-quorum"),
-        ("95% full", "disk-full"),
+        ("95% of its space", "disk-full"),
         ("table lock", "table-lock"),
         ("moved four times", "address-restless"),
         ("certificate order", "acme"),

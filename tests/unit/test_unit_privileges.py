@@ -32,6 +32,7 @@ WITHOUT_A_UNIT = {
     "upgrade-hook",
     "public-link",
     "join-check",
+    "capacity",
 }
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import inventory, state
 
 from webha.formats.errors import ReleaseError
 from webha.ground import shell
@@ -20,7 +21,7 @@ from webha.patch.selection import Selection, review_package
 from webha.patch.sources import FolderSource, GitSource, NewSource, build_composer_refusal
 from webha.patch.tree import SourceTree
 from webha.run import fact_cache, survey
-from webha.run.remote import NodeRunner
+from webha.run.remote import CommandError, NodeRefusedError, NodeRunner
 from webha.run.summary import add_final_note
 from webha.settings.schema import Settings
 from webha.site.deploy_plan import read_running_version
@@ -177,10 +178,14 @@ def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
     with fact_cache.read_only():
         try:
             remote = runner.call_program(node, request).strip()
-        except PyinfraError as error:
+        except CommandError as error:
             raise ReleaseError(
                 f"{error}. Nothing was changed. {OptionHint('skip', 'NAME')} leaves an update out"
             ) from error
+        except PyinfraError as error:
+            if not isinstance(error, NodeRefusedError):  # a lost connection is a failure, not a refusal
+                state.failed_hosts.add(inventory.get_host(node))
+            raise
         if not re.fullmatch(rf"{downloads.SCRATCH_DIR}/{downloads.FOLDER_PREFIX}\w+", remote):
             raise ReleaseError(f"{node} has returned {remote[:200]!r} instead of the updates' folder: run this again")
         try:

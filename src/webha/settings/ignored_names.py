@@ -39,7 +39,7 @@ def find_ignored_assignments(source: str) -> Iterator[str]:
 
 def _is_own_collection(name: str, value: ast.expr) -> bool:
     has_entries = getattr(value, "keys", None) or getattr(value, "elts", None)
-    return bool(has_entries) and name in VALIDATORS and not getattr(Settings, name)
+    return bool(has_entries) and name in VALIDATORS and ast.unparse(value) != repr(getattr(Settings, name))
 
 
 def _describe_unknown_name(name: str) -> str:

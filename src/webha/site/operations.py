@@ -403,10 +403,10 @@ def apply_release_change(
             if line.startswith(NOTE_PREFIX):
                 add_final_note(where.message_prefix + line.removeprefix(NOTE_PREFIX))
         if result.get("why"):
-            outcome = "again" if getattr(request, "check_paths", ()) else "is unchanged and"
-            raise PyinfraError(
-                f"the update failed, so the site {outcome} runs the release {result['running']}: {result['why']}"
-            )
+            outcome = "the site is unchanged and runs the release"
+            if getattr(request, "check_paths", ()):  # the reason then says what has changed in the database
+                outcome = "the site again runs the release"
+            raise PyinfraError(f"the update failed, so {outcome} {result['running']}: {result['why']}")
         if result:
             note = f"the release {result['running']} runs on all nodes; before: {result['before'] or '-'}"
             add_final_note(where.message_prefix + note)

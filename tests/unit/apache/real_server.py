@@ -82,6 +82,7 @@ ServerName localhost
 User www-data
 Group www-data
 {loaded}
+Include /etc/apache2/mods-available/alias.conf
 TypesConfig /etc/mime.types
 DirectoryIndex index.php
 AddOutputFilterByType DEFLATE text/html

@@ -158,3 +158,8 @@ def test_download_from_php_keeps_its_length(server, method, status):
     server.publish(f"download{status}.php", f"<?php {headers} echo str_repeat('x', 500000);")
     code, body, received = server.ask(f"/download{status}.php", method=method)
     assert (code, received["Content-Length"], len(body)) == (status, "500000", 500000 * (method == "GET"))
+
+
+def test_own_icons_folder_is_served_despite_debians_alias(server):
+    server.publish("icons/cart.svg", "an icon")
+    assert server.ask("/icons/cart.svg")[:2] == (200, "an icon")

@@ -56,13 +56,14 @@ ARGUMENTS = {
     "update": "--site-source release.tar.gz",
     "copy": f"main test --data {STAGING}",
     "promote": f"test main --data {STAGING}",
+    "patch": "--data app=wordpress",
     "upgrade": "",
     "recover": "--off nodoha2,nodoha3 --confirm hacloud",
 }
 # The job of these commands is a node program. The job of the others begins with their first change.
 PROGRAM_COMMANDS = (
     *("alert", "import", "update", "rollback", "export", "drush", "restore", "drill", "upgrade", "restart"),
-    *("maintenance", "copy", "promote"),
+    *("maintenance", "copy", "promote", "patch"),
 )
 SETTINGS = {
     "vip": "10.0.0.250",

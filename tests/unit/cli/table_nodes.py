@@ -137,6 +137,8 @@ class Nodes(Cluster):
             return frame_answers({"program values": values.content})
         if fixed := next((answers for answers in _FIXED_ANSWERS if list(answers) == questions), None):
             return frame_answers(fixed)
+        if "privileges" in questions and "app=wordpress" in " ".join(sys.argv):
+            return answer("", instead=super().say(name, command), release='{"app": "wordpress"}', settings="ours")
         if "placed" in questions:
             return _describe_releases(name)
         output = next((output for words, output in _OUTPUTS.items() if words in command), "")

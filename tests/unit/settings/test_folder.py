@@ -7,13 +7,14 @@ import sys
 
 import pytest
 
+from webha.settings.names import resolve_aliases
 from webha.settings import folder
 from webha.settings.schema import Settings
 
 from ..prepared import get_cached_plan, prepare
 from ..stubs import ROOT
 
-PLACEHOLDERS = {
+PLACEHOLDERS = {"update_checks": True, 
     "domain": "cluster.internal",
     "server_name": "www.example.org",
     "floating_ip": None,
@@ -29,7 +30,8 @@ def project(tmp_path):
 
 
 def test_webha_init_writes_only_the_site_specific_settings_with_placeholders(project):
-    data = runpy.run_path(str(project / "group_data/all.py"))
+    data = resolve_aliases(runpy.run_path(str(project / "group_data/all.py")))
+    assert "drupal_" not in (project / "group_data/all.py").read_text()
     assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
     assert {key: data[key] for key in folder.INITIAL_SETTINGS if data[key] != getattr(Settings, key)} == PLACEHOLDERS
     assert "gonzalonazareno" not in (project / "group_data/all.py").read_text()

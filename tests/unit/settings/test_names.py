@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.unit.publisher import write_files
 from tests.unit.prepared import prepare
 from webha.apache.state import read_owner_rules
 from webha.settings.conflicts import find_setting_conflicts
@@ -79,8 +80,10 @@ def test_value_that_python_has_misread_gets_fitting_advice(value, advice):
     assert '"1.1"' not in problem
 
 
-def test_init_in_a_repository_with_its_own_readme_does_not_advise_a_refresh(tmp_path):
-    (tmp_path / "README.md").write_text("Our servers")
+def test_init_accepts_a_new_repository_and_advises_no_refresh_for_another_project(tmp_path):
+    write_files(tmp_path, {"README.md": "Our servers", ".gitignore": "*.log"})
+    require_no_project(tmp_path)
+    write_files(tmp_path, {"docs/install.md": "Our own page"})
     with pytest.raises(FileExistsError, match=r"Rename that, or name a new folder$"):
         require_no_project(tmp_path)
 

@@ -70,5 +70,5 @@ def test_missing_old_or_failed_check_is_unknown():
 )
 def test_note_names_the_versions_and_the_command(settings, command):
     (note,) = find_notes(UpdateReport(time.time(), "running", (Notice("token", "1.0", "1.1", True),)), **settings)
-    assert "INSECURE: token 1.0 → 1.1" in note.message
-    assert command in note.message
+    assert "INSECURE: token 1.0 → 1.1" in str(note)
+    assert command in str(note)
