@@ -1,6 +1,6 @@
 """Import the database and uploads of an existing site.
 
-First set site_source to the site's code, and deploy with --data drupal_install=False. One archive, such as a hosting
+First set site_source to the site's code, and deploy with --data site_install=False. One archive, such as a hosting
 provider's backup, may be given for several options.
 
 Options:

@@ -59,6 +59,7 @@ def test_plugin_is_added_and_updated_once_and_a_version_that_breaks_a_page_is_un
         assert version in (source / "wp-content/plugins/shop/shop.php").read_text()
     files = hash_files(source)
     assert "There is nothing to update." in run_patch(source, "only=shop").text
+    assert "the site has no plugin or theme shpo" in run_patch(source, "skip=shpo").text
 
     migration = "$GLOBALS['wpdb']->query('CREATE TABLE IF NOT EXISTS carts (id INT PRIMARY KEY)');"
     publish_plugin(published, "shop", "3.0", f"if (isset($_GET['checkout'])) {{ {migration} missing_function(); }}")

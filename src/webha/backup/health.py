@@ -72,7 +72,7 @@ def _find_missing_space(state: BackupState) -> Iterator[Problem]:
         return
     needed = state.last.scratch_bytes + (0 if state.is_staged else state.last.staged_bytes)
     if needed > state.usable_bytes:
-        text = f"a restore would not fit, because it needs {needed / 1e6:.0f} MB in {BACKUP_WORK_DIR}"
+        text = f"a restore would not fit, because it needs {needed / 1e6:.0f} MB in {BACKUP_WORK_DIR}, plus a reserve"
         advice = f"free {(needed - state.usable_bytes) / 1e6:.0f} MB more, or enlarge the disk (docs/large-sites.md)"
         yield build_problem("restore-space", text, f"df -h {BACKUP_WORK_DIR}", advice)
 

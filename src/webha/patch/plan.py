@@ -179,9 +179,9 @@ def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
         try:
             remote = runner.call_program(node, request).strip()
         except CommandError as error:
-            raise ReleaseError(
-                f"{error}. Nothing was changed. {OptionHint('skip', 'NAME')} leaves an update out"
-            ) from error
+            has_options = any(names for option, names in request.selection.items() if option != "accept")
+            advice = "" if has_options else f". {OptionHint('skip', 'NAME')} leaves an update out"
+            raise ReleaseError(f"{str(error).rstrip('.')}. Nothing was changed{advice}") from error
         except PyinfraError as error:
             if not isinstance(error, NodeRefusedError):  # a lost connection is a failure, not a refusal
                 state.failed_hosts.add(inventory.get_host(node))

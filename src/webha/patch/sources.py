@@ -61,7 +61,8 @@ class FolderSource:
             if not any(is_inside(name, path) for path in shared):
                 raise ReleaseError(
                     f"{self.folder} differs from the running release, for example in {name}. If that is your change, "
-                    f"first deploy it with {TaskHint('site')}. Otherwise get the folder that was deployed"
+                    f"first deploy it with {TaskHint('site')}. Otherwise, as after a rollback, put the running "
+                    "code back into the folder"
                 )
 
     def build_release(self, patch: PendingPatch) -> Release:

@@ -14,7 +14,7 @@ from pyinfra.connectors.ssh_util import raise_connect_error
 from pyinfra.context import config, ctx_host
 
 from webha.ground.package_data import TASKS_DIR
-from webha.run import failure, outcome, pyinfra_patches, user_files
+from webha.run import evicted_node, failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.commands import NeededNodes, find_scope
@@ -72,6 +72,10 @@ def configure() -> None:
         pyinfra_patches.CONNECT.wrap(connect_without_asking)
         outcome.require_nodes(reports_failed_logins=needed is NeededNodes.NONE)
         pyinfra_patches.CONNECT.wrap(_validate_and_connect)
+    if needed is NeededNodes.MAJORITY:
+        pyinfra_patches.CONNECT.wrap(evicted_node.connect_and_leave_out)
+    if "deploy.py" in get_deploy_files() or (scope and scope.changes_site):
+        pyinfra_patches.CONNECT.wrap(evicted_node.connect_or_refuse)
     if needed is NeededNodes.NONE:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)
     if needed is NeededNodes.OTHERS:

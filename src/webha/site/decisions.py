@@ -204,7 +204,7 @@ def describe_exposed_installer(site: SiteState | None, is_denied: bool) -> str |
     if is_denied or site is None or site.app != "drupal" or not site.tables or site.installing:
         return None
     return (
-        "the site is installed, but its core/install.php is still open to everybody: set drupal_install = True, then "
+        "the site is installed, but its core/install.php is still open to everybody: set site_install = True, then "
         f"run {TaskHint('deploy')} again"
     )
 

@@ -207,7 +207,7 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
             f"the site has no code or no database to import into: run {TaskHint('deploy')} with site_source and "
-            "--data drupal_install=False first"
+            "--data site_install=False first"
         )
     if kind == "database" and (not site.primary or site.tables is None):
         return refuse(

@@ -41,4 +41,4 @@ def _format_layer(name: str, layer: LayerStatus, findings: Sequence[Problem], *,
         yield f"{'':17}  - {problem}" + (f" [{problem.code}]" if verbose else "")
     for finding in findings:
         if finding.severity == Severity.NOTE or (verbose and finding.severity == Severity.INFO):
-            yield f"{'':17}  note: {finding}"
+            yield f"{'':17}  note: {finding}" + (f" [{finding.code}]" if verbose else "")

@@ -9,7 +9,7 @@ import gevent
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.ground import probe
+from webha.ground import probe, shell
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe
 from webha.machine.operations import Commands
@@ -56,7 +56,11 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
         evict_node(node="web3", others=["web1", "web2"])
     """
     names = to_tuple(others)
-    if set(get_fact_from_hosts(EvictedNode, names).values()) == {node}:
+    evicted = set(get_fact_from_hosts(EvictedNode, names).values())
+    if other := next((name for name in names if name in evicted), None):
+        yield shell.build_refusal(f"{other} is already evicted: first run {TaskHint('back', node=other)}")
+        return
+    if evicted == {node}:
         host.noop(f"{node} is evicted")
         return
     all_nodes = NodeRunner(timeout_seconds=600)

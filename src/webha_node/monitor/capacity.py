@@ -11,8 +11,11 @@ from pathlib import Path
 from webha_node.monitor.space_users import describe_space_users
 from webha_node.monitor.state import Problem
 
-# The directories that hold the system, the database, the logs and the volume.
-MONITORED_DIRS = ("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp", "/var/lib/mysql", "/var/lib/glusterd")  # noqa: S108 (not used for temporary files)
+# The directories that hold the system, the database, the logs, the volume and the backups' working files.
+MONITORED_DIRS = (
+    *("/", "/usr", "/var", "/var/lib", "/var/log", "/var/tmp"),  # noqa: S108 (not used for temporary files)
+    *("/var/lib/mysql", "/var/lib/glusterd", "/var/lib/webha/backup"),
+)
 CODES = ("disk-low", "inodes-low", "inodes-full", "boot-full", "memory-low")
 FULL_RATIO, LOW_RATIO, LOW_MEMORY_RATIO = 0.05, 0.15, 0.1  # the fractions that are still free
 _EXPLAINED_RATIO = FULL_RATIO + 0.01  # df rounds up

@@ -70,9 +70,10 @@ class Fault:
     refuses: bool = False
     fails: bool = False
     drops: bool = False
-    drops_early: bool = False  # it answers only the check of the lock
+    drops_early: bool = False  # it answers only the checks for the lock and an eviction
     state: str = ""  # a file with what a deploy has put on the nodes; the first run creates it
     version: str = ""  # of the nodes' programs
+    evicted: tuple[str, ...] = ()
 
 
 class Nodes(Cluster):
@@ -113,7 +114,7 @@ class Nodes(Cluster):
         is_job = is_change and (not self.runs_program or _PROGRAM_CALL.search(script) is not None)
         if is_change:
             _record(json.dumps([is_job, f"{name}: {script}"]))
-        is_gone = "webha-begin lock" not in script if self.fault.drops_early else name in self.logins
+        is_gone = not re.search("webha-begin (lock|evicted)", script) if self.fault.drops_early else name in self.logins
         if is_gone or (is_job and self.fault.drops):
             if name not in self.logins:
                 self.logins[name] = gevent.spawn(_log_in, connector)
@@ -137,6 +138,8 @@ class Nodes(Cluster):
             return frame_answers({"program values": values.content})
         if fixed := next((answers for answers in _FIXED_ANSWERS if list(answers) == questions), None):
             return frame_answers(fixed)
+        if questions == ["evicted"]:
+            return frame_answers({"evicted": "".join(set(self.fault.evicted) - {name})})
         if "privileges" in questions and "app=wordpress" in " ".join(sys.argv):
             return answer("", instead=super().say(name, command), release='{"app": "wordpress"}', settings="ours")
         if "placed" in questions:
@@ -159,7 +162,7 @@ class Nodes(Cluster):
         return frame_answers(answers)
 
     def _hide_down_nodes(self, output: str) -> str:
-        for name in self.fault.down:
+        for name in (*self.fault.down, *self.fault.evicted):
             output = output.replace(f",{ADDRESSES[name]}:3306", "")
             output = re.sub(rf'(<node name="{name}" id="\d+" online=)"true"', r'\1"false"', output)
             output = re.sub(rf"(>{name}</hostname>\s*</hostnames>\s*<connected>)1", r"\g<1>0", output)

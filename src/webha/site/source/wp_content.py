@@ -30,7 +30,12 @@ def find_lone_content(folder: Path) -> Path | None:
                 f"site_source is a single {kind}, but it must have all of the site's plugins and themes: "
                 f"move its files into wp-content/{kind}s/NAME"
             )
-    return folder if (folder / "plugins").is_dir() or (folder / "themes").is_dir() else None
+    if (folder / "plugins").is_dir() or (folder / "themes").is_dir():
+        return folder
+    nested = sorted(path.parent.relative_to(folder) for path in folder.rglob("wp-content"))
+    if nested and not any(folder.rglob(WORDPRESS.sign)):
+        raise ReleaseError(f'site_source has its wp-content in a subfolder: set site_folder = "{nested[0]}"')
+    return None
 
 
 def read_extension_version(folder: Path, kind: str) -> str | None:
@@ -52,6 +57,9 @@ def add_wordpress(folder: Path, data: Settings, running_version: str) -> Path:
     site = create_scratch_folder() / "site"
     if data.wordpress_archive:
         unpack_package(Path(data.wordpress_archive).expanduser(), site, data.wordpress_archive)
+        version, sign = _choose_version(content, ""), site / WORDPRESS.sign
+        if version and sign.exists() and f"$wp_version = '{version}'" not in sign.read_text(errors="replace"):
+            raise ReleaseError(f"{VERSION_FILE} names {version}, but wordpress_archive has another version: change one")
     else:
         _download_wordpress(site, _choose_version(content, running_version), data.wordpress_downloads)
     for bundled in site.glob("wp-content/*/*/"):

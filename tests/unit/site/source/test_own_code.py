@@ -56,6 +56,8 @@ def test_wordpress_that_cannot_be_downloaded_can_be_given_as_a_file(tmp_path, da
         add_wordpress(folder, data, "5.0")
     offline = Settings({"app": "wordpress", "wordpress_archive": str(publisher.folder / "release/latest.zip")})
     assert "wp-load.php" in list_files(own_code.pack_site(folder, offline, "5.0"))
+    with pytest.raises(ReleaseError, match="wordpress_archive has another version"):
+        add_wordpress(write_files(folder, {".wordpress-version": "7.0"}), offline, "")
 
 
 @pytest.mark.parametrize(
@@ -63,6 +65,7 @@ def test_wordpress_that_cannot_be_downloaded_can_be_given_as_a_file(tmp_path, da
     [
         ("wordpress", THEME, "move its files into wp-content/themes/NAME"),
         ("wordpress", {"forms.php": CONTENT["plugins/forms/forms.php"]}, "into wp-content/plugins/NAME"),
+        ("wordpress", prefix_names("sites/blog/wp-content/", CONTENT), 'set site_folder = "sites/blog"'),
         ("wordpress", {"README.md": ""}, "correct site_source or site_folder"),
         *(
             (
