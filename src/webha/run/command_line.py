@@ -74,7 +74,7 @@ def configure() -> None:
         pyinfra_patches.CONNECT.wrap(_validate_and_connect)
     if needed is NeededNodes.MAJORITY:
         pyinfra_patches.CONNECT.wrap(evicted_node.connect_and_leave_out)
-    if "deploy.py" in get_deploy_files() or (scope and scope.changes_site):
+    if get_deploy_files() == ["deploy.py"] or (scope and needed is NeededNodes.ALL and not scope.allows_eviction):
         pyinfra_patches.CONNECT.wrap(evicted_node.connect_or_refuse)
     if needed is NeededNodes.NONE:
         pyinfra_patches.SSH_LOGIN.wrap(_connect_with_timeout)

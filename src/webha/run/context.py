@@ -11,7 +11,17 @@ from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
 from webha.ground.inventory import Node, find_inventory_problems, list_site_hostnames
-from webha.run import command_line, connection, deploy_lock, fact_cache, failure, prefetch, progress, pyinfra_patches
+from webha.run import (
+    command_line,
+    connection,
+    deploy_lock,
+    evicted_node,
+    fact_cache,
+    failure,
+    prefetch,
+    progress,
+    pyinfra_patches,
+)
 from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
 from webha.settings.commands import find_scope
@@ -327,6 +337,8 @@ def start_run() -> tuple[Node, ...]:
     unreachable = [name for name in list_unreachable_nodes() if name not in get_run_plan().absent_nodes]
     if unreachable and state.limit_hosts is not None:
         raise PyinfraError(f"This run leaves out {', '.join(unreachable)}. A run needs every node: run without --limit")
+    if evicted := evicted_node.left_out.intersection(unreachable):
+        raise evicted_node.build_refusal(min(evicted))
     if unreachable:
         raise PyinfraError(
             f"Cannot reach {', '.join(unreachable)}. A run needs every node. "

@@ -16,6 +16,7 @@ from webha_node.failover.eviction import READ_MARKER_COMMAND
 from webha_node.system.hints import TaskHint
 
 _TIMEOUT_SECONDS = 30
+left_out: set[str] = set()  # the evicted node, if this run treats it as down
 
 
 def connect_and_leave_out(connect: Callable[[State], None], state: State) -> None:
@@ -24,16 +25,21 @@ def connect_and_leave_out(connect: Callable[[State], None], state: State) -> Non
     if node := _find_evicted_node(state):
         logger.info("%s", f"{node.name} is evicted, so it counts as down until {TaskHint('back', node=node.name)}.")
         state.active_hosts.discard(node)
+        left_out.add(node.name)
 
 
 def connect_or_refuse(connect: Callable[[State], None], state: State) -> None:
     """Connect, and raise PyinfraError if a node is evicted."""
     connect(state)
     if node := _find_evicted_node(state):
-        raise PyinfraError(
-            f"nothing was changed, because {node.name} is evicted and this command needs every node: first run "
-            f"{TaskHint('back', node=node.name)}"
-        )
+        raise build_refusal(node.name)
+
+
+def build_refusal(name: str) -> PyinfraError:
+    return PyinfraError(
+        f"nothing was changed, because {name} is evicted and this command needs every node: first run "
+        f"{TaskHint('back', node=name)}"
+    )
 
 
 def _find_evicted_node(state: State) -> Host | None:

@@ -31,37 +31,39 @@ class Scope:
     is_emergency: bool = False  # it also runs from an older package, and with an outdated inventory
     nodes: NeededNodes = NeededNodes.ALL
     reconfigures: bool = False  # it may change the settings of the nodes' programs
-    changes_site: bool = False  # it needs the database and the volume on all nodes, so none may be evicted
+    allows_eviction: bool = False  # it needs all nodes, but one of them may be evicted
 
 
 _BACKUP = Scope(("backup_target", "backup_host_key", "backup_s3_*"), is_emergency=True, nodes=NeededNodes.MAJORITY)
 _FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
 _MEMBERSHIP = Scope(
-    (*INVENTORY_FIELDS, *_FENCING, "ssh_sources", "vip_netmask", "mariadb_*", "*_packages"), reconfigures=True
+    (*INVENTORY_FIELDS, *_FENCING, "ssh_sources", "vip_netmask", "mariadb_*", "*_packages"),
+    reconfigures=True,
+    allows_eviction=True,
 )
 SCOPES = {
-    "alert.py": Scope(("alert_*", "site_mail_*")),
-    "back.py": Scope(is_emergency=True),
+    "alert.py": Scope(("alert_*", "site_mail_*"), allows_eviction=True),
+    "back.py": Scope(is_emergency=True, allows_eviction=True),
     "backup.py": _BACKUP,
-    "copy_site.py": Scope(changes_site=True),
+    "copy_site.py": Scope(),
     "drill.py": Scope(),
-    "drush.py": Scope(),
-    "erase_site.py": Scope(changes_site=True),
+    "drush.py": Scope(allows_eviction=True),
+    "erase_site.py": Scope(),
     "evict.py": Scope(is_emergency=True, nodes=NeededNodes.OTHERS),
     "export_site.py": Scope(),
-    "import_site.py": Scope(changes_site=True),
+    "import_site.py": Scope(),
     "maintenance.py": Scope(is_emergency=True),
     "nodes.py": _MEMBERSHIP,
-    "patch.py": Scope((*SOURCE_KEYS, "site_keep"), changes_site=True),
-    "promote.py": Scope(changes_site=True),
+    "patch.py": Scope((*SOURCE_KEYS, "site_keep")),
+    "promote.py": Scope(),
     "recover.py": Scope(_FENCING, is_emergency=True, nodes=NeededNodes.SURVIVOR, reconfigures=True),
     "replace.py": _MEMBERSHIP,
-    "reset.py": Scope(("*",), reconfigures=True),
+    "reset.py": Scope(("*",), reconfigures=True, allows_eviction=True),
     "restart.py": Scope(),
     "restore.py": _BACKUP,
     "rollback.py": Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-    "rotate.py": Scope(("drupal_db_password*",), changes_site=True),
-    "site.py": Scope((*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump"), changes_site=True),
+    "rotate.py": Scope(("drupal_db_password*",)),
+    "site.py": Scope((*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")),
     "status.py": Scope(is_emergency=True, nodes=NeededNodes.NONE),
     "upgrade.py": Scope(),
 }
@@ -76,6 +78,6 @@ def find_scope(files: Sequence[str]) -> Scope | None:
         inputs=tuple(pattern for scope in scopes for pattern in scope.inputs),
         is_emergency=all(scope.is_emergency for scope in scopes),
         nodes=scopes[0].nodes if len(scopes) == 1 else NeededNodes.ALL,
-        changes_site=any(scope.changes_site for scope in scopes),
+        allows_eviction=any(scope.allows_eviction for scope in scopes),
         reconfigures=any(scope.reconfigures for scope in scopes),
     )

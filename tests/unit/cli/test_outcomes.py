@@ -265,9 +265,14 @@ def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_wi
     assert_ending(outcome, 0, "To undo the restore: webha restore --point 4e5f6a7b --part all --confirm hacloud")
 
 
-@pytest.mark.parametrize("name", ["backup", "restore", "rollback", "deploy", "update", "patch", "import", "copy"])
+@pytest.mark.parametrize("name", ["backup", "restore", "rollback", "deploy", "update", "export", "drill", "maintenance", "upgrade"])
 def test_evicted_node_that_still_answers_is_left_out_or_named_in_a_refusal(folder: Path, name: str) -> None:
     outcome = run_command(folder, Fault(evicted=NAMES[2:]), "webha", COMMAND_BY_NAME[name], "-y")
     assert outcome.exit_code == (0 if read_promised_nodes(name) == "a majority" else 3), outcome.output
     assert "webha back nodoha3" in outcome.output
     assert not any(change.startswith("nodoha3") for change in outcome.changes)
+
+
+def test_full_restore_is_refused_while_a_node_is_evicted(folder: Path) -> None:
+    command = replace(COMMAND_BY_NAME["restore"], example="--confirm hacloud")
+    assert_ending(run_command(folder, Fault(evicted=NAMES[2:]), "webha", command, "-y"), 3, "run webha back nodoha3")
