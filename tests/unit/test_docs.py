@@ -4,12 +4,12 @@ import ast
 import re
 import subprocess
 import tomllib
-from webha.settings.names import ALIASES
 from collections.abc import Iterator
 
 import pytest
 
 from tests.differential.documented import RULES
+from webha.settings.names import ALIASES
 from webha.settings.schema import Settings
 from webha_node.monitor.alerts.events import ALERT_DELAY_SECONDS, DEFAULT_DELAY_SECONDS
 
@@ -108,7 +108,14 @@ def test_every_setting_assigned_in_the_docs_exists(page):
     templates = "\n".join(path.read_text() for path in ROOT.glob("templates/**/*.j2"))
     options = re.findall(r"--data (\w+)=", text)
     assigned = re.findall(r"^(?:echo ')?([a-z]+(?:_[a-z]+)+) = ", text, re.MULTILINE)
-    assert sorted(name for name in {*options, *assigned} if not hasattr(Settings, ALIASES.get(name, name)) and name not in templates) == []
+    assert (
+        sorted(
+            name
+            for name in {*options, *assigned}
+            if not hasattr(Settings, ALIASES.get(name, name)) and name not in templates
+        )
+        == []
+    )
 
 
 def list_source_strings() -> Iterator[str]:

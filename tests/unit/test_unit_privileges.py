@@ -33,6 +33,7 @@ WITHOUT_A_UNIT = {
     "public-link",
     "join-check",
     "capacity",
+    "sideline",  # started with systemd-run
 }
 
 

@@ -136,16 +136,17 @@ class Nodes(Cluster):
             return self._answer_parallel_probe(name, questions)
         if questions == ["program values"] and (values := self.files.get((name, NODE_VALUES_FILE))):
             return frame_answers({"program values": values.content})
-        if fixed := next((answers for answers in _FIXED_ANSWERS if list(answers) == questions), None):
+        known = (*_FIXED_ANSWERS, {"evicted": "".join(set(self.fault.evicted) - {name})})
+        if fixed := next((answers for answers in known if list(answers) == questions), None):
             return frame_answers(fixed)
-        if questions == ["evicted"]:
-            return frame_answers({"evicted": "".join(set(self.fault.evicted) - {name})})
-        if "privileges" in questions and "app=wordpress" in " ".join(sys.argv):
-            return answer("", instead=super().say(name, command), release='{"app": "wordpress"}', settings="ours")
         if "placed" in questions:
             return _describe_releases(name)
         output = next((output for words, output in _OUTPUTS.items() if words in command), "")
-        return output if output and not questions else super().say(name, command)
+        if questions or not output:
+            output = super().say(name, command)
+        if "privileges" in questions and "app=wordpress" in " ".join(sys.argv):
+            output = answer("", instead=output, release='{"app": "wordpress"}', settings="ours")
+        return output
 
     def _answer_parallel_probe(self, name: str, questions: list[str]) -> str:
         if "debts" not in questions:

@@ -13,6 +13,7 @@ import pytest
 from click.testing import CliRunner
 
 from webha.cli.commands import cli
+from webha.settings.names import ALIASES
 from webha_node.system.hints import (
     STEPS,
     STYLE_VARIABLE,
@@ -105,7 +106,7 @@ def list_calls(name: str) -> Iterator[tuple[str, dict]]:
 def test_every_pyinfra_data_key_that_a_message_suggests_is_a_known_setting_or_option() -> None:
     keys = {key for text in list_strings(parse_sources()) for key in re.findall(r"--data ([a-z]\w+)=", text)}
     keys |= {key for key, _ in list_calls("OptionHint")}
-    assert {"confirm", "takeover"} <= keys <= KNOWN_KEYS
+    assert {"confirm", "takeover"} <= keys <= {*KNOWN_KEYS, *ALIASES}
 
 
 def test_every_command_suggested_in_a_message_is_a_valid_webha_command_line() -> None:

@@ -265,7 +265,9 @@ def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_wi
     assert_ending(outcome, 0, "To undo the restore: webha restore --point 4e5f6a7b --part all --confirm hacloud")
 
 
-@pytest.mark.parametrize("name", ["backup", "restore", "rollback", "deploy", "update", "export", "drill", "maintenance", "upgrade"])
+@pytest.mark.parametrize(
+    "name", ["backup", "restore", "rollback", "deploy", "update", "export", "drill", "maintenance", "upgrade"]
+)
 def test_evicted_node_that_still_answers_is_left_out_or_named_in_a_refusal(folder: Path, name: str) -> None:
     outcome = run_command(folder, Fault(evicted=NAMES[2:]), "webha", COMMAND_BY_NAME[name], "-y")
     assert outcome.exit_code == (0 if read_promised_nodes(name) == "a majority" else 3), outcome.output

@@ -130,7 +130,7 @@ def run_sync_wait(tmp_path, answer, size=3):
     (tmp_path / "answer").write_text("".join(f"{name}\t{value}\n" for name, value in answer.items()))
     for name, body in {"mariadb": f"cat {tmp_path}/answer", "systemctl": ":", "journalctl": "echo its log"}.items():
         fake_program(tmp_path, name, body)
-    command = galera._build_synced_wait_command(size, 0)
+    command = galera.build_synced_wait_command(size, 0)
     return execute(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
 
 

@@ -194,6 +194,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "guard",
         "handover",
         "ready",
+        "sideline",
         "upgrade-hook",
         "upgrades",
         "upkeep",

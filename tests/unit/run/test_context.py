@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.api.inventory import Inventory
 
 from webha.run import context
 
@@ -22,7 +23,11 @@ def use_inventory(monkeypatch):
             get_group=lambda name, default=None: hosts_by_group.get(name, default), get_override_data=dict
         )
         monkeypatch.setattr(context, "inventory", inventory)
-        monkeypatch.setattr(context, "host", SimpleNamespace(name=NAMES[1], data=SimpleNamespace(dict=lambda: data)))
+        monkeypatch.setattr(
+            context,
+            "host",
+            SimpleNamespace(name=NAMES[1], inventory=Inventory(([], {})), data=SimpleNamespace(dict=lambda: data)),
+        )
         return context
 
     return set_up

@@ -7,14 +7,15 @@ import sys
 
 import pytest
 
-from webha.settings.names import resolve_aliases
 from webha.settings import folder
+from webha.settings.names import resolve_aliases
 from webha.settings.schema import Settings
 
 from ..prepared import get_cached_plan, prepare
 from ..stubs import ROOT
 
-PLACEHOLDERS = {"update_checks": True, 
+PLACEHOLDERS = {
+    "update_checks": True,
     "domain": "cluster.internal",
     "server_name": "www.example.org",
     "floating_ip": None,

@@ -43,6 +43,7 @@ def load_inventory(folder, file="inventory.py", **overrides):
 def test_lab_and_simulated_nodes_have_the_settings_that_webha_init_writes(tmp_path):
     create_project_folder(tmp_path)
     written = find_changed_settings(load_inventory(tmp_path))
+    assert written.pop("update_checks")  # the lab must not contact the publishers
     assert written == NEW_CLUSTER_SETTINGS
     assert find_changed_settings(load_inventory(ROOT)) == written
     assert find_changed_settings(_inventory(ROOT, {}, "", RUNS, control=True)) == written

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.unit.publisher import write_files
 from tests.unit.prepared import prepare
+from tests.unit.publisher import write_files
 from webha.apache.state import read_owner_rules
 from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.folder import require_no_project
