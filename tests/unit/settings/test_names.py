@@ -73,7 +73,7 @@ def test_command_with_a_shell_operator_is_refused(line, is_refused):
     assert any("needs a shell" in problem for problem in problems) == is_refused
 
 
-@pytest.mark.parametrize(("value", "advice"), [(1.10, "quotes"), (("main",), "comma")])
+@pytest.mark.parametrize(("value", "advice"), [(1.10, "quotes"), (("main",), "remove the comma")])
 def test_value_that_python_has_misread_gets_fitting_advice(value, advice):
     (problem,) = find_invalid_value_problems({"site_ref": value}, {})
     assert advice in problem
