@@ -23,6 +23,8 @@ from webha_node.backup.record import REQUEST_FILE_NAME
 
 BACKUPS, UPDATES, FAILOVERS = 34, 10, 4  # in each third
 _SECONDS_BETWEEN_BACKUPS = 365 * 86400 // (3 * BACKUPS)
+# Some logs are named by their date, which would allow only one rotation a day.
+_ROTATE_LOGS = "sed '1i dateformat -%s' /etc/logrotate.conf > /run/rotation.conf && logrotate -f /run/rotation.conf"
 _MEASURE = r"""
 for pid in $(pgrep '^(mariadbd|gluster|corosync|pacemaker|apache2|php-fpm|haproxy|python3|systemd-journal)'); do
   name=$(grep -azA1 node.pyz /proc/$pid/cmdline | tr '\0' '\n' | sed -n '2s/^/webha-/p' | grep . || cat /proc/$pid/comm)
@@ -57,7 +59,7 @@ def update_site(source: Path) -> None:
     for _ in range(UPDATES):
         (source / "vendor/year.php").write_text(f"<?php // {time.time()}\n")
         converge("tasks/site.py", "--data", f"site_source={source}", *OPTIONS)
-        everywhere("logrotate -f /etc/logrotate.conf")
+        everywhere(_ROTATE_LOGS)
 
 
 def fail_over() -> None:
