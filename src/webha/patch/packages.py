@@ -14,6 +14,7 @@ from webha_node.system.files import compute_sha256
 
 NAME_PATTERN = re.compile(r"\w[\w.+-]{0,99}", re.ASCII)
 MAX_UNPACKED_BYTES = 4 << 30
+_STAGE_RANKS = {"dev": -4, "alpha": -3, "a": -3, "beta": -2, "b": -2, "rc": -1, "pl": 2, "p": 2}  # a number has 1
 _CORE_ENTRY = re.compile(rf"(?!wp-config\.)({WORDPRESS.entry_points})|wp-admin|wp-includes|readme\.html|license\.txt")
 
 
@@ -40,16 +41,15 @@ class Package:
         return f"{self.kind}@{self.name}@{self.language}"
 
     @property
-    def url_path(self) -> str:
-        """The package's path on downloads.wordpress.org."""
+    def url_paths(self) -> list[str]:
+        """The paths at which downloads.wordpress.org may have the package."""
         if self.language:
             project = "core" if self.kind == "core" else f"{self.kind}/{self.name}"
-            return f"translation/{project}/{self.version}/{self.language}.zip"
-        return (
-            f"release/wordpress-{self.version}.zip"
-            if self.kind == "core"
-            else f"{self.kind}/{self.name}.{self.version}.zip"
-        )
+            return [f"translation/{project}/{self.version}/{self.language}.zip"]
+        if self.kind == "core":
+            return [f"release/wordpress-{self.version}.zip"]
+        # Some authors name their tags differently, and some release without a tag.
+        return [f"{self.kind}/{self.name}{suffix}.zip" for suffix in (f".{self.version}", ".latest-stable", "")]
 
     def map_paths(self, folder: Path) -> dict[str, Path]:
         """Return the paths of the site that the package in ``folder`` replaces, each with its new content."""
@@ -105,17 +105,18 @@ def describe_doubt(package: Package, folder: Path, server: str) -> str:
     """Return why the files in ``folder`` may not be the publisher's, or an empty string. Raises ReleaseError."""
     with TemporaryDirectory(dir=folder.parent) as scratch:
         original = Path(scratch, "original")
-        if not download_package(f"{server.rstrip('/')}/{package.url_path}", original):
+        if not any(download_package(f"{server.rstrip('/')}/{path}", original) for path in package.url_paths):
             return "wordpress.org does not publish it"
         differences = hash_files(original).items() ^ hash_files(folder).items()
     return f"its file {min(differences)[0]!r} DIFFERS from wordpress.org's" if differences else ""
 
 
 def is_newer(version: str, other: str) -> bool:
-    """Return True if ``version`` comes after ``other``. 1.0-beta1 comes before 1.0."""
+    """Return True if ``version`` comes after ``other``, in the order of PHP's version_compare()."""
 
-    def build_key(text: str) -> tuple[list[int], bool, str]:
-        suffix = text.lstrip("v").lstrip("0123456789.")
-        return [int(number) for number in re.findall(r"\d+", text.removesuffix(suffix))], not suffix, suffix
+    def build_key(text: str) -> list[tuple[int, int]]:
+        parts = re.findall(r"[0-9]+|[a-z]+", text.lower().removeprefix("v"))
+        key = [(1, int(part)) if part.isdigit() else (_STAGE_RANKS.get(part, -5), 0) for part in parts]
+        return [*key, (0, 0)]
 
     return build_key(version) > build_key(other)

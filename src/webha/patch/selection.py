@@ -69,7 +69,7 @@ def review_package(
     if not package.language:
         actual = read_version(package, folder)
         if actual is None or (current is not None and not is_newer(actual, current)):
-            raise ReleaseError(f"the download of {package} has the version {actual!r}, but the site has {current}")
+            return False, f"{package} is left out, because its files have the version {actual!r}, which is not newer"
         line = f"{package.name} {current} → {package.version}" if current is not None else f"{package}, new"
     if package.name in selection.accept:
         return True, f"{line} (accepted without verification)"

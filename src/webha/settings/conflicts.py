@@ -18,8 +18,6 @@ _PREREQUISITES = {
     "site_ref": "site_source",
     "site_folder": "site_source",
 }
-_QUOTED_TEXT = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.""")
-_SHELL_OPERATOR = re.compile(r"&&|;\s|\s(\|\|?|<|2?>>?)[\s/&]")
 
 
 def find_setting_conflicts(settings: Settings) -> list[str]:
@@ -145,11 +143,6 @@ def _find_source_conflicts(settings: Settings) -> list[str]:
         )
     if re.match(r"[a-z+]+://[^/@\[]*:(?!\d+/).*@", site.source or "", re.IGNORECASE):
         problems.append("site_source contains a password: remove it, and use an SSH key or a credential helper of git")
-    problems += [
-        f"the command {line!r} needs a shell, but runs without one: list each command by itself, or use sh -c '…'"
-        for line in (*site.database_commands, *site.after_commands)
-        if _SHELL_OPERATOR.search(_QUOTED_TEXT.sub("x", line))
-    ]
     if site.app.family == "drupal" and "_" in site.language:
         problems.append(f"site_language is {site.language}, but Drupal's codes are like es or pt-br: use one of those")
     programs = {shlex.split(line)[0] for line in (*site.database_commands, *site.after_commands)}

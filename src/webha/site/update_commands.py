@@ -1,9 +1,11 @@
 """The owner's commands in an update. Those that change the database are part of ``activate_release``."""
 
+import re
 import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
+from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.ground import shell
@@ -24,9 +26,19 @@ from webha_node.site.model import Site
 from webha_node.site.tools import WP_CLI_BUNDLE
 from webha_node.system.hints import TaskHint
 
+_QUOTED_TEXT = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.""")
+_SHELL_OPERATOR = re.compile(r"&&|;\s|\s(\|\|?|<|2?>>?)[\s/&]")
+
 
 def read_update_commands(data: Settings) -> UpdateCommands:
+    """Return the site's commands. Raises PyinfraError for one that would not do what it seems to."""
     site = data.site
+    for line in (*site.database_commands, *site.after_commands):
+        if _SHELL_OPERATOR.search(_QUOTED_TEXT.sub("x", line)):
+            raise PyinfraError(
+                f"the command {line!r} needs a shell, but runs without one: list each command by itself, or use "
+                "sh -c '…'"
+            )
     return UpdateCommands(
         tuple(site.database_commands),
         tuple(site.after_commands),

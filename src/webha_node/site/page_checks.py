@@ -6,6 +6,7 @@ from http import HTTPStatus
 
 from webha_node.site.application import Application
 from webha_node.system.refusal import ChangeError
+from webha_node.web.front_page import Page
 
 NOTE_PREFIX = "note: "  # marks a line that the run shows at its end
 ATTEMPTS, PAUSE_SECONDS = 3, 1.0  # one failed request may have another cause
@@ -16,6 +17,7 @@ class PageCheck:
 
     def __init__(self, application: Application, paths: Sequence[str], report: Callable[[str], None]) -> None:
         self._application = application
+        self._first_answers: dict[str, Page] = {}
         broken = self._find_failures(paths)
         self._paths = [path for path in paths if path not in broken]
         if broken:
@@ -45,12 +47,19 @@ class PageCheck:
                 page = self._application.fetch_page(path)
                 if is_closed and page.status == HTTPStatus.SERVICE_UNAVAILABLE:
                     break
-                has_good_status = 0 < page.status < HTTPStatus.BAD_REQUEST
-                if has_good_status and not page.is_aborted:
+                failure = self._describe_failure(path, page)
+                if not failure:
                     break
                 time.sleep(PAUSE_SECONDS)
             else:
-                failures[path] = (
-                    f"{path} is incomplete" if has_good_status else f"{path} answers {page.status or 'nothing'}"
-                )
+                failures[path] = f"{path} {failure}"
         return failures
+
+    def _describe_failure(self, path: str, page: Page) -> str:
+        """Compare with the page's first good answer, because some pages always redirect, or have no closing tag."""
+        if not 0 < page.status < HTTPStatus.BAD_REQUEST:
+            return f"answers {page.status or 'nothing'}"
+        first = self._first_answers.setdefault(path, page)
+        if first.status < HTTPStatus.MULTIPLE_CHOICES <= page.status:
+            return "redirects in a circle or to another site"
+        return "is incomplete" if page.is_aborted and not first.is_aborted else ""

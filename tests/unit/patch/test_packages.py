@@ -50,12 +50,11 @@ def test_unverified_package_needs_to_be_accepted_by_name(review, files, reason):
         (build_plugin("other", "1.10"), {}, "was not asked for"),
         (PUBLISHED, {"skip": "forms"}, "was not asked for"),
         (PUBLISHED, {"add_plugin": "other"}, "was not asked for"),
-        (build_plugin("forms", "1.2"), {"accept": "forms"}, "but the site has 1.9"),
         (PUBLISHED, {"server": "http://127.0.0.1:1"}, "without HTTPS"),
         (PUBLISHED, {"add_plugin": "forms.zip"}, "To add a zip file"),
     ],
 )
-def test_unrequested_older_or_unverifiable_package_stops_the_run(review, files, options, error):
+def test_unrequested_or_unverifiable_package_stops_the_run(review, files, options, error):
     with pytest.raises(ReleaseError, match=error):
         review(files, **options)
 
@@ -94,6 +93,17 @@ def test_core_and_translations_replace_only_their_own_paths(tmp_path):
 
 
 def test_versions_are_ordered_by_their_numbers():
-    versions = ["1.9", "1.10-beta1", "1.10", "v1.10.1", "2"]
+    versions = ["1.9", "1.10-beta9", "1.10-beta10", "1.10-RC1", "1.10", "1.10-1", "v1.10.2", "2"]
     for index, version in enumerate(versions):
         assert [other for other in versions if is_newer(version, other)] == versions[:index]
+
+
+def test_older_version_is_left_out_even_if_it_is_accepted(review):
+    is_accepted, line = review(build_plugin("forms", "1.2"), accept="forms")
+    assert (is_accepted, "'1.2', which is not newer" in line) == (False, True)
+
+
+@pytest.mark.parametrize("name", ["forms.zip", "forms.latest-stable.zip"])
+def test_plugin_without_a_tag_for_its_version_is_verified(review, publisher, name):
+    (publisher.folder / "plugin/forms.1.10.zip").rename(publisher.folder / "plugin" / name)
+    assert review(PUBLISHED)[0]

@@ -2,6 +2,9 @@
 
 import pytest
 
+from contextlib import nullcontext
+from pyinfra.api.exceptions import PyinfraError
+from webha.site.update_commands import read_update_commands
 from tests.unit.prepared import prepare
 from tests.unit.publisher import write_files
 from webha.apache.state import read_owner_rules
@@ -68,9 +71,11 @@ def test_own_variables_and_settings_get_no_warning(source):
         *((line, False) for line in ("drush eval 'a(); b();'", "sh -c 'true && true'")),
     ],
 )
-def test_command_with_a_shell_operator_is_refused(line, is_refused):
-    problems = find_setting_conflicts(Settings({"site_after_commands": [line]}))
-    assert any("needs a shell" in problem for problem in problems) == is_refused
+def test_command_with_a_shell_operator_stops_only_an_update(line, is_refused):
+    data = Settings({"site_after_commands": [line]})
+    assert not find_setting_conflicts(data)
+    with pytest.raises(PyinfraError, match="needs a shell") if is_refused else nullcontext():
+        assert read_update_commands(data).after_commands == (line,)
 
 
 @pytest.mark.parametrize(("value", "advice"), [(1.10, "quotes"), (("main",), "remove the comma")])

@@ -84,6 +84,8 @@ def _download_wordpress(site: Path, version: str, server: str) -> None:
     advice = "site_source has only wp-content, so download WordPress's zip file, and name it in wordpress_archive"
     folder = CACHE_DIR / f"wordpress-{version}" if version else site
     url = f"{server.rstrip('/')}/release/{f'wordpress-{version}' if version else 'latest'}.zip"
+    if not version and server == Settings.wordpress_downloads:
+        url = "https://wordpress.org/latest.zip"
     try:
         is_found = folder.exists() or download_package(url, folder)
     except ReleaseError as error:

@@ -39,7 +39,7 @@ def update_shop(shop, notes):
     return change.change_release(shop, NEW, OLD, notes.append, commands=UpdateCommands(check_paths=["/checkout/"]))
 
 
-@pytest.mark.parametrize("page", [Page(500), Page(404), Page(503), Page(0), Page(200, is_aborted=True)])
+@pytest.mark.parametrize("page", [Page(500), Page(404), Page(503), Page(302), Page(0), Page(200, is_aborted=True)])
 def test_broken_page_reverts_only_the_code_and_reports_the_schema_and_the_dump(root, page):
     shop = Shop(root, {OLD: WORKING, NEW: page})
     reason = update_shop(shop, []).why
@@ -53,3 +53,9 @@ def test_page_that_failed_before_is_reported_and_does_not_undo_the_update(root):
     notes = []
     assert not update_shop(Shop(root, {OLD: Page(404), NEW: Page(404)}), notes).why
     assert "failed before the update: /checkout/ answers 404" in notes[0]
+
+
+@pytest.mark.parametrize("usual", [Page(302), Page(200, is_aborted=True)])
+@pytest.mark.parametrize("breaks", [False, True])
+def test_page_that_always_redirects_or_has_no_closing_tag_is_judged_by_its_status(root, usual, breaks):
+    assert bool(update_shop(Shop(root, {OLD: usual, NEW: Page(500) if breaks else usual}), []).why) == breaks

@@ -72,3 +72,8 @@ def test_note_names_the_versions_and_the_command(settings, command):
     (note,) = find_notes(UpdateReport(time.time(), "running", (Notice("token", "1.0", "1.1", True),)), **settings)
     assert "INSECURE: token 1.0 → 1.1" in str(note)
     assert command in str(note)
+
+
+def test_unsupported_branch_without_a_stable_successor_is_not_taken_for_up_to_date():
+    with pytest.raises(ValueError, match="no longer supported"):
+        evaluate_feed("token", "1.0.0", format_drupal_feed("token", "2.0.", "2.0.0-beta1", "1.0.0").encode())
