@@ -28,6 +28,7 @@ _ROTATE_LOGS = "sed '1i dateformat -%s' /etc/logrotate.conf > /run/rotation.conf
 _MEASURE = r"""
 for pid in $(pgrep '^(mariadbd|gluster|corosync|pacemaker|apache2|php-fpm|haproxy|python3|systemd-journal)'); do
   name=$(grep -azA1 node.pyz /proc/$pid/cmdline | tr '\0' '\n' | sed -n '2s/^/webha-/p' | grep . || cat /proc/$pid/comm)
+  [ -n "$name" ] || continue  # it has just ended
   awk -v name=$name '/^RssAnon/ { print $2 "\t" name " memory_kb" }' /proc/$pid/status
   printf '%s\t%s open_files\n' $(ls /proc/$pid/fd | wc -l) $name
 done 2>/dev/null
