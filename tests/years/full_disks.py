@@ -52,8 +52,8 @@ def fill_and_free_disks(cluster: Cluster, fill: str) -> dict[str, Any]:
             everywhere(f"rm -rf {FILLER}")
         seconds = wait_for_healthy_cluster(300)
         time.sleep(10)
-    assert "The largest folders are /var/tmp " in cause
-    assert all(request.good for request in requests[-4:])
+    assert "The largest folders are /var/tmp " in cause, cause
+    assert all(request.good for request in requests[-4:]), requests[-4:]
     for rows in everywhere("mariadb -NB webha_faults -e 'SELECT id FROM grown'").values():
         assert large_rows <= set(rows.split())
     result = {"healthy_after_s": round(seconds), "kept_writes": cluster.require_all_writes() + len(large_rows)}

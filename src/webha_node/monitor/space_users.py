@@ -1,6 +1,7 @@
 """Name the folders that fill a disk, and say what is safe to delete in each."""
 
 from concurrent.futures import ThreadPoolExecutor
+from math import inf
 from pathlib import Path
 
 from webha_node.system.commands import run
@@ -26,18 +27,21 @@ def describe_space_users(directory: str, brick: str, *, count_files: bool) -> st
     """Return the largest of the known folders on the file system of ``directory``, each with its size and advice."""
     advice, device = {**ADVICE_BY_FOLDER, brick: _BRICK_ADVICE}, Path(directory).stat().st_dev
     folders = [folder for folder in advice if Path(folder).is_dir() and Path(folder).stat().st_dev == device]
+    # du's own -x would touch the volume's mount, which may hang, and would skip all files on overlayfs.
+    mounts = [line.split()[1] for line in Path("/proc/mounts").read_text(errors="replace").splitlines()]
 
     def measure_folder(folder: str) -> float:
-        # /var/www has the volume's mount, which may hang.
-        exclusions = [f"--exclude={other}" for other in (*advice, "/var/www") if other.startswith(f"{folder}/")]
+        exclusions = [f"--exclude={other}" for other in (*advice, *mounts) if other.startswith(f"{folder}/")]
         unit = "--inodes" if count_files else "-B1000000"
-        words = run("du", "-sxD", unit, *exclusions, folder, seconds=_MEASURE_SECONDS).stdout.split()
-        return int(words[0]) if words else float("inf")
+        words = run("du", "-sD", unit, *exclusions, folder, seconds=_MEASURE_SECONDS).stdout.split()
+        return int(words[0]) if words else inf
 
     with ThreadPoolExecutor(len(advice)) as pool:
         sizes = sorted(zip(pool.map(measure_folder, folders), folders, strict=True), reverse=True)
+    unmeasured = [entry for entry in sizes if entry[0] == inf]
+    measured = sizes[len(unmeasured) :][:_SHOWN_FOLDERS]
     parts = []
-    for size, folder in sizes[:_SHOWN_FOLDERS]:
-        amount = "too large to measure now" if size == float("inf") else f"{size:,} {'files' if count_files else 'MB'}"
+    for size, folder in unmeasured + measured if count_files else measured + unmeasured:  # many files may be small
+        amount = "with too many files to measure" if size == inf else f"{size:,} {'files' if count_files else 'MB'}"
         parts.append(f"{folder} {amount} ({advice[folder]})")
     return ", ".join(parts)
