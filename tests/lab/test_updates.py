@@ -3,16 +3,16 @@
 import base64
 import io
 import tarfile
-from webha_node.site.webroot import get_document_root
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import DOCROOT, VIP, converge, find_active_node, lab, on, pyinfra
+from tests.lab.nodes import VIP, converge, find_active_node, lab, on, pyinfra
 from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_publisher
 from tests.lab.test_wordpress import APP, run_site_steps
 from webha.patch.packages import hash_files
+from webha_node.site.webroot import get_document_root
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]

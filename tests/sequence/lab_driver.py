@@ -8,8 +8,6 @@ import shutil
 import signal
 import subprocess
 import time
-import shutil
-from tests.sequence.lab_folder import ADDED_PLUGIN
 from pathlib import Path
 
 from lab import access, network
@@ -18,7 +16,15 @@ from lab.patience import scale_timeout
 from tests.faults.points import TARGET
 from tests.lab.nodes import DOCROOT, VIP, find_active_node, find_gluster_problem, lab, on, wait_until
 from tests.sequence.driver import Result
-from tests.sequence.lab_folder import FOLDER, HOSTS, SECOND_FOLDER, SOURCE, format_local_settings, read_secret
+from tests.sequence.lab_folder import (
+    ADDED_PLUGIN,
+    FOLDER,
+    HOSTS,
+    SECOND_FOLDER,
+    SOURCE,
+    format_local_settings,
+    read_secret,
+)
 from tests.sequence.model import LIVE, STAGING, Content, Release, Tables
 from tests.sequence.repository import Repository
 from webha_node.site.state_folders import REPLACEMENT_MARKER

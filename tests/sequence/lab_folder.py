@@ -3,13 +3,13 @@
 import json
 import shutil
 import time
-from tests.lab import publisher
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 from lab.layout import STATE_DIR
 from tests.faults.points import TARGET
+from tests.lab import publisher
 from tests.lab.nodes import ADDRESSES, VIP
 from tests.sequence.model import LIVE, OTHER, STAGING
 from webha.settings.folder import InventoryEntry, create_project_folder

@@ -1,12 +1,12 @@
 """The steps of a sequence that need real nodes."""
 
 from dataclasses import replace
-from tests.lab.publisher import publish_plugin, run_publisher
-from tests.sequence.model import LIVE
+
 from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
+from tests.lab.publisher import publish_plugin, run_publisher
 from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
-from tests.sequence.model import OTHER, STAGING
+from tests.sequence.model import LIVE, OTHER, STAGING
 from tests.sequence.steps import Sequence
 from webha_node.system.sites import get_site_root
 

@@ -47,7 +47,7 @@ def _find_evicted_node(state: State) -> Host | None:
     nodes = [node for node in list_nodes(state) if node in state.active_hosts]
     command = StringCommand(probe.build_script({"evicted": READ_MARKER_COMMAND}))
     jobs = [gevent.spawn(run_or_none, node, command, _TIMEOUT_SECONDS) for node in nodes]
-    lines = []
+    lines: list[str] = []
     for job in gevent.wait(jobs, count=2):
         lines += job.value or []
     return next((node for node in nodes if node.name in lines), None)

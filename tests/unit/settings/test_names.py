@@ -1,10 +1,10 @@
 """The two names of a site's settings, and settings that are written as people write them."""
 
-import pytest
-
 from contextlib import nullcontext
+
+import pytest
 from pyinfra.api.exceptions import PyinfraError
-from webha.site.update_commands import read_update_commands
+
 from tests.unit.prepared import prepare
 from tests.unit.publisher import write_files
 from webha.apache.state import read_owner_rules
@@ -13,6 +13,7 @@ from webha.settings.folder import require_no_project
 from webha.settings.ignored_names import find_ignored_assignments
 from webha.settings.names import ALIASES, resolve_aliases
 from webha.settings.schema import VALIDATORS, Settings, find_invalid_value_problems
+from webha.site.update_commands import read_update_commands
 
 
 def test_both_names_of_a_setting_render_the_same_files():
