@@ -189,5 +189,5 @@ def test_status_names_the_node_on_which_a_restore_would_not_fit():
         find_backup_problems(key_by_node(state, replace(tight, is_staged=True), tight), "/b", NOW, 26)
     )
     assert problem.startswith(
-        "c: a restore would not fit, because it needs 6000 MB in /var/lib/webha/backup: free 500 MB"
+        "c: a restore would not fit, because it needs 6000 MB in /var/lib/webha/backup, plus a reserve: free 500 MB"
     )
