@@ -33,7 +33,8 @@ def source(tmp_path_factory) -> Path:
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
     run_site_steps()
     folder = tmp_path_factory.mktemp("source")
-    packed = on(find_active_node(), f"cd {get_document_root()}/ && find . -type f | tar -czT - | base64")
+    code_dir = f"$(dirname $(realpath {get_document_root()}/index.php))"
+    packed = on(find_active_node(), f"cd {code_dir} && find . -type f | tar -czT - | base64")
     with tarfile.open(fileobj=io.BytesIO(base64.b64decode(packed))) as archive:
         archive.extractall(folder)  # noqa: S202 (only files, from the lab)
     (folder / "wp-content/mu-plugins").mkdir(exist_ok=True)
