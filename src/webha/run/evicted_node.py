@@ -1,4 +1,4 @@
-"""What a run does about an evicted node, which may answer over SSH but has neither the database nor the volume."""
+"""Leave an evicted node out of a run, or refuse the run. Such a node may answer over SSH, but has no current data."""
 
 from collections.abc import Callable
 

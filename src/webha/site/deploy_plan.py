@@ -146,7 +146,7 @@ def _add_source_note(site: ConfiguredSite) -> None:
 
 
 def _add_language_note(site: ConfiguredSite, release: Release) -> None:
-    """Say how to get the translation, if the code of a new WordPress lacks it."""
+    """Add a final note on how to get the translation, if the code of a new WordPress lacks it."""
     if site.app.family != "wordpress" or site.language in ("", "en_US") or release.package_version or release.is_url:
         return
     names = find_application_root(Path(release.archive).expanduser(), site.app).names
