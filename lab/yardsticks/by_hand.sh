@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # shellcheck shell=bash
-# The cluster of deploy.py as an administrator would script it by hand, on three bare nodes: the yardstick of `script/bench first`.
+# The cluster of deploy.py as an administrator would script it by hand, on three bare nodes: the yardstick of `script/bench first-deploy`.
 # script/lab run lab/yardsticks/by_hand.sh ARCHIVE    ARCHIVE: a Drupal release; the nodes are bare (script/lab reset)
 #
 # Built: names, packages, Galera, Corosync and Pacemaker with the virtual IP and Apache, a Gluster volume at the docroot, PHP, and

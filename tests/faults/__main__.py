@@ -12,9 +12,9 @@ from pathlib import Path
 from lab import visitor
 from lab.layout import NODES
 from lab.limits import limit_cpu
-from tests.faults import reach, report
+from tests.faults import node_commands, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
-from tests.faults.course import has_passed, plan_fault_order, run_faults
+from tests.faults.fault_series import has_passed, plan_fault_order, run_faults
 from tests.lab.nodes import converge
 
 
@@ -23,7 +23,9 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="script/bench faults")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all; --list names them")
     parser.add_argument("--times", type=int, default=1, help="how often each")
-    parser.add_argument("--failover", choices=reach.PROFILES, help="deploy this first; default: what is deployed")
+    parser.add_argument(
+        "--failover", choices=node_commands.PROFILES, help="deploy this first; default: what is deployed"
+    )
     parser.add_argument("--cpu", type=float, metavar="SHARE", help="limit each node to this share of a processor")
     parser.add_argument("--short", action="store_true", help=f"only {', '.join(SHORT)}")
     parser.add_argument("--walk", type=int, default=0, metavar="N", help="N faults in random order, of those given")
@@ -77,7 +79,7 @@ def main() -> int:
         for node in NODES if arguments.cpu else ():
             limit_cpu(node, arguments.cpu)
         result = run_faults(
-            [FAULTS[name] for name in names], arguments.failover or reach.detect_failover_profile(), file, seed
+            [FAULTS[name] for name in names], arguments.failover or node_commands.detect_failover_profile(), file, seed
         )
     finally:
         visitor.remove_guest()

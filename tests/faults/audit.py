@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from tests.faults import reach
+from tests.faults import node_commands
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, find_resource_problem, get_active_address
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
@@ -50,13 +50,15 @@ def query_nodes(numbers: Iterable[int]) -> tuple[dict[str, dict[str, str]], dict
     folders = " ".join(f"{FOLDER}/{part}" for part in sorted({number // NUMBERS_PER_FOLDER for number in numbers}))
     files = {"files": f"for d in {folders}; do ls -f $d; done" if folders else "true"}
     vip_query = {"vip": f"ip -4 -o address show | grep -c ' {get_active_address()}/'"}
-    outputs = reach.map_nodes(ADDRESSES, lambda name: _query_node(name, {**vip_query, **_NODE_QUERIES, **files}))
+    outputs = node_commands.map_nodes(
+        ADDRESSES, lambda name: _query_node(name, {**vip_query, **_NODE_QUERIES, **files})
+    )
     return outputs, _query_node("nodoha", _CLUSTER_QUERIES)
 
 
 def _query_node(name: str, commands: Mapping[str, str]) -> dict[str, str]:
     script = "; ".join(f"printf '\\n@@ {key}\\n'; {{ {command}; }} 2>&1" for key, command in commands.items())
-    return split_sections(reach.query_node(name, script, 180))
+    return split_sections(node_commands.query_node(name, script, 180))
 
 
 def split_sections(text: str) -> dict[str, str]:
@@ -144,7 +146,7 @@ def read_settled_status() -> tuple[int, str]:
     """Return the status once it no longer reports requests that were rejected during the fault."""
     deadline = time.monotonic() + OVERLOAD_REPORT_SECONDS
     while True:
-        code, text = reach.status()
+        code, text = node_commands.status()
         if "within the last minute" not in text or time.monotonic() > deadline:
             return code, text
         time.sleep(5)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from tests.faults import scenarios
-from tests.faults.acts import Action, boot, boot_all, do_nothing, in_sequence, lab, power_off, run, run_on_two
+from tests.faults.fault_actions import Action, boot, boot_all, do_nothing, in_sequence, lab, power_off, run, run_on_two
 
 _BRICK = 'brick=$(gluster --mode=script volume info fs_ha | sed -n "s/^Brick[0-9]*: \\($(hostname)[.:].*\\)/\\1/p")'
 _RESET = "gluster --mode=script volume reset-brick fs_ha"

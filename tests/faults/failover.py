@@ -26,15 +26,15 @@ from typing import Any
 
 from lab import limits, node, visitor
 from lab.layout import LabError
-from tests.faults import reach, scenarios, trial
-from tests.faults.acts import run_lab_command, wait
+from tests.faults import fault_run, node_commands, scenarios
 from tests.faults.catalogue import FAULTS
+from tests.faults.comparison import run_benchmark
+from tests.faults.fault_actions import run_lab_command, wait
 from tests.faults.measure import Request
-from tests.faults.reach import BY_NAME, query_node
+from tests.faults.node_commands import BY_NAME, query_node
+from tests.faults.node_recorder import enter_network_namespace
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site, detect_application
-from tests.faults.turns import run_benchmark
-from tests.faults.watch import enter_network_namespace
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, wait_for_healthy_cluster
 
 BROWSER_TIMEOUT_SECONDS = 30.0
@@ -59,7 +59,7 @@ for _ in range(9):
 
 
 def read_incidents() -> set[str]:
-    answers = reach.map_nodes(ADDRESSES, lambda name: query_node(name, _INCIDENTS))
+    answers = node_commands.map_nodes(ADDRESSES, lambda name: query_node(name, _INCIDENTS))
     return {f"{name}: {line}" for name, answer in answers.items() for line in answer.splitlines()}
 
 
@@ -98,8 +98,10 @@ def measure_gaps(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name in arguments.faults:
         for _ in range(arguments.times):
-            run = trial.run_fault(
-                replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)), site, reach.detect_failover_profile()
+            run = fault_run.run_fault(
+                replace(FAULTS[name], lasting=min(FAULTS[name].lasting, 15)),
+                site,
+                node_commands.detect_failover_profile(),
             )
             found.setdefault(name, []).append({key: run[key] for key in keys})
             print(name, found[name][-1], file=sys.stderr, flush=True)
@@ -186,7 +188,9 @@ def count_client_restarts(_site: Site, arguments: argparse.Namespace) -> dict[st
     restarts, seconds = 0, []
     for _ in range(arguments.times):
         passive = find_nodes()[1]
-        list_clients = partial(reach.map_nodes, set(ADDRESSES) - {passive}, lambda name: query_node(name, CLIENT_PIDS))
+        list_clients = partial(
+            node_commands.map_nodes, set(ADDRESSES) - {passive}, lambda name: query_node(name, CLIENT_PIDS)
+        )
         before = list_clients()
         run_lab_command("isolate", passive)
         time.sleep(15)
@@ -212,7 +216,7 @@ def soak_cluster(site: Site, arguments: argparse.Namespace) -> dict[str, Any]:
             time.sleep(60)
             run_lab_command("undrop", active)
             phases[time.monotonic()] = "CPU load"
-            reach.map_nodes(ADDRESSES, lambda name: query_node(name, _LOAD_CPU, 90))
+            node_commands.map_nodes(ADDRESSES, lambda name: query_node(name, _LOAD_CPU, 90))
             print(sorted(read_incidents() - before), file=sys.stderr, flush=True)
     return {
         "minutes": 3 * rounds,
@@ -255,15 +259,23 @@ def measure_slow_node(_site: Site, _arguments: argparse.Namespace) -> dict[str, 
             lambda: "node-slow" in query_node(active, "cat /run/webha-watch/state.json"), 300, "the node to be named", 1
         )
         record_time("named")
-        found["status"] = reach.status(300)[1].splitlines()[-30:]
+        found["status"] = node_commands.status(300)[1].splitlines()[-30:]
         record_time("status")
-        converge("tasks/evict.py", "--data", f"node={passive}", "--data", f"failover={reach.detect_failover_profile()}")
+        converge(
+            "tasks/evict.py",
+            "--data",
+            f"node={passive}",
+            "--data",
+            f"failover={node_commands.detect_failover_profile()}",
+        )
         found["write_after_s"] = time_file_write(active)
         record_time("evicted")
-        found["status_when_evicted"] = reach.status(300)[1].splitlines()[-30:]
+        found["status_when_evicted"] = node_commands.status(300)[1].splitlines()[-30:]
     finally:
         limits.limit_cpu(BY_NAME[passive], None)
-    converge("tasks/back.py", "--data", f"node={passive}", "--data", f"failover={reach.detect_failover_profile()}")
+    converge(
+        "tasks/back.py", "--data", f"node={passive}", "--data", f"failover={node_commands.detect_failover_profile()}"
+    )
     return found | {"address_stayed": find_nodes()[0] == active}
 
 
@@ -289,7 +301,11 @@ def main() -> None:
     if unknown := sorted(set(arguments.faults) - set(FAULTS)):
         parser.error(f"no fault {', '.join(unknown)}; see script/bench faults --list")
     setting, site = (
-        {"machine": describe_machine(), "site": detect_application(), "failover": reach.detect_failover_profile()},
+        {
+            "machine": describe_machine(),
+            "site": detect_application(),
+            "failover": node_commands.detect_failover_profile(),
+        },
         Site(),
     )
     visitor.connect_guest()

@@ -16,9 +16,16 @@ from lab import node
 from lab.bench import ROOT
 from lab.layout import NODES, LabError
 from lab.saves import SECRETS_DIR
-from tests.faults.again import converge
+from tests.faults.comparison import (
+    HERE,
+    compare_medians,
+    measure_in_turn,
+    measure_slowdown,
+    prepare_checkout,
+    run_benchmark,
+)
 from tests.faults.report import describe_machine, print_result
-from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
+from tests.faults.rerun import converge
 from tests.lab.nodes import lab, wait_for_healthy_cluster
 
 SETTLE_SECONDS = 20

@@ -1,4 +1,4 @@
-"""Install and run the Ansible playbook (lab/yardsticks/ansible) that ``script/bench again`` uses as its baseline."""
+"""Install and run the Ansible playbook (lab/yardsticks/ansible) that ``script/bench rerun`` uses as its baseline."""
 
 import json
 import re

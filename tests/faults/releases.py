@@ -19,12 +19,12 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from lab import visitor
-from tests.faults import versions
+from tests.faults import version_poller
 from tests.faults.catalogue import FAULTS
-from tests.faults.course import run_faults
+from tests.faults.failing_release import build_failing_release
+from tests.faults.fault_series import run_faults
 from tests.faults.pages import Way, log_in, pages
 from tests.faults.report import describe_machine, print_result
-from tests.faults.spoiled import build_failing_release
 from tests.lab.nodes import (
     DOCROOT,
     ROOT,
@@ -48,9 +48,9 @@ PHASES = ("begun", "switched", "updating")
 @contextmanager
 def watch_releases(result: dict[str, Any]) -> Iterator[None]:
     """Poll the served release during the block, and store the observations in ``result``."""
-    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.versions"]
+    command = ["ip", "netns", "exec", visitor.VISITOR_NAMESPACE, sys.executable, "-m", "tests.faults.version_poller"]
     with (
-        versions.install_version_page(),
+        version_poller.install_version_page(),
         subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process,
     ):
         try:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.faults.catalogue import FAULTS, NOT_SHOWN
-from tests.faults.reach import PROFILES
+from tests.faults.node_commands import PROFILES
 from tests.faults.site import STAND_IN
 
 DOCS = Path(__file__).parents[2] / "docs"

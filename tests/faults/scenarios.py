@@ -5,9 +5,9 @@ import subprocess
 
 from lab import disk, limits, visitor
 from lab.layout import VIP, LabError, run_command
-from tests.faults import reach
-from tests.faults.acts import NotDoneError, Scene, boot, run_lab_command, shut_down, turn_on, wait
-from tests.faults.reach import BY_NAME, query_node
+from tests.faults import node_commands
+from tests.faults.fault_actions import NotDoneError, Scene, boot, run_lab_command, shut_down, turn_on, wait
+from tests.faults.node_commands import BY_NAME, query_node
 from tests.lab.nodes import ADDRESSES, find_health_problem, get_active_address, pyinfra, start
 
 SLOW_CPU_SHARE = 0.03  # of a core
@@ -26,7 +26,7 @@ def find_active_node() -> str | None:
     vip_query = f"ip -4 -o address show | grep -c ' {get_active_address()}/'"
     active_nodes = [
         name
-        for name, count in reach.map_nodes(ADDRESSES, lambda name: query_node(name, vip_query)).items()
+        for name, count in node_commands.map_nodes(ADDRESSES, lambda name: query_node(name, vip_query)).items()
         if count == "1"
     ]
     return active_nodes[0] if len(active_nodes) == 1 else None
@@ -60,16 +60,16 @@ def follow_status_advice(scene: Scene) -> None:
         scene.notes.append("two nodes came back by themselves, without the third")
         boot(scene)
         return
-    advice = parse_bootstrap_advice(reach.status()[1])
+    advice = parse_bootstrap_advice(node_commands.status()[1])
     if advice is None:
         boot(scene)
         raise NotDoneError("the status names no node for galera_new_cluster")
     name, command = advice
-    reach.map_nodes(scene.others, lambda survivor: query_node(survivor, _STOP, 120))
+    node_commands.map_nodes(scene.others, lambda survivor: query_node(survivor, _STOP, 120))
     query_node(name, command, 120)
     for other in scene.others:
         query_node(other, "systemctl start mariadb", 120)
-    reach.map_nodes(scene.others, lambda survivor: query_node(survivor, "systemctl start webha-galera-keeper"))
+    node_commands.map_nodes(scene.others, lambda survivor: query_node(survivor, "systemctl start webha-galera-keeper"))
     scene.notes.append(f"by hand on {name}: {command}")
     (BY_NAME[scene.node].root / "var/lib/mysql/grastate.dat").unlink()
     boot(scene)
@@ -112,7 +112,7 @@ def _begin_full_copy(scene: Scene) -> tuple[str, str]:
     copying = {"donor": ""}
 
     def is_copying() -> bool:
-        sends = reach.map_nodes(
+        sends = node_commands.map_nodes(
             scene.others, lambda name: query_node(name, "pgrep -f '[w]srep_sst_.*--role.donor' | head -1", 5)
         )
         copying["donor"] = next((name for name, output in sends.items() if output), "")

@@ -11,7 +11,7 @@ from pathlib import Path
 from lab import visitor
 from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
-from tests.faults.reach import query_node
+from tests.faults.node_commands import query_node
 from tests.lab.nodes import DOCROOT, VIP, everywhere, on, wait_until
 from webha_node.site.webroot import get_document_root
 

@@ -16,9 +16,9 @@ from pathlib import Path, PurePosixPath
 
 from lab.bench import format_last_lines
 from lab.layout import LabError
+from tests.faults.comparison import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.faults.report import describe_machine, print_result
 from tests.faults.scenarios import find_active_node
-from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, lab, on, wait_until
 
 VOLUME, DISK = "volume", "node's own disk"

@@ -12,8 +12,8 @@ from lab import access, limits
 from lab.bench import ROOT, time_command
 from lab.layout import NODES
 from lab.network import build_hub_command
+from tests.faults.comparison import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.faults.report import describe_machine, print_result
-from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import wait_for_healthy_cluster
 
 FREE = "free"

@@ -20,14 +20,14 @@ from lab import visitor
 from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
 from tests.faults import measure
-from tests.faults.again import time_unchanged_deploy
-from tests.faults.course import save_result
-from tests.faults.first import get_release_archive
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults.comparison import measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
+from tests.faults.fault_series import save_result
+from tests.faults.first_deploy import get_release_archive
 from tests.faults.report import describe_machine, print_result
+from tests.faults.rerun import time_unchanged_deploy
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.faults.static import build_ab_runner, get_session_cookie
-from tests.faults.turns import measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import ADDRESSES, DOCROOT, find_active_node, lab, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM
 

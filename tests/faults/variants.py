@@ -18,10 +18,10 @@ from lab import visitor
 from lab.bench import LAB_SCRIPT, time_pyinfra_run
 from lab.layout import SUITES, LabError, run_command
 from lab.variant import PACKAGED, PLAIN, VARIANTS, Variant
-from tests.faults import reach
-from tests.faults.acts import NotDoneError, wait
+from tests.faults import node_commands
 from tests.faults.catalogue import FAULTS, SHORT
-from tests.faults.course import has_passed, run_faults
+from tests.faults.fault_actions import NotDoneError, wait
+from tests.faults.fault_series import has_passed, run_faults
 from tests.lab.nodes import find_health_problem
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
 
@@ -33,7 +33,7 @@ Result = dict[str, Any]
 def run_manual_steps(commands: Iterable[tuple[str, str]]) -> None:
     """Run the manual steps that a deploy or a reset asks for."""
     for name, command in commands:
-        if failed := reach.try_command(name, command, 120):
+        if failed := node_commands.try_command(name, command, 120):
             raise NotDoneError(failed)
 
 
@@ -65,7 +65,7 @@ def _deploy(variant: Variant, _suite: str, failover: str, _folder: Path, record:
 
 
 def _check_status(_variant: Variant, _suite: str, _failover: str, _folder: Path, record: Result) -> None:
-    code, output = reach.status()
+    code, output = node_commands.status()
     record["healthy"] = code == 0
     if code != 0:
         record["status"] = [line.strip() for line in output.splitlines() if line.lstrip().startswith("- ")]
@@ -87,7 +87,7 @@ def _reset(variant: Variant, _suite: str, failover: str, _folder: Path, record: 
     record["reset_s"], _ = time_pyinfra_run(*_RESET)
     run_manual_steps(variant.by_hand)
     record["again_s"], _ = time_pyinfra_run("deploy.py", "-y", "--data", f"failover={failover}")
-    record["healthy_again"] = reach.status()[0] == 0
+    record["healthy_again"] = node_commands.status()[0] == 0
 
 
 def has_variant_passed(record: Result) -> bool:

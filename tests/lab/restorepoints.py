@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Iterator
 from typing import Any
 
-from tests.faults.points import TARGET, TARGET_OPTIONS
-from tests.faults.saving import clear, prepare
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
+from tests.faults.saving_client import clear, prepare
 from tests.lab.nodes import DOCROOT, ROOT, Run, converge, lab, on
 
 DRUPAL_SQL = "mariadb -N -B drupal -e"

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.nodes import DOCROOT
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.faults.mishaps import BALLAST, MISHAPS, run_mishap
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults.backup_failures import BALLAST, MISHAPS, run_mishap
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab.nodes import converge, on
 from tests.lab.restorepoints import provide_backup_target
 

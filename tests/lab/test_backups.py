@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import TARGET, TARGET_OPTIONS, read_point_contents
-from tests.faults.saving import FOLDER, run_saving_client
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS, read_point_contents
+from tests.faults.saving_client import FOLDER, run_saving_client
 from tests.lab.nodes import (
     ADDRESSES,
     DOCROOT,

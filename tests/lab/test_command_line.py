@@ -10,7 +10,7 @@ import pytest
 
 from lab import access, network
 from lab.patience import scale_timeout
-from tests.faults.points import TARGET
+from tests.faults.restore_points import TARGET
 from tests.lab import standin
 from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, lab, on, page
 from tests.lab.states import Machines

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.faults import reach
+from tests.faults import node_commands
 from tests.faults.failover import CLIENT_PIDS, find_nodes, read_incidents
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, lab, on, pyinfra, wait_for_healthy_cluster, wait_until
 
@@ -79,7 +79,7 @@ def test_evicting_a_node_removes_it_from_galera_shows_in_status_and_prevents_evi
     converge("tasks/evict.py", "--data", f"node={slow}")
     assert on(active, _GALERA_SIZE) == "2"
     on(active, f"date > {DOCROOT}/.webha-test; rm {DOCROOT}/.webha-test")
-    code, screen = reach.status()
+    code, screen = node_commands.status()
     assert code != 0
     assert f"{slow} is evicted" in screen
     assert converge("tasks/evict.py", "--data", f"node={slow}").converged

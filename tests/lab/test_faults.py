@@ -8,8 +8,8 @@ import pytest
 from lab import visitor
 from lab.patience import get_timeout_factor, scale_timeout
 from tests.faults.catalogue import FAULTS, SHORT
+from tests.faults.fault_run import repair, run_fault
 from tests.faults.site import Site
-from tests.faults.trial import repair, run_fault
 from tests.lab.nodes import Run, converge, everywhere, find_health_problem
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from lab.patience import is_cpu_starved
-from tests.faults.reach import detect_failover_profile
+from tests.faults.node_commands import detect_failover_profile
 from tests.lab.nodes import (
     DOCROOT,
     STEPS,

@@ -11,7 +11,7 @@ import pytest
 from lab import disk
 from lab.cgroup import Cgroup
 from lab.patience import scale_timeout, wait_for_condition
-from tests.faults.reach import BY_NAME
+from tests.faults.node_commands import BY_NAME
 
 ROOT = Path(__file__).parents[2]
 LAB = ROOT / "script" / "lab"

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.faults.points import TARGET_OPTIONS
+from tests.faults.restore_points import TARGET_OPTIONS
 from tests.lab.nodes import converge, everywhere, expect_refusal, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.faults.points import TARGET_OPTIONS
+from tests.faults.restore_points import TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target
 from tests.lab.test_site import assert_serves_version, build_release_options, read_running_release, read_schema_version

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from tests.faults.points import TARGET_OPTIONS
-from tests.faults.saving import run_saving_client
+from tests.faults.restore_points import TARGET_OPTIONS
+from tests.faults.saving_client import run_saving_client
 from tests.lab.nodes import converge, everywhere, expect_refusal, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import (
     BINLOG_OPTIONS,

@@ -10,7 +10,7 @@ from lab import visitor
 from lab.layout import SPARES
 from tests.faults import measure
 from tests.faults.audit import FOLDER, audit
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM

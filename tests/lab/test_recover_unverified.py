@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.test_recover import RECOVER, destroy_all_but_one, read_status_screen

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from tests.faults.points import TARGET
+from tests.faults.restore_points import TARGET
 from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, Run, everywhere, find_active_node, lab, on, wait_until

@@ -12,7 +12,7 @@ import pytest
 
 from lab import access, network
 from lab.patience import scale_timeout
-from tests.faults.points import TARGET
+from tests.faults.restore_points import TARGET
 from tests.lab import nodes
 from tests.lab.nodes import ADDRESSES, ROOT, everywhere, on
 from tests.lab.states import Machines

@@ -4,8 +4,8 @@ import argparse
 import sys
 from pathlib import Path
 
+from tests.faults.comparison import prepare_checkout, run_benchmark
 from tests.faults.report import describe_machine, print_result
-from tests.faults.turns import prepare_checkout, run_benchmark
 from tests.lab.nodes import ROOT
 from tests.large import bulk, cluster, routine
 from tests.large.cluster import EMPTY, LARGE, SMALL

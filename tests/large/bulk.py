@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.faults.turns import HERE
+from tests.faults.comparison import HERE
 from tests.lab.nodes import ADDRESSES, ROOT, everywhere, find_active_node, lab, on
 from tests.large import cluster
 from tests.large.cluster import EMPTY, FOLDER, LARGE, NO_TIMEOUT, SMALL, Site, run_webha

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from lab import access, limits, network
 from lab.layout import NODES, SHARE_DIR, STATE_DIR
-from tests.faults.points import TARGET
-from tests.faults.saving import PAGE
+from tests.faults.restore_points import TARGET
+from tests.faults.saving_client import PAGE
 from tests.lab import nodes
 from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, on
 from webha.settings.folder import InventoryEntry, create_project_folder

@@ -14,7 +14,7 @@ from typing import Any
 
 from lab.cgroup import Cgroup
 from lab.layout import NODES, STATE_DIR
-from tests.faults.saving import run_saving_client
+from tests.faults.saving_client import run_saving_client
 from tests.large.cluster import Site
 
 Figures = dict[str, Any]

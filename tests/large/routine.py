@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.faults.points import STAGE
+from tests.faults.restore_points import STAGE
 from tests.lab.nodes import DOCROOT, everywhere, find_active_node, on
 from tests.large.cluster import NO_TIMEOUT, SOURCE, Site, run_webha
 from tests.large.meter import Figures, measure

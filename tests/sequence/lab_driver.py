@@ -13,7 +13,7 @@ from pathlib import Path
 from lab import access, network
 from lab.layout import SHARE_DIR
 from lab.patience import scale_timeout
-from tests.faults.points import TARGET
+from tests.faults.restore_points import TARGET
 from tests.lab.nodes import DOCROOT, VIP, find_active_node, find_gluster_problem, lab, on, wait_until
 from tests.sequence.driver import Result
 from tests.sequence.lab_folder import (

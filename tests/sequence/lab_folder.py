@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from lab.layout import STATE_DIR
-from tests.faults.points import TARGET
+from tests.faults.restore_points import TARGET
 from tests.lab import publisher
 from tests.lab.nodes import ADDRESSES, VIP
 from tests.sequence.model import LIVE, OTHER, STAGING

@@ -9,9 +9,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from tests.faults.comparison import run_benchmark
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import detect_application
-from tests.faults.turns import run_benchmark
 from tests.years import expiry, full_disks, slow_nodes, year
 from tests.years.cluster import log_progress, prepare_cluster
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from lab import visitor
-from tests.faults import audit, reach
-from tests.faults.acts import Scene, boot_all, run_lab_command
-from tests.faults.points import TARGET, TARGET_OPTIONS
+from tests.faults import audit, node_commands
+from tests.faults.fault_actions import Scene, boot_all, run_lab_command
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.lab.alert_recipients import ALERT_OPTIONS, AlertRecipients
 from tests.lab.nodes import ADDRESSES, converge, on, wait_for_healthy_cluster, wait_until
@@ -68,12 +68,12 @@ def require_healthy_status() -> None:
 
 def read_status_cause() -> str:
     """Return the lines ``cause`` and ``next`` of the status."""
-    lines = reach.status(300)[1].splitlines()
+    lines = node_commands.status(300)[1].splitlines()
     return "\n".join(line for line in lines if line.startswith(("cause", "next")))
 
 
 def cut_all_nodes() -> None:
-    reach.map_nodes(ADDRESSES, lambda name: run_lab_command("cut", name))
+    node_commands.map_nodes(ADDRESSES, lambda name: run_lab_command("cut", name))
 
 
 def boot_all_nodes() -> None:

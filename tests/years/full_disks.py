@@ -6,7 +6,7 @@ from typing import Any
 from lab import disk
 from lab.layout import NODES
 from tests.faults.failover import find_nodes
-from tests.faults.reach import map_nodes, query_node
+from tests.faults.node_commands import map_nodes, query_node
 from tests.lab.nodes import ADDRESSES, everywhere, wait_for_healthy_cluster
 from tests.years.cluster import (
     Cluster,

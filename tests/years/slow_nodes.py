@@ -9,11 +9,11 @@ from typing import Any
 
 from lab import limits
 from lab.cgroup import Cgroup
-from tests.faults import crowd, scenarios
-from tests.faults.acts import run_lab_command
+from tests.faults import load, scenarios
 from tests.faults.audit import FOLDER
 from tests.faults.failover import find_nodes, time_file_write
-from tests.faults.reach import BY_NAME, query_node
+from tests.faults.fault_actions import run_lab_command
+from tests.faults.node_commands import BY_NAME, query_node
 from tests.lab.nodes import ADDRESSES, converge, everywhere, on, wait_for_healthy_cluster, wait_until
 from tests.years.cluster import OPTIONS, Cluster, log_progress
 from webha_node.failover import slow_node
@@ -84,8 +84,8 @@ def cut_power_during_eviction(cluster: Cluster) -> dict[str, Any]:
 
 
 def overload_site(active: str, _passive: str) -> None:
-    crowd.install_tools(active)
-    log_progress(crowd.overload(active, BUSY_SECONDS - 20))
+    load.install_tools(active)
+    log_progress(load.overload(active, BUSY_SECONDS - 20))
 
 
 def slow_down_all_nodes(_active: str, _passive: str) -> None:

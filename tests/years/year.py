@@ -10,10 +10,10 @@ from typing import Any
 
 from lab.layout import STATE_DIR, LabError
 from lab.saves import SECRETS_DIR
-from tests.faults.acts import run_lab_command
 from tests.faults.failover import find_nodes
-from tests.faults.points import TARGET
-from tests.faults.reach import query_node
+from tests.faults.fault_actions import run_lab_command
+from tests.faults.node_commands import query_node
+from tests.faults.restore_points import TARGET
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, everywhere, on, wait_for_healthy_cluster, wait_until
 from tests.sequence.repository import Repository
 from tests.years.cluster import OPTIONS, Cluster, log_progress

@@ -1,4 +1,4 @@
-# The cluster that deploy.py leaves, said in Ansible: the yardstick of `script/bench again`. On such a cluster it changes nothing.
+# The cluster that deploy.py leaves, said in Ansible: the yardstick of `script/bench rerun`. On such a cluster it changes nothing.
 #
 # What it says of the state: packages, names, firewall, Galera, Apache with PHP, Corosync and Pacemaker, Gluster, Drupal, the resources.
 # Left out: the project's own services, which watch and repair, and all refusals.

@@ -4,10 +4,10 @@ import pytest
 
 from lab.layout import LabError
 from lab.variant import PLAIN, VARIANTS
-from tests.faults import hands, reach, variants
-from tests.faults.acts import NotDoneError, Scene
+from tests.faults import admin_actions, node_commands, variants
 from tests.faults.catalogue import FAULTS
-from tests.faults.course import has_passed, summarize_runs
+from tests.faults.fault_actions import NotDoneError, Scene
+from tests.faults.fault_series import has_passed, summarize_runs
 
 SCENE = ("nodoha2", ("nodoha", "nodoha3"))
 
@@ -17,7 +17,7 @@ def make_run(name="logrotate", **overrides):
 
 
 def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
-    actions = hands.summarize_actions([
+    actions = admin_actions.summarize_actions([
         make_run(),
         make_run(errors=3, gap_s=1.5, missing={"nodoha": 1}, notes=["masked"]),
         make_run(outcome="not whole: x", errors=1),
@@ -37,13 +37,16 @@ def test_admin_action_benchmark_reports_the_worst_result_of_repeated_runs():
 
 def test_benchmark_summary_does_not_report_an_admin_action_that_never_started_as_a_success():
     assert (
-        hands.summarize_actions([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"] == "not begun: x"
+        admin_actions.summarize_actions([{"fault": "detach", "outcome": "not begun: x"}])["detach"]["outcome"]
+        == "not begun: x"
     )
 
 
 def test_benchmark_scenarios_for_admin_actions_and_for_failures_never_share_a_name():
-    assert not set(hands.ADMIN_ACTIONS) & set(FAULTS)
-    assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(hands.ADMIN_ACTIONS)
+    assert not set(admin_actions.ADMIN_ACTIONS) & set(FAULTS)
+    assert {"restart-apache", "logrotate", "reinstall-corosync", "reinstall-all", "detach"} <= set(
+        admin_actions.ADMIN_ACTIONS
+    )
 
 
 @pytest.fixture
@@ -56,28 +59,28 @@ def sent_commands(monkeypatch):
         commands.append((name, command))
         return f"{name}: {command}: exit code 1: masked" if "apache2" in command else ""
 
-    monkeypatch.setattr(reach, "try_command", try_command)
-    monkeypatch.setattr(reach, "query_node", lambda *_: "3")
+    monkeypatch.setattr(node_commands, "try_command", try_command)
+    monkeypatch.setattr(node_commands, "query_node", lambda *_: "3")
     return commands
 
 
 def test_failed_admin_command_is_noted_without_aborting_the_benchmark(sent_commands):
     scene = Scene(*SCENE)
-    hands.ADMIN_ACTIONS["restart-apache"].strike(scene)
+    admin_actions.ADMIN_ACTIONS["restart-apache"].strike(scene)
     assert scene.notes == ["nodoha2: systemctl restart apache2: exit code 1: masked"]
     assert sent_commands == [("nodoha2", "systemctl restart apache2")]
 
 
 def test_benchmarked_admin_action_is_aborted_if_its_preparation_command_fails(sent_commands):
-    hands.run_prerequisite("true")(Scene(*SCENE))
+    admin_actions.run_prerequisite("true")(Scene(*SCENE))
     with pytest.raises(NotDoneError, match="masked"):
-        hands.run_prerequisite("apache2 -t")(Scene(*SCENE))
+        admin_actions.run_prerequisite("apache2 -t")(Scene(*SCENE))
     assert len(sent_commands) == 2
 
 
 def test_maintenance_benchmark_stops_pacemaker_on_all_nodes_before_starting_it_on_any(sent_commands):
     scene = Scene(*SCENE)
-    hands.detach_cluster(scene)
+    admin_actions.detach_cluster(scene)
     assert scene.notes == []
     commands = [command for _, command in sent_commands]
     assert commands[0].endswith("maintenance-mode --update true")
@@ -91,9 +94,9 @@ def test_maintenance_benchmark_ends_maintenance_mode_even_if_a_node_stays_offlin
     def wait(*_):
         raise NotDoneError("after 120 s still not: all nodes online again")
 
-    monkeypatch.setattr(hands, "wait", wait)
+    monkeypatch.setattr(admin_actions, "wait", wait)
     with pytest.raises(NotDoneError):
-        hands.detach_cluster(Scene(*SCENE))
+        admin_actions.detach_cluster(Scene(*SCENE))
     assert sent_commands[-1][1].endswith("--delete")
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from tests.faults.alerts import ALL_OFF, LONGER_ALERT_TIMEOUTS, NEEDS_NOBODY, has_expected_alerts
 from tests.faults.catalogue import FAULTS
-from tests.faults.told import ALL_OFF, LONGER_ALERT_TIMEOUTS, NEEDS_NOBODY, has_expected_alerts
 
 QUIET = {"outcome": "whole", "messages": [], "signs_of_life": 2, "no_sign_of_life_s": 60}
 

@@ -4,10 +4,10 @@ import pytest
 
 from lab.bench import format_last_lines
 from lab.layout import LabError
+from tests.faults.comparison import compare_medians, prepare_checkout, rotate_names
 from tests.faults.playbook import PLAYBOOK, count_changes, list_changed_tasks
+from tests.faults.ssh_sessions import count_sessions
 from tests.faults.static import build_local_copy_config, parse_ab_rate
-from tests.faults.trips import count_sessions
-from tests.faults.turns import compare_medians, prepare_checkout, rotate_names
 
 from ..stubs import ROOT
 

@@ -6,8 +6,8 @@ import pytest
 
 from lab.packet_loss import LossRule, find_rule_handles
 from tests.faults.audit import evaluate_outputs, split_sections
+from tests.faults.fault_run import check_status_reports_fault, compute_overlap_after_resume
 from tests.faults.scenarios import parse_bootstrap_advice
-from tests.faults.trial import check_status_reports_fault, compute_overlap_after_resume
 from tests.lab.nodes import ADDRESSES, find_resource_problem
 from webha.galera.recovery import describe_recovery_options
 from webha.galera.state import GaleraNodeState

@@ -4,7 +4,7 @@ import json
 
 from tests.faults import measure, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
-from tests.faults.course import plan_fault_order, save_result, summarize_runs
+from tests.faults.fault_series import plan_fault_order, save_result, summarize_runs
 
 
 def make_run(fault, gap=2.0, failover="fast", **overrides):

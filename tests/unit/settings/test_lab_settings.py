@@ -10,7 +10,7 @@ from pyinfra.context import ctx_state
 from pyinfra_cli.inventory import make_inventory
 
 from lab import access
-from tests.faults.turns import prepare_checkout
+from tests.faults.comparison import prepare_checkout
 from webha.console.cluster import load_cluster
 from webha.settings.folder import NEW_CLUSTER_SETTINGS, create_project_folder
 from webha.settings.schema import VALIDATORS, Settings

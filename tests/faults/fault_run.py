@@ -9,13 +9,13 @@ from typing import Any
 from lab import disk, limits, visitor
 from lab.layout import LabError
 from lab.patience import scale_timeout
-from tests.faults import measure, reach
-from tests.faults.acts import NotDoneError, Scene, do_nothing, wait
+from tests.faults import measure, node_commands
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
+from tests.faults.fault_actions import NotDoneError, Scene, do_nothing, wait
+from tests.faults.node_recorder import Recorder, record_nodes
 from tests.faults.scenarios import find_active_node
 from tests.faults.site import Site, get_application_options
-from tests.faults.watch import Recorder, record_nodes
 from tests.lab.nodes import ADDRESSES, find_health_problem, pyinfra
 
 SETTLE = 5.0
@@ -49,7 +49,7 @@ def run_fault(fault: Fault, site: Site, failover: str, *, observe_return: bool =
         raise NotDoneError("nobody, or more than one node, holds the virtual IP")
     node = active if fault.active else next(name for name in ADDRESSES if name != active)
     others = sorted((name for name in ADDRESSES if name != node), key=lambda name: name == active)
-    deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
+    deploy = ("--data", f"failover={failover}") if failover in node_commands.PROFILES else ()
     scene = Scene(node, tuple(others), deploy)
     if fault.prepare is not do_nothing:
         fault.prepare(scene)
@@ -81,7 +81,7 @@ def _inject_and_repair(fault: Fault, scene: Scene, moments: Moments) -> None:
         fault.strike(scene)
         time.sleep(max(0.0, moments.struck + scale_timeout(fault.lasting) - time.monotonic()))
         if fault.says:
-            moments.said = check_status_reports_fault(fault.says, *reach.status())
+            moments.said = check_status_reports_fault(fault.says, *node_commands.status())
         if fault.mend is not do_nothing:
             moments.mended = time.monotonic()
         fault.mend(scene)
@@ -131,8 +131,8 @@ def _build_result(
             name: [[round(moment - moments.struck, 2) for moment in span] for span in recorder.held]
             for name, recorder in recorders.items()
         },
-        "noticed_s": reach.map_nodes(
-            ADDRESSES, lambda name: measure.find_detection_time(reach.query_node(name, _MISSED), moments.struck)
+        "noticed_s": node_commands.map_nodes(
+            ADDRESSES, lambda name: measure.find_detection_time(node_commands.query_node(name, _MISSED), moments.struck)
         ),
         "missing": {},
         "duplicates": 0,
@@ -150,7 +150,7 @@ def compute_overlap_after_resume(awake: dict[str, list[measure.Span]], resumed: 
 
 
 def _is_healed() -> bool:
-    counts = reach.query_node("nodoha", _HEAL)
+    counts = node_commands.query_node("nodoha", _HEAL)
     return bool(counts) and all(line.endswith(": 0") for line in counts.splitlines())
 
 
@@ -169,21 +169,21 @@ def repair(failover: str) -> str:
     """Restore cables, power and daemons, and deploy again if needed. Return the remaining problem, or ""."""
     visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
-        reach.try_lab_command("undrop", name)
+        node_commands.try_lab_command("undrop", name)
         with suppress(LabError):
-            limits.limit_cpu(reach.BY_NAME[name], None)
-    reach.try_lab_command("up", seconds=600)
+            limits.limit_cpu(node_commands.BY_NAME[name], None)
+    node_commands.try_lab_command("up", seconds=600)
     for _ in range(2):
-        reach.map_nodes(ADDRESSES, lambda name: reach.query_node(name, _RESTORE, 120))
-        reach.query_node("nodoha", "timeout 60 crm_resource --cleanup", 90)
+        node_commands.map_nodes(ADDRESSES, lambda name: node_commands.query_node(name, _RESTORE, 120))
+        node_commands.query_node("nodoha", "timeout 60 crm_resource --cleanup", 90)
         if _wait_until_healthy():
             return ""
         for name in ADDRESSES:
-            reach.try_lab_command("cut", name)
-            if reach.BY_NAME[name].limited_disk_mount.exists():
-                disk.repair_file_system(reach.BY_NAME[name])
-        reach.try_lab_command("up", seconds=600)
-    deploy = ("--data", f"failover={failover}") if failover in reach.PROFILES else ()
+            node_commands.try_lab_command("cut", name)
+            if node_commands.BY_NAME[name].limited_disk_mount.exists():
+                disk.repair_file_system(node_commands.BY_NAME[name])
+        node_commands.try_lab_command("up", seconds=600)
+    deploy = ("--data", f"failover={failover}") if failover in node_commands.PROFILES else ()
     pyinfra("deploy.py", "-y", *deploy, *get_application_options())
     return "" if _wait_until_healthy() else find_health_problem()
 

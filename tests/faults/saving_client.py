@@ -1,7 +1,8 @@
 """A client that makes the site save a file and a matching row twenty times a second.
 
-Run it as ``python -m tests.faults.saving [HOST RATE]`` in the lab's network. When its standard input ends, it prints
-JSON: the acknowledged and the deleted names, the number of failed requests, the longest wait, and the time of the 503s.
+Run it as ``python -m tests.faults.saving_client [HOST RATE]`` in the lab's network. When its standard input ends, it
+prints JSON: the acknowledged and the deleted names, the number of failed requests, the longest wait, and the time of
+the 503s.
 """
 
 import http.client
@@ -87,7 +88,7 @@ def run_saving_client(result: dict[str, Any], host: str = "", rate: int = RATE) 
         f"test -e {webroot.get_document_root()}/{PAGE} && echo yes || :"  # a timer links what is put into the docroot
     )
     wait_until(lambda: set(everywhere(served).values()) == {"yes"}, 60, f"every node serves {PAGE}")
-    command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving", host, str(rate)]
+    command = [str(ROOT / "script/lab"), "run", sys.executable, "-m", "tests.faults.saving_client", host, str(rate)]
     with Popen(command, cwd=ROOT, stdin=PIPE, stdout=PIPE, text=True) as process:
         time.sleep(3)
         try:

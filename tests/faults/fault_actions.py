@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from lab import node as power
 from lab.patience import scale_timeout
-from tests.faults.reach import BY_NAME, map_nodes, query_node, try_lab_command
+from tests.faults.node_commands import BY_NAME, map_nodes, query_node, try_lab_command
 
 
 class NotDoneError(Exception):

@@ -12,11 +12,11 @@ from typing import Any
 
 from lab.layout import LabError
 from tests.faults import report
-from tests.faults.acts import NotDoneError
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
+from tests.faults.fault_actions import NotDoneError
+from tests.faults.fault_run import repair, run_audit, run_fault
 from tests.faults.site import Site, detect_application
-from tests.faults.trial import repair, run_audit, run_fault
 
 Run = dict[str, Any]
 

@@ -1,4 +1,4 @@
-"""Inject faults during a backup or a restore: ``script/bench mishaps``.
+"""Inject faults during a backup or a restore: ``script/bench backup-failures``.
 
 It needs the deployed lab with the stand-in site (script/demo). For each fault it records the task's message, removes
 the fault and repeats the task, which must then succeed. Meanwhile a client saves files and rows, and no acknowledged
@@ -15,9 +15,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from tests.faults.points import STAGE, TARGET, TARGET_OPTIONS
 from tests.faults.report import describe_machine, print_result
-from tests.faults.saving import FOLDER, clear, prepare, run_saving_client
+from tests.faults.restore_points import STAGE, TARGET, TARGET_OPTIONS
+from tests.faults.saving_client import FOLDER, clear, prepare, run_saving_client
 from tests.lab.nodes import (
     ADDRESSES,
     DOCROOT,
@@ -284,7 +284,7 @@ def run_mishap(name: str) -> dict[str, Any]:
 
 def main() -> None:
     """Run the selected faults on the running lab."""
-    parser = argparse.ArgumentParser(prog="script/bench mishaps")
+    parser = argparse.ArgumentParser(prog="script/bench backup-failures")
     parser.add_argument("names", nargs="*", choices=[*MISHAPS, []], help="all, where none is named")
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()

@@ -14,10 +14,10 @@ from typing import Any
 
 from lab import visitor
 from lab.patience import get_timeout_factor
-from tests.faults import measure, reach, report
-from tests.faults.acts import NotDoneError, Scene, do_nothing, wait
+from tests.faults import measure, node_commands, report
 from tests.faults.catalogue import FAULTS
-from tests.faults.course import run_fault_with_repair, save_result
+from tests.faults.fault_actions import NotDoneError, Scene, do_nothing, wait
+from tests.faults.fault_series import run_fault_with_repair, save_result
 from tests.faults.site import RATE, Site
 from tests.lab.alert_recipients import AlertRecipients, settings, wait_until_nodes_can_alert
 from tests.lab.nodes import ADDRESSES, converge, everywhere
@@ -102,7 +102,9 @@ def run_fault_with_alerts(name: str, site: Site, people: AlertRecipients, promet
 
     lasting = MIN_DURATION if name in NEEDS_A_PERSON else original.lasting
     record = run_fault_with_repair(
-        replace(original, prepare=prepare, strike=strike, lasting=lasting), site, reach.detect_failover_profile()
+        replace(original, prepare=prepare, strike=strike, lasting=lasting),
+        site,
+        node_commands.detect_failover_profile(),
     )
     began = record.get("began", since)
     _wait_for_last_alert(people, began)
@@ -176,7 +178,7 @@ def _is_all_clear(people: AlertRecipients, since: float) -> bool:
 
 def main() -> int:
     """Run the selected faults. The last line of the output is one JSON object."""
-    parser = argparse.ArgumentParser(prog="script/bench told")
+    parser = argparse.ArgumentParser(prog="script/bench alerts")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all of the catalogue, two hours and a half")
     parser.add_argument("--healthy", type=float, default=60, metavar="MINUTES", help="last, with nothing wrong; 0: not")
     parser.add_argument("--rate", type=float, default=RATE, help="requests a second, every other one a write")

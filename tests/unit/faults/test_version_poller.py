@@ -1,6 +1,6 @@
 """Detecting from a visitor's responses which release is running."""
 
-from tests.faults.versions import find_mixed_periods, group_by_version
+from tests.faults.version_poller import find_mixed_periods, group_by_version
 
 
 def test_clean_switch_to_a_new_site_version_is_not_counted_as_serving_mixed_versions():

@@ -16,7 +16,7 @@ from pathlib import Path
 from lab import node as power
 from lab.patience import is_cpu_starved, scale_timeout
 from tests.faults.measure import Span
-from tests.faults.reach import BY_NAME
+from tests.faults.node_commands import BY_NAME
 from tests.lab.nodes import get_active_address
 
 INTERVAL = 0.02

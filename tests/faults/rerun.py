@@ -1,4 +1,4 @@
-"""Time a deploy that changes nothing on a converged cluster: ``script/bench again``.
+"""Time a deploy that changes nothing on a converged cluster: ``script/bench rerun``.
 
 It alternates between this checkout, an equivalent Ansible playbook (lab/yardsticks/ansible) and, optionally, another
 checkout. That one gets its own cluster; both clusters are saved (script/lab save) and loaded in turn. Prints one JSON
@@ -16,10 +16,17 @@ from typing import Any
 from lab.bench import ROOT, time_pyinfra_run
 from lab.layout import LabError
 from lab.patience import scale_timeout
+from tests.faults.comparison import (
+    HERE,
+    compare_medians,
+    measure_in_turn,
+    measure_slowdown,
+    prepare_checkout,
+    run_benchmark,
+)
 from tests.faults.playbook import Playbook, prepare_playbook
 from tests.faults.report import describe_machine, print_result
-from tests.faults.trips import enable_session_log, record_session_counts
-from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
+from tests.faults.ssh_sessions import enable_session_log, record_session_counts
 from tests.lab.nodes import lab
 
 ANSIBLE = "Ansible"
@@ -108,7 +115,7 @@ def compare_with_checkout(other: Path, times: int, folder: Path) -> dict[str, An
 
 def main() -> None:
     """Measure on the lab that is up."""
-    parser = argparse.ArgumentParser(prog="script/bench again")
+    parser = argparse.ArgumentParser(prog="script/bench rerun")
     parser.add_argument("--against", type=Path, metavar="CHECKOUT", help="another checkout of this project, too")
     parser.add_argument("--times", type=int, default=5, help="runs of each")
     parser.add_argument("--json", type=Path, help="keep the result there")

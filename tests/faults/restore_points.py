@@ -1,4 +1,4 @@
-"""Measure the cost and consistency of restore points: ``script/bench points``.
+"""Measure the cost and consistency of restore points: ``script/bench restore-points``.
 
 It needs the deployed lab with the stand-in site (script/demo). It adds files and rows, and saves two restore points of
 the same data. Then it saves more while a client writes a file and its row twenty times a second, and checks that each
@@ -20,7 +20,7 @@ from typing import Any
 from lab import limits
 from lab.layout import NODES
 from tests.faults.report import describe_machine, print_result
-from tests.faults.saving import FOLDER, clear, prepare, run_saving_client
+from tests.faults.saving_client import FOLDER, clear, prepare, run_saving_client
 from tests.lab.nodes import DOCROOT, Run, converge, everywhere, find_active_node, lab, on
 
 TARGET = "/srv/share/points"
@@ -182,7 +182,7 @@ def restore_on_bare_nodes(point_id: str, expected: tuple[set[str], set[str]]) ->
 
 def main() -> None:
     """Measure, on the lab that is up."""
-    parser = argparse.ArgumentParser(prog="script/bench points")
+    parser = argparse.ArgumentParser(prog="script/bench restore-points")
     parser.add_argument("--files", type=int, default=24000, help="of 4 KB each")
     parser.add_argument("--megabytes", type=int, default=500, help="of rows")
     parser.add_argument("--times", type=int, default=10, help="points under writes")

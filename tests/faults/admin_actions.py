@@ -1,4 +1,4 @@
-"""Measure what a client sees during routine admin actions on the active node: ``script/bench hands``.
+"""Measure what a client sees during routine admin actions on the active node: ``script/bench admin-actions``.
 
 Each action is measured like a fault, without a repair. A command's error goes into the run's notes and is not a
 failure: a masked unit, for example, is meant to refuse.
@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from lab import visitor
-from tests.faults import reach
-from tests.faults.acts import Action, NotDoneError, Scene, wait
+from tests.faults import node_commands
 from tests.faults.catalogue import Fault
-from tests.faults.course import has_passed, run_faults
+from tests.faults.fault_actions import Action, NotDoneError, Scene, wait
+from tests.faults.fault_series import has_passed, run_faults
 from tests.lab.nodes import ADDRESSES, converge
 
 _PACKAGES = ("apache2", "mariadb-server", "corosync")
@@ -28,7 +28,7 @@ def run_and_note_errors(command: str, seconds: float = 120) -> Action:
     """Return an action that runs the command on the target node and notes any error."""
 
     def act(scene: Scene) -> None:
-        scene.notes += filter(None, [reach.try_command(scene.node, command, seconds)])
+        scene.notes += filter(None, [node_commands.try_command(scene.node, command, seconds)])
 
     return act
 
@@ -37,7 +37,7 @@ def run_prerequisite(command: str) -> Action:
     """Return an action that runs a prerequisite command, which must succeed."""
 
     def act(scene: Scene) -> None:
-        if failed := reach.try_command(scene.node, command, 300):
+        if failed := node_commands.try_command(scene.node, command, 300):
             raise NotDoneError(failed)
 
     return act
@@ -48,14 +48,20 @@ def detach_cluster(scene: Scene) -> None:
 
     def everywhere(command: str) -> None:
         scene.notes += filter(
-            None, reach.map_nodes(scene.all, lambda name: reach.try_command(name, command, 180)).values()
+            None,
+            node_commands.map_nodes(scene.all, lambda name: node_commands.try_command(name, command, 180)).values(),
         )
 
     run_and_note_errors("crm_attribute --type crm_config --name maintenance-mode --update true")(scene)
     everywhere("systemctl stop pacemaker corosync")
     everywhere("systemctl start corosync pacemaker")
     try:
-        wait(lambda: reach.query_node(scene.node, _ONLINE) == str(len(ADDRESSES)), 120, "all nodes online again", 1)
+        wait(
+            lambda: node_commands.query_node(scene.node, _ONLINE) == str(len(ADDRESSES)),
+            120,
+            "all nodes online again",
+            1,
+        )
     finally:
         run_and_note_errors("crm_attribute --type crm_config --name maintenance-mode --delete")(scene)
 
@@ -120,10 +126,12 @@ def summarize_actions(runs: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
 
 def main() -> int:
     """Run the selected actions. The last line of the output is one JSON object."""
-    parser = argparse.ArgumentParser(prog="script/bench hands")
+    parser = argparse.ArgumentParser(prog="script/bench admin-actions")
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: all; {', '.join(ADMIN_ACTIONS)}")
     parser.add_argument("--times", type=int, default=1, help="how often each")
-    parser.add_argument("--failover", choices=reach.PROFILES, help="deploy this first; default: what is deployed")
+    parser.add_argument(
+        "--failover", choices=node_commands.PROFILES, help="deploy this first; default: what is deployed"
+    )
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the result there, from the first act on")
     arguments = parser.parse_args()
     if unknown := sorted(set(arguments.names) - set(ADMIN_ACTIONS)):
@@ -135,7 +143,7 @@ def main() -> int:
     print(f"hands: {len(actions)} acts, kept in {file}", file=sys.stderr)
     visitor.connect_guest()
     try:
-        result = run_faults(actions, arguments.failover or reach.detect_failover_profile(), file)
+        result = run_faults(actions, arguments.failover or node_commands.detect_failover_profile(), file)
     finally:
         visitor.remove_guest()
     summary = summarize_actions(result["runs"])

@@ -1,4 +1,4 @@
-"""Measure how daily restore points grow the repository: ``script/bench curve``.
+"""Measure how daily restore points grow the repository: ``script/bench backup-growth``.
 
 It runs on a lab node that is deployed with backups, in a separate repository. The real backup code (restic with the
 default retention) saves one point per simulated day, of files and a dump that change a little each day. Prints one JSON
@@ -54,7 +54,7 @@ shutil.rmtree(place)
 
 def main() -> None:
     """Run the simulation on the running lab."""
-    parser = argparse.ArgumentParser(prog="script/bench curve")
+    parser = argparse.ArgumentParser(prog="script/bench backup-growth")
     parser.add_argument("--days", type=int, default=90)
     parser.add_argument("--files", type=int, default=100, help="MB at the beginning")
     parser.add_argument("--new", type=int, default=1, help="MB of files that come a day")

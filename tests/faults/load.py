@@ -1,4 +1,4 @@
-"""Crowds of visitors on the deployed lab: ``script/bench crowd``. Prints one JSON object.
+"""Crowds of visitors on the deployed lab: ``script/bench load``. Prints one JSON object.
 
 ``pages`` compares the site with nginx and a PHP-FPM of the same size, and with a bare prefork Apache and mod_php as in
 the how-to. All run on the same node, code and database, by turns.
@@ -19,10 +19,10 @@ from pathlib import Path
 
 from lab import limits
 from lab.layout import NODES, LabError
+from tests.faults.comparison import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.faults.report import describe_machine, print_result
 from tests.faults.scenarios import find_active_node
 from tests.faults.static import get_session_cookie
-from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import ROOT, VIP, lab, on
 from webha_node.site.webroot import get_document_root
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
@@ -177,7 +177,7 @@ def limit_memory(name: str, megabytes: int | None) -> Iterator[None]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="script/bench crowd")
+    parser = argparse.ArgumentParser(prog="script/bench load")
     parser.add_argument("part", choices=("pages", "connections", "overload"))
     parser.add_argument("--seconds", type=int, help="of each round; by default 5, 120 and 300")
     parser.add_argument("--times", type=int, default=3, help="rounds of pages")

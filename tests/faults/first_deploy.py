@@ -1,4 +1,4 @@
-"""Time the first deploy, from three bare nodes to a served page: ``script/bench first``.
+"""Time the first deploy, from three bare nodes to a served page: ``script/bench first-deploy``.
 
 It alternates between this checkout, an equivalent shell script (lab/yardsticks/by_hand.sh) and, optionally, another
 checkout. The nodes are reset before each run. Prints one JSON object: seconds, medians, and the ratio to the script.
@@ -15,8 +15,15 @@ from lab import access
 from lab.bench import ROOT, time_command, time_pyinfra_run
 from lab.layout import SUITES, LabError
 from lab.network import build_hub_command
+from tests.faults.comparison import (
+    HERE,
+    compare_medians,
+    measure_in_turn,
+    measure_slowdown,
+    prepare_checkout,
+    run_benchmark,
+)
 from tests.faults.report import describe_machine, print_result
-from tests.faults.turns import HERE, compare_medians, measure_in_turn, measure_slowdown, prepare_checkout, run_benchmark
 from tests.lab.nodes import DOCROOT, VIP, lab, on, page, wait_until
 from webha.layers.lists import list_deploy_packages
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
@@ -84,7 +91,7 @@ class Contest:
 
 def main() -> None:
     """Measure on the lab, which is built where there is none."""
-    parser = argparse.ArgumentParser(prog="script/bench first")
+    parser = argparse.ArgumentParser(prog="script/bench first-deploy")
     parser.add_argument("--against", type=Path, metavar="CHECKOUT", help="another checkout of this project, too")
     parser.add_argument("--times", type=int, default=3, help="runs of each")
     parser.add_argument("--code", choices=("volume", "local"), help="site_code of this checkout; default: its own")

@@ -1,4 +1,4 @@
-"""Time the unpacking of a Drupal release on the deployed lab: ``script/bench place``.
+"""Time the unpacking of a Drupal release on the deployed lab: ``script/bench release-copy``.
 
 It alternates between the volume, the nodes' own disks (until all nodes have the release, and until the first has it and
 has copied it to the volume), plain ``tar`` on one node as the lower bound, and ``tar`` on all nodes at once, because
@@ -15,9 +15,9 @@ from pathlib import Path
 
 from lab import access
 from lab.layout import NODES, LabError
-from tests.faults.first import get_release_archive
+from tests.faults.comparison import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
+from tests.faults.first_deploy import get_release_archive
 from tests.faults.report import describe_machine, print_result
-from tests.faults.turns import compare_medians, measure_in_turn, measure_slowdown, run_benchmark
 from tests.lab.nodes import DOCROOT, everywhere, on
 from webha.ground.manifest import build_program_command
 from webha_node.site.layout import LOCAL_RELEASES_DIR, LOCAL_SUFFIX
@@ -76,7 +76,7 @@ def time_tar(*nodes: str) -> float:
 
 def main() -> None:
     """Measure on the lab that is up and deployed."""
-    parser = argparse.ArgumentParser(prog="script/bench place")
+    parser = argparse.ArgumentParser(prog="script/bench release-copy")
     parser.add_argument("--times", type=int, default=3, help="of each")
     parser.add_argument("--code", choices=("volume", "local"), help="default: both")
     parser.add_argument("--json", type=Path, help="keep the result there")
