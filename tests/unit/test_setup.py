@@ -2,8 +2,11 @@
 
 import shutil
 import subprocess
+import tomllib
 
 import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from .stubs import ROOT
 
@@ -24,10 +27,10 @@ printf '%s=installed\\n' "$@"
 
 @pytest.fixture
 def setup(tmp_path):
-    """Run script/setup in a temporary folder, and return the arguments of each pip call."""
+    """Run script/setup in a temporary folder, and return the arguments of each pip call, without the constraints."""
     (tmp_path / "script").mkdir()
     (tmp_path / "bin").mkdir()
-    for name in ("script/setup", "pyproject.toml"):
+    for name in ("script/setup", "pyproject.toml", "constraints.txt"):
         shutil.copy(ROOT / name, tmp_path / name)
     for name, text in (("python3", PYTHON), ("dpkg-query", DPKG)):
         (tmp_path / "bin" / name).write_text(text)
@@ -43,7 +46,7 @@ def setup(tmp_path):
         ]
         errors = [process.communicate()[1].decode() for process in processes]
         assert [process.returncode for process in processes] == [0] * len(commands), errors
-        return pip_log.read_text().replace(str(tmp_path), "HERE").splitlines()
+        return pip_log.read_text().replace(str(tmp_path), "HERE").replace(" -c HERE/constraints.txt", "").splitlines()
 
     run.root = tmp_path
     return run
@@ -82,9 +85,28 @@ def test_concurrent_setup_scripts_install_only_once(setup):
     assert setup("--no-lab", "--no-lab", "--bench") == ["-e HERE[test]"]
 
 
-def test_setup_script_reinstalls_after_pyproject_changes(setup):
+def test_setup_script_installs_the_pinned_versions(setup):
+    for command in ("", "--no-lab"):
+        setup(command)
+        assert f"-c {setup.root}/constraints.txt" in (setup.root / "asked").read_text()
+
+
+def test_every_dependency_and_tool_is_pinned_within_its_range():
+    lines = (ROOT / "constraints.txt").read_text().splitlines()
+    pins = [line.split("==") for line in lines if not line.startswith("#")]
+    versions = {canonicalize_name(name): version for name, version in pins}
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    extras = project["optional-dependencies"]
+    for text in (*project["dependencies"], *extras["openstack"], *extras["test"], *extras["dev"]):
+        requirement = Requirement(text)
+        if requirement.name != project["name"]:
+            assert versions[canonicalize_name(requirement.name)] in requirement.specifier, text
+
+
+@pytest.mark.parametrize("name", ["pyproject.toml", "constraints.txt"])
+def test_setup_script_reinstalls_after_the_dependencies_change(setup, name):
     setup("--tests")
-    with (setup.root / "pyproject.toml").open("a") as file:
+    with (setup.root / name).open("a") as file:
         file.write("# newer\n")
     assert setup("") == ["-e HERE"]
     assert setup("--no-lab") == ["tool-of-test"]
