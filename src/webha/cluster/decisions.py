@@ -36,11 +36,11 @@ def find_placement_problems(
 
     The clone ``cloned_id`` must be active on all nodes in ``names``, and ``singleton_id`` on exactly one node.
     """
-    problems = [
-        build_problem("resource-missing", f"{resource_id} is configured nowhere", TaskHint("vip"))
-        for resource_id in (singleton_id, cloned_id)
-        if not status.get_instances(resource_id)
-    ]
+    problems = []
+    for resource_id in (singleton_id, cloned_id):
+        if not status.get_instances(resource_id):
+            text = f"{resource_id} is configured nowhere"
+            problems.append(build_problem("resource-missing", text, TaskHint("vip")))
     if problems:
         return problems
     active_nodes, advice = sorted(status.get_active_nodes(singleton_id)), f"see {SHOW_RESOURCES}"
@@ -74,11 +74,8 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
     """
     if peer is None:
         return refuse("cannot read the state of Corosync on this node: check systemctl status corosync")
-    names = {
-        name
-        for name in (parse_cluster_name(peer.configuration), parse_cluster_name(peer.running_configuration))
-        if name
-    }
+    parsed_names = (parse_cluster_name(peer.configuration), parse_cluster_name(peer.running_configuration))
+    names = {name for name in parsed_names if name}
     is_in_use = peer.is_running or peer.has_cib
     foreign = sorted(names - {desired_name, DEBIAN_DEFAULT_CLUSTER_NAME})
     if foreign and (is_in_use or not peer.has_managed_config):
@@ -86,28 +83,31 @@ def classify_existing_cluster(  # noqa: PLR0911  # one return per case
             f"this node belongs to the cluster {foreign[0]!r}, not to {desired_name!r}: "
             "remove it from that cluster first, or set cluster_name"
         )
-    is_managed = _is_managed_cluster(peer, desired_name, peers or {})
-    if not is_managed and (problem := _describe_foreign_cluster(peer)):
-        return refuse(problem)
+    peers = peers or {}
+    is_managed = _is_managed_cluster(peer, desired_name, peers)
+    if not is_managed:
+        problem = _describe_foreign_cluster(peer)
+        if problem:
+            return refuse(problem)
     if DEBIAN_DEFAULT_CLUSTER_NAME not in names or desired_name == DEBIAN_DEFAULT_CLUSTER_NAME or not is_in_use:
         is_conf_lost = is_managed and not peer.has_managed_config
-        return Verdict(Action.NOTHING, _CONF_LOST_REASON if is_conf_lost else "no other cluster on this node")
-    running_name = parse_cluster_name(peer.running_configuration or peer.configuration) if peer.is_running else None
+        reason = _CONF_LOST_REASON if is_conf_lost else "no other cluster on this node"
+        return Verdict(Action.NOTHING, reason)
+    running_name = None
+    if peer.is_running:
+        running_name = parse_cluster_name(peer.running_configuration or peer.configuration)
     if is_managed and (running_name == desired_name or (peer.agent and not peer.is_running)):
         return Verdict(Action.NOTHING, _CONF_LOST_REASON)
-    if (
-        peer.agent
-        and is_managed
-        and not any(
-            other_peer is not None and other_peer.is_running_managed_cluster(desired_name)
-            for other_peer in (peers or {}).values()
-        )
-    ):
+    if peer.agent and is_managed and not _is_running_on_any_node(desired_name, peers):
         return Verdict(Action.STOP, "Debian's default one-node cluster runs here with pyinfra-webha's resources")
     return Verdict(Action.REMOVE, "Debian's default one-node cluster is on this node")
 
 
 _CONF_LOST_REASON = "the managed cluster's corosync.conf was lost or changed, and is restored"
+
+
+def _is_running_on_any_node(cluster_name: str, peers: ClusterNodeStates) -> bool:
+    return any(peer is not None and peer.is_running_managed_cluster(cluster_name) for peer in peers.values())
 
 
 def _is_managed_cluster(peer: ClusterNodeState, desired_name: str, peers: ClusterNodeStates) -> bool:
@@ -118,14 +118,13 @@ def _is_managed_cluster(peer: ClusterNodeState, desired_name: str, peers: Cluste
     """
     if peer.has_managed_config or peer.is_running_managed_cluster(desired_name) or peer.agent:
         return True
-    managed_peers = [
-        other_peer
-        for other_peer in peers.values()
-        if other_peer is not None
-        and other_peer.has_managed_config
-        and parse_cluster_name(other_peer.configuration) == desired_name
-    ]
-    return peer.key is not None and any(other_peer.key == peer.key for other_peer in managed_peers)
+    managed_keys = []
+    for other_peer in peers.values():
+        if other_peer is None or not other_peer.has_managed_config:
+            continue
+        if parse_cluster_name(other_peer.configuration) == desired_name:
+            managed_keys.append(other_peer.key)
+    return peer.key is not None and peer.key in managed_keys
 
 
 def _describe_foreign_cluster(peer: ClusterNodeState) -> str:
@@ -195,20 +194,14 @@ def decide_config_activation(peer: ClusterNodeState | None) -> ClusterVerdict:  
     if any(map(_needs_full_cluster_stop, differing)):
         return ClusterVerdict(Action.REFUSE, _describe_full_stop_required(differing), differing=differing)
     reloadable = all(name.startswith(RELOADABLE_SETTINGS) for name in differing)
-    return ClusterVerdict(
-        Action.RELOAD if reloadable else Action.RESTART, f"{', '.join(differing)} changed", differing=differing
-    )
+    action = Action.RELOAD if reloadable else Action.RESTART
+    return ClusterVerdict(action, f"{', '.join(differing)} changed", differing=differing)
 
 
 def _find_changed_settings(before: str, after: str) -> tuple[str, ...]:
     old_settings, new_settings = parse_dotted_keys(before), parse_dotted_keys(after)
-    return tuple(
-        sorted(
-            name
-            for name in old_settings.keys() | new_settings.keys()
-            if old_settings.get(name) != new_settings.get(name)
-        )
-    )
+    names = sorted(old_settings.keys() | new_settings.keys())
+    return tuple(name for name in names if old_settings.get(name) != new_settings.get(name))
 
 
 def _needs_full_cluster_stop(setting: str) -> bool:
@@ -223,11 +216,8 @@ def _describe_full_stop_required(differing: Iterable[str]) -> str:
 
 
 def _select_managed_nodes(peers: ClusterNodeStates) -> list[ClusterNodeState]:
-    return [
-        peer
-        for peer in peers.values()
-        if peer is not None and (peer.is_running_managed_config or peer.has_managed_config)
-    ]
+    readable_peers = [peer for peer in peers.values() if peer is not None]
+    return [peer for peer in readable_peers if peer.is_running_managed_config or peer.has_managed_config]
 
 
 def assign_node_ids(peers: ClusterNodeStates, nodes: Iterable[Node]) -> dict[int, Node]:
@@ -236,40 +226,42 @@ def assign_node_ids(peers: ClusterNodeStates, nodes: Iterable[Node]) -> dict[int
     A node keeps its id as long as it keeps its address. A new node gets the lowest id that the running cluster does not
     use, because Corosync cannot change the address of an id while it runs.
     """
-    configurations = [
-        peer.running_configuration if peer.is_running_managed_config else peer.configuration
-        for peer in _select_managed_nodes(peers)
-    ]
-    nodes_by_id = {node_id: node for text in configurations for node_id, node in parse_nodes_by_id(text or "").items()}
+    nodes_by_id: dict[int, tuple[str, str]] = {}
+    for peer in _select_managed_nodes(peers):
+        configuration = peer.running_configuration if peer.is_running_managed_config else peer.configuration
+        nodes_by_id.update(parse_nodes_by_id(configuration or ""))
     id_by_node = {node: node_id for node_id, node in nodes_by_id.items()}
     free_ids = (node_id for node_id in count(1) if node_id not in nodes_by_id)
-    return dict(
-        sorted(
-            (id_by_node.get((inventory_node.name, inventory_node.address)) or next(free_ids), inventory_node)
-            for inventory_node in nodes
-        )
-    )
+    assignments = []
+    for node in nodes:
+        node_id = id_by_node.get((node.name, node.address))
+        if not node_id:
+            node_id = next(free_ids)
+        assignments.append((node_id, node))
+    return dict(sorted(assignments))
 
 
 def find_inventory_mismatches(peers: Mapping[str, ClusterNodeState | None], nodes: Iterable[Node]) -> list[str]:
     """Describe where the running cluster's node names and addresses differ from the inventory."""
     inventory_nodes = tuple((node.name, node.address) for node in nodes)
-    problems = [
-        f"{name}: cannot tell whether a cluster runs there, and of which nodes: check systemctl status corosync"
-        for name, peer in peers.items()
-        if peer is None
-    ]
+    problems = []
     names_by_nodelist: dict[tuple[tuple[str, str], ...], list[str]] = {}
     for name, peer in peers.items():
-        if peer is not None and peer.is_running_managed_config and peer.running_configuration:
+        if peer is None:
+            problems.append(
+                f"{name}: cannot tell whether a cluster runs there, and of which nodes: check systemctl status corosync"
+            )
+        elif peer.is_running_managed_config and peer.running_configuration:
             names_by_nodelist.setdefault(parse_nodelist(peer.running_configuration), []).append(name)
-    return problems + [
-        f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, but the inventory has "
-        f"{_format_nodes(inventory_nodes)}: correct inventory.py, or run '{CHANGE_NODES_COMMAND.line}': "
-        "it adds new machines, and removes unlisted ones that are switched off"
-        for running_nodes, names in names_by_nodelist.items()
-        if running_nodes and set(running_nodes) != set(inventory_nodes)
-    ]
+    for running_nodes, names in names_by_nodelist.items():
+        if running_nodes and set(running_nodes) != set(inventory_nodes):
+            problems.append(
+                f"the running cluster on {', '.join(names)} consists of {_format_nodes(running_nodes)}, "
+                f"but the inventory has {_format_nodes(inventory_nodes)}: "
+                f"correct inventory.py, or run '{CHANGE_NODES_COMMAND.line}': "
+                "it adds new machines, and removes unlisted ones that are switched off"
+            )
+    return problems
 
 
 def _format_nodes(nodes: Iterable[tuple[str, str]]) -> str:
@@ -281,12 +273,10 @@ def find_changes_needing_full_stop(peers: Mapping[str, ClusterNodeState | None],
     problems = []
     for name, peer in peers.items():
         if peer is not None and peer.is_running_managed_config and peer.running_configuration:
-            differing = [
-                setting
-                for setting in _find_changed_settings(peer.running_configuration, desired_conf)
-                if _needs_full_cluster_stop(setting)
-            ]
-            problems += [f"{name}: {_describe_full_stop_required(differing)}"] if differing else []
+            changed = _find_changed_settings(peer.running_configuration, desired_conf)
+            differing = [setting for setting in changed if _needs_full_cluster_stop(setting)]
+            if differing:
+                problems.append(f"{name}: {_describe_full_stop_required(differing)}")
     return problems
 
 
@@ -298,8 +288,13 @@ def find_departed_nodes(peer: ClusterNodeState | None, names: Iterable[str]) -> 
     if peer is None or peer.status is None or not peer.running_configuration:
         return []
     corosync_ids = {str(node_id) for node_id in parse_nodes_by_id(peer.running_configuration)}
-    departed = [node for node in peer.status.nodes if node.id not in corosync_ids and not node.online]
-    return [node.id if node.name in names else node.name for node in departed]
+    departed = []
+    for node in peer.status.nodes:
+        if node.id in corosync_ids or node.online:
+            continue
+        identifier = node.id if node.name in names else node.name
+        departed.append(identifier)
+    return departed
 
 
 def describe_unknown_nodes(status: CrmStatus | None, names: tuple[str, ...]) -> list[str]:
@@ -312,14 +307,10 @@ def find_membership_problems(status: CrmStatus | None, names: tuple[str, ...]) -
     if status is None:
         return [build_problem("pacemaker", "Pacemaker does not answer", DEPLOY_HINT, "")]
     online = {node.name for node in status.nodes if node.online}
-    problems = [
-        build_problem("node-away", f"{name} is not online", DEPLOY_HINT, "", [name])
-        for name in names
-        if name not in online
-    ]
-    problems += [
-        build_problem("node-unlisted", text, SHOW_RESOURCES, "") for text in describe_unknown_nodes(status, names)
-    ]
+    offline = [name for name in names if name not in online]
+    problems = [build_problem("node-away", f"{name} is not online", DEPLOY_HINT, "", [name]) for name in offline]
+    unlisted_messages = describe_unknown_nodes(status, names)
+    problems += [build_problem("node-unlisted", text, SHOW_RESOURCES, "") for text in unlisted_messages]
     if not status.quorate:
         problems.append(build_problem("no-quorum", "no quorum", DEPLOY_HINT, ""))
     if status.is_running_alone:

@@ -27,18 +27,15 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     unknown = sorted(name for name, member in members.items() if member is None)
     known = {name: member for name, member in members.items() if member is not None}
     primary = sorted(name for name, member in known.items() if member.is_primary)
-    lockouts = [
-        message
-        for name, member in known.items()
-        if not member.status and (message := describe_root_lockout(name, member))
-    ]
+    lockouts = _find_root_lockouts(known)
     if lockouts and not primary:
         return refuse("; ".join(lockouts))
     if unknown:
         message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
         has_history = any(member.grastate and member.grastate.has_history for member in known.values())
-        advice = f". {describe_recovery_options(members)}" if has_history and not primary else ""
-        return refuse(message + (advice or ": run systemctl status mariadb there"))
+        if has_history and not primary:
+            return refuse(f"{message}. {describe_recovery_options(members)}")
+        return refuse(f"{message}: run systemctl status mariadb there")
     if primary:
         return Verdict(Action.NOTHING, f"a primary component is on {', '.join(primary)}")
     running = sorted(name for name, member in known.items() if member.is_running)
@@ -55,6 +52,17 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     if message := describe_unknown_age_problem(members):
         return refuse(message)
     return Verdict(Action.BOOTSTRAP, "every node answered, and none was ever in a cluster")
+
+
+def _find_root_lockouts(members: Mapping[str, GaleraNodeState]) -> list[str]:
+    """Describe each node that reports no status because root cannot log in."""
+    lockouts = []
+    for name, member in members.items():
+        if member.status:
+            continue
+        if message := describe_root_lockout(name, member):
+            lockouts.append(message)
+    return lockouts
 
 
 def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
@@ -107,13 +115,19 @@ def decide_join(name: str, members: GaleraNodeStates) -> Verdict:  # noqa: PLR09
         return refuse(f"{name} {describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}")
     if not primary_nodes:
         return Verdict(Action.JOIN, f"{name} is joining")
-    overwrite_note = (
-        ", with a full copy that replaces its own databases of unknown age "
-        f"({', '.join(member.databases_of_unknown_age)})"
-        if member.databases_of_unknown_age
-        else ""
-    )
-    return Verdict(Action.JOIN, f"{name} can join {', '.join(sorted(primary_nodes))}{overwrite_note}")
+    return Verdict(Action.JOIN, _describe_join(name, member, primary_nodes))
+
+
+def _describe_join(name: str, member: GaleraNodeState, primary_nodes: Collection[str]) -> str:
+    message = f"{name} can join {', '.join(sorted(primary_nodes))}"
+    if member.databases_of_unknown_age:
+        databases = ", ".join(member.databases_of_unknown_age)
+        message += f", with a full copy that replaces its own databases of unknown age ({databases})"
+    return message
+
+
+def _list_synced_nodes(members: GaleraNodeStates) -> list[str]:
+    return [name for name, member in members.items() if member is not None and member.is_synced]
 
 
 def choose_sst_donors(name: str, members: GaleraNodeStates, busy: Collection[str]) -> str:
@@ -122,12 +136,10 @@ def choose_sst_donors(name: str, members: GaleraNodeStates, busy: Collection[str
     Return "", which lets Galera choose, if no node is busy or no other donor exists. The trailing comma lets Galera
     fall back to any other node (Galera's manual, "wsrep_sst_donor").
     """
-    idle_donors = [
-        other
-        for other, state in members.items()
-        if other not in (name, *busy) and state is not None and state.is_synced
-    ]
-    return f"{','.join(idle_donors)}," if busy and idle_donors else ""
+    idle_donors = [other for other in _list_synced_nodes(members) if other not in (name, *busy)]
+    if not busy or not idle_donors:
+        return ""
+    return f"{','.join(idle_donors)},"
 
 
 def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
@@ -142,9 +154,8 @@ def decide_restart(name: str, members: GaleraNodeStates) -> Verdict:
         return Verdict(Action.NOTHING, f"{name} runs the configuration on disk")
     if message := describe_root_lockout(name, member):
         return refuse(message)
-    unsynced = sorted(
-        other for other, state in members.items() if other != name and (state is None or not state.is_synced)
-    )
+    synced = _list_synced_nodes(members)
+    unsynced = sorted(other for other in members if other != name and other not in synced)
     if unsynced:
         return refuse(
             f"{name} needs a restart for its changed configuration, but {', '.join(unsynced)} is not Synced: only one "
@@ -161,7 +172,9 @@ def find_cluster_problems(members: GaleraNodeStates, sizes: bool = True) -> list
     With ``sizes=False``, a node may report a cluster size other than the number of nodes queried.
     """
     split_brain = describe_split_brain(members)
-    problems = [build_problem("database-split", split_brain, SHOW_DATABASE_LOG, "")] if split_brain else []
+    problems = []
+    if split_brain:
+        problems.append(build_problem("database-split", split_brain, SHOW_DATABASE_LOG, ""))
     for name, member in sorted(members.items()):
         if member is None:
             problem = build_unknown("MariaDB did not report its state")
@@ -202,35 +215,31 @@ def find_deploy_blockers(
 
     Also reported are managed databases of unknown age on several nodes, and multiple primary components.
     """
-    is_new_cluster = not any(state is not None and state.was_member for state in members.values())
-    managed_uuids = {
-        str(state.uuid) for state in members.values() if state is not None and state.is_primary and state.configured
-    }
-    problem_by_node = {
-        name: _describe_foreign_data(
-            name, member, managed_uuids, site_database, is_first=name == next(iter(members)) if is_new_cluster else None
-        )
-        for name, member in members.items()
-    }
-    for name, member in members.items():
-        problem_by_node[name] = (
-            problem_by_node[name]
-            or describe_root_lockout(name, member)
-            or _describe_cluster_mismatch(member, cluster_name, addresses or {}, name)
-        )
+    known = {name: state for name, state in members.items() if state is not None}
+    is_new_cluster = not any(state.was_member for state in known.values())
+    managed_uuids = {str(state.uuid) for state in known.values() if state.is_primary and state.configured}
+    problem_by_node = {}
+    for position, (name, member) in enumerate(members.items()):
+        is_first = (position == 0) if is_new_cluster else None
+        problem = _describe_foreign_data(name, member, managed_uuids, site_database, is_first=is_first)
+        if not problem:
+            problem = describe_root_lockout(name, member)
+        if not problem:
+            problem = _describe_cluster_mismatch(member, cluster_name, addresses or {}, name)
+        problem_by_node[name] = problem
     # A node that is starting may be primary by the time its turn comes. The bootstrap checks again.
-    is_any_starting = any(state is not None and state.unit == "activating" for state in members.values())
+    is_any_starting = any(state.unit == "activating" for state in known.values())
     age_problem = "" if is_any_starting else describe_unknown_age_problem(members, site_database)
     if age_problem:  # this message covers an unmarked site database, so drop the advice to discard it
-        problem_by_node |= {
-            name: ""
-            for name, state in members.items()
-            if state and state.configured and state.local_only_data == (site_database,)
-        }
-    return [
-        *(f"{name}: {message}" for name, message in problem_by_node.items() if message),
-        *filter(None, (age_problem, describe_split_brain(members))),
-    ]
+        for name, state in known.items():
+            if state.configured and state.local_only_data == (site_database,):
+                del problem_by_node[name]
+    blockers = [f"{name}: {message}" for name, message in problem_by_node.items() if message]
+    if age_problem:
+        blockers.append(age_problem)
+    if split_brain := describe_split_brain(members):
+        blockers.append(split_brain)
+    return blockers
 
 
 def _describe_cluster_mismatch(
@@ -275,13 +284,16 @@ def _describe_foreign_data(
             "and remove that line"
         )
     if member.configured is None and (member.is_primary or (member.grastate and member.grastate.has_history)):
-        uuid = member.uuid or (member.grastate.uuid if member.grastate else "unknown")
+        saved_uuid = member.grastate.uuid if member.grastate else "unknown"
+        uuid = member.uuid or saved_uuid
         if uuid not in managed_uuids:
             return (
                 f"{DATADIR} holds data of another cluster ({uuid}): stop MariaDB there, "
                 "back up its data if you need them, and move them away"
             )
-    return "" if member.was_member else _describe_new_node_blocker(name, member, site_database, is_first=is_first)
+    if member.was_member:
+        return ""
+    return _describe_new_node_blocker(name, member, site_database, is_first=is_first)
 
 
 def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database: str, *, is_first: bool | None) -> str:
@@ -292,10 +304,10 @@ def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database
             "which would read the new configuration too: remove them first"
         )
     if member.local_only_data and not is_first:
-        alternative = (
-            "" if is_first is None else f"; or put {name} first in inventory.py, and its databases become the cluster's"
-        )
-        return f"{describe_local_data_at_risk(member.unmanaged_databases, member.strangers)}{alternative}"
+        message = describe_local_data_at_risk(member.unmanaged_databases, member.strangers)
+        if is_first is not None:
+            message += f"; or put {name} first in inventory.py, and its databases become the cluster's"
+        return message
     if member.scattered and not is_first and member.configured is None:
         return (
             f"MariaDB keeps logs or tablespaces in {', '.join(member.scattered)}, which a state transfer would empty: "
@@ -306,11 +318,9 @@ def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database
             f"already has a database {site_database}, which would be used as the site's: set drupal_db to another name"
         )
     if member.is_running and member.configured is None:
-        databases_note = (
-            f" with databases of its own ({', '.join(member.databases)}), which become the cluster's"
-            if member.local_only_data
-            else ""
-        )
+        databases_note = ""
+        if member.local_only_data:
+            databases_note = f" with databases of its own ({', '.join(member.databases)}), which become the cluster's"
         return (
             f"MariaDB runs outside a cluster{databases_note}: run 'systemctl stop mariadb' there, then run this again"
         )
@@ -324,10 +334,8 @@ def describe_unmanaged_data(name: str, member: GaleraNodeState | None, managed_d
     """
     if member is None:
         return [f"{name}: cannot read {DATADIR}: run 'ls -l {DATADIR}/' and 'systemctl status mariadb' there"]
-    foreign = [
-        *(database for database in member.unmanaged_databases if database not in managed_databases),
-        *member.strangers,
-    ]
+    foreign = [database for database in member.unmanaged_databases if database not in managed_databases]
+    foreign.extend(member.strangers)
     if not foreign:
         return []
     return [

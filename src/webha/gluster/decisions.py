@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
+from webha.gluster.identity import find_volume
 from webha.gluster.state import CHECK_GLUSTERD_HINT, GlusterNodeState, PoolMember, Volume
 from webha.ground.inventory import CHANGE_NODES_COMMAND, MIN_CLUSTER_NODES
 from webha.ground.problem import Problem, build_problem
@@ -39,7 +40,9 @@ def decide_peer_probes(
                 f"'{CHANGE_NODES_COMMAND.line}' removes nodes that are powered off"
             ),
         )
-    known_hostnames = {alias for peer in pool for alias in peer.hostnames}
+    known_hostnames: set[str] = set()
+    for peer in pool:
+        known_hostnames.update(peer.hostnames)
     missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
     if missing:
         return PoolVerdict(Action.PROBE, f"{', '.join(missing)} not in the pool of {local_name} by name", missing)
@@ -50,7 +53,10 @@ def find_foreign_peers(
     names: Iterable[str], aliases: Mapping[str, tuple[str, ...]], pool: Iterable[PoolMember]
 ) -> list[str]:
     """Return the host names of the pool members that match none of ``names`` or their aliases."""
-    inventory_hostnames = {alias for name in names for alias in (name, *aliases.get(name, ()))}
+    inventory_hostnames = set()
+    for name in names:
+        inventory_hostnames.add(name)
+        inventory_hostnames.update(aliases.get(name, ()))
     return [peer.hostnames[0] for peer in pool if inventory_hostnames.isdisjoint(peer.hostnames)]
 
 
@@ -68,7 +74,7 @@ def decide_volume_creation(  # noqa: PLR0911  # one return per case
                 f"{CHECK_GLUSTERD_HINT}"
             )
     known_states = {node: state for node, state in states.items() if state is not None}
-    volume = next((candidate for state in known_states.values() if (candidate := state.get_volume(name))), None)
+    volume = find_volume(name, known_states)
     if volume is not None:
         if not _has_expected_bricks(volume, bricks):
             return refuse(_describe_brick_mismatch(volume, bricks))
@@ -111,9 +117,8 @@ def find_differing_options(volume: Volume, options: Mapping[str, str]) -> dict[s
 
 def describe_unsafe_options(volume: Volume, options: Mapping[str, str]) -> list[Problem]:
     """Describe the split-brain (quorum) options whose value on the volume differs from ``options``."""
-    quorum_options = {
-        name: options[name] for name in ("cluster.quorum-type", "cluster.server-quorum-type") if name in options
-    }
+    quorum_names = ("cluster.quorum-type", "cluster.server-quorum-type")
+    quorum_options = {name: options[name] for name in quorum_names if name in options}
     step, problems = TaskHint("gluster"), []
     for name, value in find_differing_options(volume, quorum_options).items():
         current = volume.options.get(name, "not set")
@@ -129,9 +134,7 @@ def describe_foreign_data(
 
     If the node ``names`` are given, also report an existing volume that consists of other bricks.
     """
-    existing_volume = next(
-        (candidate for state in states.values() if state is not None and (candidate := state.get_volume(volume))), None
-    )
+    existing_volume = find_volume(volume, states)
     desired_bricks = {f"{name}:{brick}" for name in names}
     if existing_volume is not None and desired_bricks and not _has_expected_bricks(existing_volume, desired_bricks):
         return [_describe_brick_mismatch(existing_volume, desired_bricks)]
@@ -142,11 +145,10 @@ def describe_foreign_data(
             problems.append(f"{name}: cannot read {brick} and {root}: check them with 'ls -la' on that node")
             continue
         if state.brick == "foreign":
-            detail = (
-                f"has files of no volume ({', '.join(state.brick_holds)})"
-                if state.brick_holds
-                else "is not a directory"
-            )
+            if state.brick_holds:
+                detail = f"has files of no volume ({', '.join(state.brick_holds)})"
+            else:
+                detail = "is not a directory"
             problems.append(f"{name}: {brick} {detail}: move it away, or set gluster_brick to another directory")
         elif state.brick == "used" and state.brick_id not in managed_ids:
             problems.append(

@@ -61,21 +61,22 @@ class ClusterLockStatus(JsonSerializable):
 
 def group_lock_copies(locks: Mapping[str, Lock]) -> tuple[LockCopies, ...]:
     """Group the nodes by the lock that each one has."""
-    return tuple(
-        LockCopies(lock, tuple(name for name in locks if locks[name] == lock)) for lock in dict.fromkeys(locks.values())
-    )
+    nodes_by_lock: dict[Lock, list[str]] = {}
+    for name, lock in locks.items():
+        nodes_by_lock.setdefault(lock, []).append(name)
+    return tuple(LockCopies(lock, tuple(names)) for lock, names in nodes_by_lock.items())
 
 
 def summarize_lock_status(nodes: LockStatesByNode) -> ClusterLockStatus:
     """Combine the lock states of all nodes into one cluster-wide status."""
-    locks = {
-        name: lock_state.lock
-        for name, lock_state in nodes.items()
-        if lock_state is not None and lock_state.lock is not None
-    }
-    return ClusterLockStatus(
-        group_lock_copies(locks), tuple(name for name, lock_state in nodes.items() if lock_state is None)
-    )
+    locks = {}
+    unknown = []
+    for name, lock_state in nodes.items():
+        if lock_state is None:
+            unknown.append(name)
+        elif lock_state.lock is not None:
+            locks[name] = lock_state.lock
+    return ClusterLockStatus(group_lock_copies(locks), tuple(unknown))
 
 
 def find_lock_conflicts(nodes: LockStatesByNode, takeover: bool, now: float) -> list[str]:
@@ -85,16 +86,24 @@ def find_lock_conflicts(nodes: LockStatesByNode, takeover: bool, now: float) -> 
     """
     status = summarize_lock_status(nodes)
     free = {name for name, lock_state in nodes.items() if lock_state is not None and lock_state.lock is None}
-    held = [lock_copies for lock_copies in status.held if not takeover and not _has_ended(lock_copies.lock.run, free)]
-    return [
-        f"{name}: cannot read {LOCK_FILE}, so another run may hold the cluster's lock: log in there as this run does, "
+    unreadable_message = (
+        f"cannot read {LOCK_FILE}, so another run may hold the cluster's lock: log in there as this run does, "
         "and look at that file"
-        for name in status.unknown
-    ] + [lock_copies.describe_conflict(now) for lock_copies in held]
+    )
+    conflicts = [f"{name}: {unreadable_message}" for name in status.unknown]
+    for lock_copies in status.held:
+        if takeover or _has_ended(lock_copies.lock.run, free):
+            continue
+        conflicts.append(lock_copies.describe_conflict(now))
+    return conflicts
 
 
 def _has_ended(run: LockHolder | None, free: set[str]) -> bool:
-    return run is not None and not free.isdisjoint(run.nodes or free)
+    if run is None:
+        return False
+    if not run.nodes:
+        return bool(free)
+    return not free.isdisjoint(run.nodes)
 
 
 def describe_lost_lock(run: LockHolder, name: str, lock_state: NodeLockState | None, now: float) -> str | None:
@@ -110,13 +119,14 @@ def describe_lost_lock(run: LockHolder, name: str, lock_state: NodeLockState | N
 
 def merge_recent_entries(nodes: LockStatesByNode, count: int) -> tuple[JournalEntry, ...]:
     """Return the last ``count`` entries of all nodes' journals, one per run, with the newest last."""
-    entries_by_run = {
-        entry.run.id: entry
-        for lock_state in nodes.values()
-        if lock_state is not None
-        for entry in lock_state.journal or ()
-    }
-    return tuple(sorted(entries_by_run.values(), key=lambda entry: (entry.until, entry.run.id))[-count:])
+    entries_by_run = {}
+    for lock_state in nodes.values():
+        if lock_state is None or not lock_state.journal:
+            continue
+        for entry in lock_state.journal:
+            entries_by_run[entry.run.id] = entry
+    entries = sorted(entries_by_run.values(), key=lambda entry: (entry.until, entry.run.id))
+    return tuple(entries[-count:])
 
 
 def format_journal_entry(entry: JournalEntry) -> str:
@@ -124,9 +134,13 @@ def format_journal_entry(entry: JournalEntry) -> str:
     start_time = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(entry.run.since))
     command = format_task_files(entry.run.task)
     parts = [f"{start_time}  {entry.run.who} from {entry.run.folder}: {command}, {entry.result}"]
-    parts += [f"changed {_format_operations(entry.changed)}"] if entry.changed else []
-    parts += [f"not finished {_format_operations(entry.unfinished)}"] if entry.unfinished else []
-    parts += [f"replaced the lock of {replaced_lock.run or 'nobody known'}" for replaced_lock in entry.took]
+    if entry.changed:
+        parts.append(f"changed {_format_operations(entry.changed)}")
+    if entry.unfinished:
+        parts.append(f"not finished {_format_operations(entry.unfinished)}")
+    for replaced_lock in entry.took:
+        owner = replaced_lock.run or "nobody known"
+        parts.append(f"replaced the lock of {owner}")
     return "; ".join(parts)
 
 
@@ -136,4 +150,7 @@ _MAX_LISTED_OPERATIONS = 3  # in each part of a formatted journal entry
 def _format_operations(operations: Mapping[str, Iterable[str]]) -> str:
     shown = [f"“{name}” ({', '.join(hosts)})" for name, hosts in list(operations.items())[:_MAX_LISTED_OPERATIONS]]
     omitted = len(operations) - _MAX_LISTED_OPERATIONS
-    return ", ".join(shown) + (f" and {omitted} more" if omitted > 0 else "")
+    text = ", ".join(shown)
+    if omitted > 0:
+        text += f" and {omitted} more"
+    return text

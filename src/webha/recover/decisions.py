@@ -40,13 +40,16 @@ def find_recovery_problems(survivors: Mapping[str, SurvivorState | None], lost: 
             "If some are new machines, switch them off until the recovery is done"
         ]
     ((name, state),) = survivors.items()
-    if state is None or (galera := state.membership.galera) is None or (gluster := state.membership.gluster) is None:
+    if state is None or state.membership.galera is None or state.membership.gluster is None:
         return [f"{name}: cannot read the state of its database and brick: run this again"]
-    problems = [
-        f"{name} reaches {node} ({address}), which this run does not: switch it off, or check its key in inventory.py"
-        for node, address in lost.items()
-        if address in state.answering
-    ]
+    galera, gluster = state.membership.galera, state.membership.gluster
+    problems = []
+    for node, address in lost.items():
+        if address in state.answering:
+            problems.append(
+                f"{name} reaches {node} ({address}), which this run does not: "
+                "switch it off, or check its key in inventory.py"
+            )
     if galera.cluster_size > 1:
         problems.append(f"MariaDB on {name} still sees other nodes: wait a minute if they have only just failed")
     # An interrupted recovery may have removed grastate.dat.
@@ -65,7 +68,9 @@ def describe_copy_problem(name: str, state: SurvivorState) -> str:
 
 
 def parse_node_list(text: str | None) -> set[str]:
-    return {name.strip() for name in (text or "").split(",")} - {""}
+    if not text:
+        return set()
+    return {name.strip() for name in text.split(",")} - {""}
 
 
 def find_missing_confirmation(lost: Collection[str], settings: Settings, *, is_verified: bool = True) -> str:
@@ -95,19 +100,23 @@ def find_missing_confirmation(lost: Collection[str], settings: Settings, *, is_v
 def describe_recovery(name: str, state: SurvivorState, lost: Collection[str], settings: Settings) -> list[str]:
     """Return how current the survivor's data are, and what the operator risks by going on."""
     galera, others = state.membership.galera, " and ".join(lost)
-    position = galera and (galera.status.get("wsrep_last_committed") or galera.last_seqno)
-    database_age = (
-        f"in sync until {state.left_galera_at}" if state.left_galera_at else "in sync until a time that is not logged"
-    )
+    last_sync = state.left_galera_at or "a time that is not logged"
+    database_age = f"in sync until {last_sync}"
+    if galera is not None:
+        position = galera.status.get("wsrep_last_committed") or galera.last_seqno
+        if position:
+            database_age += f", last transaction {position}"
     heartbeats = ", ".join(f"{node} at {state.heartbeats[node]}" for node in lost if node in state.heartbeats)
     problem = describe_copy_problem(name, state)
+    if problem:
+        copy_status = f"UNVERIFIED: {problem}. Older files may be missing too."
+    else:
+        copy_status = "verified: the other nodes had no file left to send"
     lines = [
         f"{name} is the only node that answers. Its clock says {state.now}.",
-        f"  database: {database_age}" + (f", last transaction {position}" if position else ""),
+        f"  database: {database_age}",
         f"  files:    last change received from {heartbeats or 'no other node'} (a working node writes every 5 s)",
-        f"            UNVERIFIED: {problem}. Older files may be missing too."
-        if problem
-        else "            verified: the other nodes had no file left to send",
+        f"            {copy_status}",
         f"Whatever {others} accepted after these times is lost.",
         f"Unreachable is not dead: {others} together are a majority and could still claim the site's address.",
     ]

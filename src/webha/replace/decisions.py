@@ -12,7 +12,7 @@ from webha.cluster.state import ClusterNodeState
 from webha.galera.decisions import find_cluster_problems
 from webha.galera.state import GaleraNodeState
 from webha.gluster import identity
-from webha.gluster.state import GlusterNodeState
+from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.conversions import JsonSerializable
 from webha.ground.problem import list_messages
 from webha_node.system.hints import TaskHint, format_limit_advice
@@ -47,24 +47,19 @@ def find_node_change_problems(
     ``nodes`` is the inventory and ``new_nodes`` names the joining nodes. Members that are not in the inventory are
     leaving.
     """
-    if unreadable := [
-        node
-        for node, membership in memberships.items()
-        if membership is None or None in (membership.galera, membership.cluster, membership.gluster)
-    ]:
+    unreadable = [node for node, membership in memberships.items() if not _is_readable(membership)]
+    if unreadable:
         return [f"{node}: cannot read its state: run {TaskHint('status')}" for node in unreadable]
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
     departing = find_departing_nodes(nodes, others)
     if not new_nodes and not departing:
         return []
-    problems = [
-        line for name in new_nodes for line in _find_old_machine_problems(name, nodes[name], reported[name], others)
-    ]
+    problems = []
+    for name in new_nodes:
+        problems += _find_old_machine_problems(name, nodes[name], reported[name], others)
     for name, address in departing:
-        if current_name := next(
-            (node for node in others if _is_renamed_member(name, address, node, nodes[node], others[node])), None
-        ):
+        if current_name := _find_renamed_member(name, address, nodes, others):
             problems.append(_describe_renamed_member(current_name, nodes[current_name], name, address))
         elif name not in new_nodes:
             problems += _find_old_machine_problems(name, address, None, others)
@@ -76,14 +71,17 @@ def find_node_change_problems(
     return problems + _find_remaining_node_problems(others, volume) + _find_majority_problems(nodes, others)
 
 
+def _is_readable(membership: Membership | None) -> bool:
+    return membership is not None and None not in (membership.galera, membership.cluster, membership.gluster)
+
+
 def find_departing_nodes(nodes: AddressByNode, others: MembershipByNode) -> list[tuple[str, str]]:
     """Return the name and address of each node that is in Corosync but no longer in the inventory."""
-    configurations = [
-        membership.cluster.running_configuration
-        for membership in others.values()
-        if membership is not None and membership.cluster is not None
-    ]
-    return sorted({node for text in configurations for node in parse_nodelist(text or "")} - set(nodes.items()))
+    ring_nodes: set[tuple[str, str]] = set()
+    for membership in others.values():
+        if membership is not None and membership.cluster is not None:
+            ring_nodes.update(parse_nodelist(membership.cluster.running_configuration or ""))
+    return sorted(ring_nodes - set(nodes.items()))
 
 
 def _find_old_machine_problems(
@@ -108,58 +106,70 @@ def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) 
     present = {node: membership or Membership() for node, membership in memberships.items()}
     if len(present) <= len(absent) and not any(view.is_running_alone for view in present.values()):
         return [f"only {', '.join(present)} answered, which is not a majority: see docs/recovery.md"]
-    problems = [
-        f"{node}: {layer} has no quorum, or does not answer: run {TaskHint('status')}"
-        for node, view in present.items()
-        for layer, has_quorum in (
-            ("Corosync", view.cluster and view.cluster.status and view.cluster.status.quorate),
-            ("Galera", view.galera and view.galera.is_primary),
-            ("Gluster", view.gluster and view.gluster.mounted and view.gluster.reachable),
-        )
-        if not has_quorum
-    ]
-    return problems + [
-        f"this run does not reach {name}, but it is running ({'; '.join(evidence)}): check its address and key in "
-        f"inventory.py{format_limit_advice()}, or wait a minute if it has only just failed"
-        for name, address in absent.items()
-        if (evidence := _collect_signs_of_life(name, address, None, present))
-    ]
+    problems = []
+    for node, view in present.items():
+        layers = _list_layers_without_quorum(view)
+        problems += [f"{node}: {layer} has no quorum, or does not answer: run {TaskHint('status')}" for layer in layers]
+    for name, address in absent.items():
+        if evidence := _collect_signs_of_life(name, address, None, present):
+            problems.append(
+                f"this run does not reach {name}, but it is running ({'; '.join(evidence)}): check its address and "
+                f"key in inventory.py{format_limit_advice()}, or wait a minute if it has only just failed"
+            )
+    return problems
+
+
+def _list_layers_without_quorum(view: Membership) -> list[str]:
+    layers = []
+    if not (view.cluster and view.cluster.status and view.cluster.status.quorate):
+        layers.append("Corosync")
+    if not (view.galera and view.galera.is_primary):
+        layers.append("Galera")
+    if not (view.gluster and view.gluster.mounted and view.gluster.reachable):
+        layers.append("Gluster")
+    return layers
 
 
 def _collect_signs_of_life(
     name: str, address: str, replacement: Membership | None, others: Mapping[str, Membership]
 ) -> list[str]:
     """Describe how the other nodes still see the machine ``name``, unless what they see is its ``replacement``."""
-    galera, cluster, gluster = (
-        (replacement.galera, replacement.cluster, replacement.gluster)
-        if replacement is not None
-        else (None, None, None)
-    )
-    evidence = [
-        f"{other} sees it in {service}"
-        for other, membership in others.items()
-        for service, is_visible in (
-            ("Corosync", _is_online_in_pacemaker(name, membership.cluster) and not (cluster and cluster.is_running)),
-            ("Galera", _is_in_galera_component(address, membership.galera) and not (galera and galera.is_running)),
-            (
-                "Gluster",
-                _is_connected_gluster_peer(name, membership.gluster) and not (gluster and gluster.glusterd == "active"),
-            ),
-        )
-        if is_visible
-    ]
-    arp_replies = [entry.partition(" ") for membership in others.values() for entry in membership.answering]
+    if replacement is None:
+        replacement = Membership()
+    replacement_runs_corosync = replacement.cluster is not None and replacement.cluster.is_running
+    replacement_runs_galera = replacement.galera is not None and replacement.galera.is_running
+    replacement_runs_gluster = replacement.gluster is not None and replacement.gluster.glusterd == "active"
+    evidence = []
+    arp_replies = []
+    for other, membership in others.items():
+        if _is_online_in_pacemaker(name, membership.cluster) and not replacement_runs_corosync:
+            evidence.append(f"{other} sees it in Corosync")
+        if _is_in_galera_component(address, membership.galera) and not replacement_runs_galera:
+            evidence.append(f"{other} sees it in Galera")
+        if _is_connected_gluster_peer(name, membership.gluster) and not replacement_runs_gluster:
+            evidence.append(f"{other} sees it in Gluster")
+        arp_replies += [entry.partition(" ") for entry in membership.answering]
     macs = sorted({mac for queried_address, _, mac in arp_replies if queried_address == address})
     if len(macs) > 1:
         evidence.append(f"{' and '.join(macs)} both answer for {address}")
     return evidence
 
 
+def _find_renamed_member(
+    member_name: str, member_address: str, nodes: AddressByNode, others: Mapping[str, Membership]
+) -> str | None:
+    """Return the inventory's name for a running member whose name or address was changed there, or None."""
+    for node, membership in others.items():
+        if _is_renamed_member(member_name, member_address, node, nodes[node], membership):
+            return node
+    return None
+
+
 def _is_renamed_member(member_name: str, member_address: str, name: str, address: str, membership: Membership) -> bool:
     """Return True if an inventory node is running in the cluster under another name or address."""
-    ring_nodes = parse_nodelist(
-        (membership.cluster.running_configuration if membership.cluster is not None else None) or ""
-    )
+    if membership.cluster is None:
+        return False
+    ring_nodes = parse_nodelist(membership.cluster.running_configuration or "")
     return (
         (name == member_name or address == member_address)
         and (member_name, member_address) in ring_nodes
@@ -175,11 +185,9 @@ def _describe_renamed_member(name: str, address: str, member_name: str, member_a
 
 
 def _is_online_in_pacemaker(name: str, peer: ClusterNodeState | None) -> bool:
-    return (
-        peer is not None
-        and peer.status is not None
-        and any(node.name == name and node.online for node in peer.status.nodes)
-    )
+    if peer is None or peer.status is None:
+        return False
+    return any(node.name == name and node.online for node in peer.status.nodes)
 
 
 def _is_in_galera_component(address: str, member: GaleraNodeState | None) -> bool:
@@ -187,9 +195,9 @@ def _is_in_galera_component(address: str, member: GaleraNodeState | None) -> boo
 
 
 def _is_connected_gluster_peer(name: str, gluster_state: GlusterNodeState | None) -> bool:
-    return gluster_state is not None and any(
-        name in peer.hostnames and peer.connected for peer in gluster_state.pool or ()
-    )
+    if gluster_state is None or not gluster_state.pool:
+        return False
+    return any(name in peer.hostnames and peer.connected for peer in gluster_state.pool)
 
 
 def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str) -> list[str]:
@@ -208,17 +216,17 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
         gluster_state = membership.gluster
         volume_state = gluster_state.get_volume(volume) if gluster_state is not None else None
         if volume_state is None or volume_state.status != "Started":
-            problems.append(
-                f"{other}: the volume {volume} is {volume_state.status if volume_state else 'not known'}, but must be "
-                "started"
-            )
+            volume_status = volume_state.status if volume_state else "not known"
+            problems.append(f"{other}: the volume {volume} is {volume_status}, but must be started")
         elif other in brick_nodes and not membership.serves:
             problems.append(f"{other}: its brick does not run: gluster volume start {volume} force")
     pending_heals = {other: membership.debts for other, membership in others.items() if other in brick_nodes}
+    heal_targets: set[str] = set()
+    for counts in pending_heals.values():
+        if counts:
+            heal_targets.update(counts)
     # Pending heals for a machine that is gone or new need not finish first.
-    problems += identity.describe_pending_heals(
-        pending_heals, {lacking for counts in pending_heals.values() for lacking in counts or ()} - others.keys()
-    )
+    problems += identity.describe_pending_heals(pending_heals, heal_targets - others.keys())
     return [f"{line} (the other nodes must be healthy first)" for line in problems]
 
 
@@ -228,7 +236,10 @@ def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membershi
     Corosync counts new nodes towards quorum before they are online. A recovered node keeps its quorum alone.
     """
     states = [membership.cluster.status for membership in others.values() if membership.cluster is not None]
-    online = {node.name for status in states if status is not None for node in status.nodes if node.online} & set(nodes)
+    online: set[str] = set()
+    for status in states:
+        if status is not None:
+            online.update(node.name for node in status.nodes if node.online and node.name in nodes)
     if 2 * len(online) > len(nodes) or any(status and status.is_running_alone for status in states):
         return []
     return [
@@ -245,6 +256,16 @@ def _is_donor(member: GaleraNodeState | None) -> bool:
     )
 
 
+def _describe_files_plan(
+    name: str, state: GlusterNodeState | None, volume: Volume | None, new_brick_nodes: Collection[str]
+) -> str:
+    if volume is not None and name not in (*volume.brick_nodes, *new_brick_nodes):
+        return f"it mounts the volume, whose copies stay on {', '.join(volume.brick_nodes)}"
+    if state is not None and state.brick == "used" and not state.replacing:
+        return "its brick belongs to the volume"
+    return "the others fill its brick; the run waits until all are healed"
+
+
 def describe_node_changes(
     new_nodes: Collection[str], nodes: AddressByNode, memberships: MembershipByNode, volume: str
 ) -> list[str]:
@@ -252,40 +273,34 @@ def describe_node_changes(
     reported = {node: membership for node, membership in memberships.items() if membership is not None}
     others = {node: membership for node, membership in reported.items() if node not in new_nodes}
     gluster_states = {node: membership.gluster for node, membership in reported.items()}
-    donors = [node for node, membership in others.items() if not membership.holds_vip] or list(others)
+    donors = [node for node, membership in others.items() if not membership.holds_vip]
+    if not donors:
+        donors = list(others)
     departing = find_departing_nodes(nodes, others)
     volume_state = identity.find_volume(volume, gluster_states)
-    brick_moves = (
-        identity.plan_brick_moves(volume_state, nodes, volume_state.bricks[0].rpartition(":")[2])
-        if volume_state is not None
-        else {}
-    )
-    new_brick_nodes = [brick.partition(":")[0] for brick in brick_moves.values()]
+    brick_nodes: Collection[str] = ()
+    new_brick_nodes = []
+    if volume_state is not None:
+        brick_nodes = volume_state.brick_nodes
+        brick_path = volume_state.bricks[0].rpartition(":")[2]
+        brick_moves = identity.plan_brick_moves(volume_state, nodes, brick_path)
+        new_brick_nodes = [brick.partition(":")[0] for brick in brick_moves.values()]
     lines = []
     for name in new_nodes:
-        gluster_state = gluster_states[name]
-        verb = (
-            "takes"
-            if identity.is_replacement_machine(name, gluster_states)
-            or volume_state is None
-            or name not in volume_state.brick_nodes
-            else "has"
-        )
-        is_synced = (member := reported[name].galera) is not None and member.is_synced
-        is_brick_filled = gluster_state is not None and gluster_state.brick == "used" and not gluster_state.replacing
-        if volume_state is not None and name not in (*volume_state.brick_nodes, *new_brick_nodes):
-            files_plan = f"it mounts the volume, whose copies stay on {', '.join(volume_state.brick_nodes)}"
-        elif is_brick_filled:
-            files_plan = "its brick belongs to the volume"
+        is_joining = identity.is_replacement_machine(name, gluster_states) or name not in brick_nodes
+        verb = "takes" if is_joining else "has"
+        member = reported[name].galera
+        if member is not None and member.is_synced:
+            database_plan = "it is a member"
         else:
-            files_plan = "the others fill its brick; the run waits until all are healed"
+            database_plan = f"it gets what it lacks from {donors[0]}"
+        files_plan = _describe_files_plan(name, gluster_states[name], volume_state, new_brick_nodes)
         lines += [
             f"{name} ({nodes[name]}) {verb} its place in the cluster; {' and '.join(others)} keep serving.",
-            f"  database: {'it is a member' if is_synced else f'it gets what it lacks from {donors[0]}'}",
+            f"  database: {database_plan}",
             f"  files:    {files_plan}",
         ]
     lines += [f"{name} ({address}) leaves the cluster." for name, address in departing]
-    former_members = [
-        name for name in new_nodes if volume_state is not None and name in volume_state.brick_nodes
-    ] or departing
-    return lines + ["A machine that was a member has its keys: it must stay off."] * bool(former_members)
+    if departing or any(name in brick_nodes for name in new_nodes):
+        lines.append("A machine that was a member has its keys: it must stay off.")
+    return lines

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from webha.cluster.state import ClusterNodeState
+from webha.cluster.state import ClusterNodeState, CrmStatus
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
 from webha_node.system.hints import OptionHint, TaskHint
@@ -11,11 +11,16 @@ from webha_node.system.hints import OptionHint, TaskHint
 def validate_node_name(node: str | None, names: Sequence[str]) -> str:
     """Return the node name that the user gave. Raise ValueError if it is missing or not in ``names``."""
     if node is None or node not in names:
-        problem = (
-            f"say which node with {OptionHint('node', 'NAME')}" if node is None else f"{node} is not in the inventory"
-        )
+        if node is None:
+            problem = f"say which node with {OptionHint('node', 'NAME')}"
+        else:
+            problem = f"{node} is not in the inventory"
         raise ValueError(f"{problem}: name one of {', '.join(names)}")
     return node
+
+
+def _list_pacemaker_statuses(peers: Mapping[str, ClusterNodeState | None]) -> list[CrmStatus]:
+    return [peer.status for peer in peers.values() if peer is not None and peer.status is not None]
 
 
 def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
@@ -23,9 +28,10 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
 
     Refuses if another node is already out of service, or if Pacemaker does not respond on any node.
     """
-    status = next((peer.status for peer in peers.values() if peer is not None and peer.status is not None), None)
-    if status is None:
+    statuses = _list_pacemaker_statuses(peers)
+    if not statuses:
         return refuse(f"Pacemaker does not answer on any node; run {TaskHint('status')}")
+    status = statuses[0]
     standby_nodes = [member.name for member in status.nodes if member.standby]
     if node in standby_nodes:
         if node in status.get_active_nodes(WEB_RESOURCE):  # an interrupted run has not waited for Apache to stop
@@ -43,9 +49,10 @@ def decide_return_to_service(node: str, peers: Mapping[str, ClusterNodeState | N
     """Decide whether ``node`` needs to be returned to service or is in service already."""
     readable_peers = [peer for peer in peers.values() if peer is not None]
     has_maintenance_note = any(node in peer.notes for peer in readable_peers)
-    status = next((peer.status for peer in readable_peers if peer.status is not None), None)
-    if status is None:
+    statuses = _list_pacemaker_statuses(peers)
+    if not statuses:
         return Verdict(Action.BACK, "Pacemaker does not answer")
+    status = statuses[0]
     is_serving = any(member.name == node and member.online and not member.standby for member in status.nodes)
     if is_serving and not has_maintenance_note:
         return Verdict(Action.NOTHING, f"{node} is in service")
@@ -66,18 +73,21 @@ def sort_nodes_for_update(
 
 def find_active_nodes(peers: Mapping[str, ClusterNodeState | None]) -> set[str]:
     """Return the nodes that any peer reports as holding the virtual IP."""
-    return {
-        node for peer in peers.values() if peer and peer.status for node in peer.status.get_active_nodes(VIP_RESOURCE)
-    }
+    active_nodes: set[str] = set()
+    for status in _list_pacemaker_statuses(peers):
+        active_nodes.update(status.get_active_nodes(VIP_RESOURCE))
+    return active_nodes
 
 
 def find_out_of_service_nodes(peers: Mapping[str, ClusterNodeState | None]) -> list[str]:
     """Return the nodes that any peer reports as in standby or under maintenance."""
     readable_peers = [peer for peer in peers.values() if peer is not None]
-    standby = {
-        node.name for peer in readable_peers if peer.status is not None for node in peer.status.nodes if node.standby
-    }
-    return [name for name in peers if name in standby | {noted for peer in readable_peers for noted in peer.notes}]
+    out_of_service: set[str] = set()
+    for peer in readable_peers:
+        out_of_service.update(peer.notes)
+        if peer.status is not None:
+            out_of_service.update(node.name for node in peer.status.nodes if node.standby)
+    return [name for name in peers if name in out_of_service]
 
 
 def describe_stopped_rollout(name: str, order: Sequence[str], reason: str) -> str:
@@ -85,13 +95,19 @@ def describe_stopped_rollout(name: str, order: Sequence[str], reason: str) -> st
     position = order.index(name)
     done, rest = ", ".join(order[:position]), ", ".join(order[position + 1 :])
     place = "" if reason.startswith((f"{name}:", f"{name} ")) else f"{name}: "  # the cause may be on other nodes
-    parts = [f"stopped at {place}{reason}", f"done: {done}" if done else "", f"not begun: {rest}" if rest else ""]
-    return "; ".join(filter(None, parts)) + ". The others serve the site; correct this, then run the same again"
+    parts = [f"stopped at {place}{reason}"]
+    if done:
+        parts.append(f"done: {done}")
+    if rest:
+        parts.append(f"not begun: {rest}")
+    return "; ".join(parts) + ". The others serve the site; correct this, then run the same again"
 
 
 def normalize_reboot_option(option: str | bool) -> str:
     """Convert the ``reboot`` option to the value that the node program takes: always, never or needed."""
-    return option if isinstance(option, str) else "always" if option else "never"
+    if isinstance(option, str):
+        return option
+    return "always" if option else "never"
 
 
 def find_nodes_offline_in_pacemaker(peers: Mapping[str, ClusterNodeState | None]) -> list[str]:
@@ -99,6 +115,8 @@ def find_nodes_offline_in_pacemaker(peers: Mapping[str, ClusterNodeState | None]
 
     On such a node, Pacemaker is either not running or older than the version on the Designated Controller.
     """
-    status = next((peer.status for peer in peers.values() if peer and peer.status and peer.status.quorate), None)
-    online = {member.name for member in status.nodes if member.online} if status else {*peers}
-    return [name for name in peers if name not in online]
+    for status in _list_pacemaker_statuses(peers):
+        if status.quorate:
+            online = {member.name for member in status.nodes if member.online}
+            return [name for name in peers if name not in online]
+    return []

@@ -54,8 +54,10 @@ def parse_database_state(text: str) -> DatabaseState:
     match = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+", text)
     if not match:
         return DatabaseState("unknown")
-    kind, uuid, seqno, safe, will = match.groups()
-    return DatabaseState(kind, "" if uuid == "-" else uuid, None if seqno == "?" else int(seqno), safe == "1", will)
+    kind, uuid_text, seqno_text, safe, will = match.groups()
+    uuid = "" if uuid_text == "-" else uuid_text
+    seqno = None if seqno_text == "?" else int(seqno_text)
+    return DatabaseState(kind, uuid, seqno, safe == "1", will)
 
 
 @dataclass(frozen=True)
@@ -85,6 +87,16 @@ class RecoveredPosition:
     seqno: int | None = None
 
 
+def _derive_start_intent(observation: LocalObservation, requested_stop: str, in_backoff: bool) -> str:
+    """Return :attr:`DatabaseState.will` for a node that is down."""
+    should_run = observation.enabled and (observation.unit == "failed" or requested_stop == observation.stopped_at)
+    if not should_run:
+        return "left"
+    if observation.room and not in_backoff:
+        return "wants"
+    return "held"
+
+
 def derive_database_state(  # noqa: C901, PLR0911
     observation: LocalObservation, requested_stop: str, position: RecoveredPosition | None, in_backoff: bool
 ) -> DatabaseState:
@@ -99,11 +111,13 @@ def derive_database_state(  # noqa: C901, PLR0911
             return DatabaseState("unknown")
         if observation.status == "Primary":
             return DatabaseState("primary", observation.uuid)
-        return DatabaseState("outside", uuid, will="held" if in_backoff else "wants")
+        will = "held" if in_backoff else "wants"
+        return DatabaseState("outside", uuid, will=will)
     if observation.unit == "activating":
         if observation.new_cluster:
             return DatabaseState("bootstrapping", uuid)
-        return DatabaseState("waiting" if observation.listens else "starting", uuid)
+        kind = "waiting" if observation.listens else "starting"
+        return DatabaseState(kind, uuid)
     if observation.unit == "deactivating":
         return DatabaseState("stopping", uuid)
     if observation.job:
@@ -112,8 +126,7 @@ def derive_database_state(  # noqa: C901, PLR0911
         return DatabaseState("starting", uuid)
     if observation.grastate is None:
         return DatabaseState("unknown")
-    should_run = observation.enabled and (observation.unit == "failed" or requested_stop == observation.stopped_at)
-    will = "left" if not should_run else "wants" if observation.room and not in_backoff else "held"
+    will = _derive_start_intent(observation, requested_stop, in_backoff)
     if saved_seqno >= 0:
         return DatabaseState("down", uuid, saved_seqno, safe, will)
     if position is not None and position.stopped_at == observation.stopped_at:
@@ -191,7 +204,9 @@ def decide_next_action(view: ClusterView) -> Decision:
     """Return the action that this node's keeper should take now."""
     if view.own_state.kind == "primary":
         return _decide_no_action("the database is in the primary component")
-    return _decide_join(view) if view.primaries else _decide_cluster_recovery(view)
+    if view.primaries:
+        return _decide_join(view)
+    return _decide_cluster_recovery(view)
 
 
 def _can_start(state: DatabaseState, uuid: str) -> bool:
@@ -237,26 +252,24 @@ def _decide_join(view: ClusterView) -> Decision:  # noqa: PLR0911 (one return pe
 
 def _decide_cluster_recovery(view: ClusterView) -> Decision:
     own_state = view.own_state
-    obstacle = describe_unsettled_nodes(view) or _describe_bootstrap_blocker(view)
+    obstacle = describe_unsettled_nodes(view)
+    if not obstacle:
+        obstacle = _describe_bootstrap_blocker(view)
     if obstacle:
         return _decide_no_action(obstacle)
-    if view.settled < (
-        SELF_RECOVERY_GRACE_SECONDS if view.list_nodes_in_state(*RUNNING_NON_PRIMARY_KINDS) else ALL_DOWN_GRACE_SECONDS
-    ):
+    running_nodes = view.list_nodes_in_state(*RUNNING_NON_PRIMARY_KINDS)
+    grace_seconds = SELF_RECOVERY_GRACE_SECONDS if running_nodes else ALL_DOWN_GRACE_SECONDS
+    if view.settled < grace_seconds:
         return _decide_no_action("no primary component; waiting for Galera to recover by itself")
     if own_state.kind in RUNNING_NON_PRIMARY_KINDS:
         return Decision("stop", "stopped to read its position: every node is up, but Galera does not recover by itself")
     if own_state.kind == "down" and own_state.seqno is None:
         return Decision("recover", "its position is read from disk")
-    positions = {
-        name: view.states[name]
-        for name in view.list_nodes_in_state("down", "claim")
-        if view.states[name].seqno is not None
-    }
+    stopped_nodes = view.list_nodes_in_state("down", "claim")
+    positions = {name: view.states[name] for name in stopped_nodes if view.states[name].seqno is not None}
     if len(positions) < len(view.order):
-        return _decide_no_action(
-            f"waiting for the position of {', '.join(node for node in view.order if node not in positions)}"
-        )
+        without_position = [node for node in view.order if node not in positions]
+        return _decide_no_action(f"waiting for the position of {', '.join(without_position)}")
     return _decide_bootstrap(view, positions)
 
 
@@ -265,11 +278,11 @@ def _describe_bootstrap_blocker(view: ClusterView) -> str:
     if len(cluster_uuids) > 1 or cluster_uuids & {"", NO_HISTORY_UUID}:
         uuid_listing = ", ".join(f"{name}: {view.states[name].uuid or 'none'}" for name in view.order)
         return f"the nodes have data of different clusters ({uuid_listing}): an administrator must decide"
-    without_position = [
-        node
-        for node in view.list_nodes_in_state("down")
-        if view.states[node].seqno is None and view.states[node].will == "left"
-    ]
+    without_position = []
+    for node in view.list_nodes_in_state("down"):
+        state = view.states[node]
+        if state.seqno is None and state.will == "left":
+            without_position.append(node)
     if without_position:
         return (
             f"an administrator stopped the database on {', '.join(without_position)}, "
@@ -281,15 +294,13 @@ def _describe_bootstrap_blocker(view: ClusterView) -> str:
 def _decide_bootstrap(view: ClusterView, positions: Mapping[str, DatabaseState]) -> Decision:
     highest_seqno = max(state.seqno or 0 for state in positions.values())
     most_advanced = [name for name in view.order if positions[name].seqno == highest_seqno]
-    candidates = sorted(
-        (node for node in most_advanced if positions[node].will == "wants"), key=lambda node: not positions[node].safe
-    )
+    candidates = [node for node in most_advanced if positions[node].will == "wants"]
+    candidates.sort(key=lambda node: not positions[node].safe)
     if not candidates:
-        explanation = (
-            "was stopped by an administrator"
-            if all(positions[node].will == "left" for node in most_advanced)
-            else "is waiting before its next attempt"
-        )
+        if all(positions[node].will == "left" for node in most_advanced):
+            explanation = "was stopped by an administrator"
+        else:
+            explanation = "is waiting before its next attempt"
         return _decide_no_action(
             f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}) and {explanation}"
         )
