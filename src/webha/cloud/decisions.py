@@ -116,15 +116,14 @@ def find_cluster_network(cloud: Cloud, desired: DesiredCloud) -> ClusterNetwork:
     for network, name in names.items():
         if desired.network not in (None, network, name):
             continue
-        network_ports = [port for port in cloud.ports if port.network == network]
-        nodes = {
-            node: next((port for port in network_ports if port.has_address(address)), None)
-            for node, address in desired.nodes
-        }
-        node_ports = {node: port for node, port in nodes.items() if port is not None}
-        subnet = next((subnet for subnet in cloud.subnets if subnet.network == network and desired.vip in subnet), None)
-        if len(node_ports) == len(desired.nodes) and subnet is not None:
-            candidates.append(ClusterNetwork(network, subnet.id, node_ports))
+        node_ports = {}
+        for node, address in desired.nodes:
+            port = _find_port(cloud, network, address)
+            if port is not None:
+                node_ports[node] = port
+        subnet_id = _find_subnet_id(cloud, network, desired.vip)
+        if len(node_ports) == len(desired.nodes) and subnet_id is not None:
+            candidates.append(ClusterNetwork(network, subnet_id, node_ports))
     if len(candidates) == 1:
         return candidates[0]
     if candidates:
@@ -136,17 +135,29 @@ def find_cluster_network(cloud: Cloud, desired: DesiredCloud) -> ClusterNetwork:
     raise ValueError(_describe_missing_network(cloud, desired, names))
 
 
+def _find_port(cloud: Cloud, network: str, address: str) -> Port | None:
+    for port in cloud.ports:
+        if port.network == network and port.has_address(address):
+            return port
+    return None
+
+
+def _find_subnet_id(cloud: Cloud, network: str, address: str) -> str | None:
+    for subnet in cloud.subnets:
+        if subnet.network == network and address in subnet:
+            return subnet.id
+    return None
+
+
 def _describe_missing_network(cloud: Cloud, desired: DesiredCloud, names: Mapping[str, str]) -> str:
     if desired.network is not None and desired.network not in {*names, *names.values()}:
-        return (
-            f"openstack_network {desired.network!r}: the project sees no such network "
-            f"(it sees {', '.join(sorted(names.values())) or 'none'})"
-        )
-    nodes_without_port = [
-        f"{node} ({address})"
-        for node, address in desired.nodes
-        if not any(port.has_address(address) for port in cloud.ports)
-    ]
+        visible_networks = ", ".join(sorted(names.values())) or "none"
+        return f"openstack_network {desired.network!r}: the project sees no such network (it sees {visible_networks})"
+    nodes_without_port = []
+    for node, address in desired.nodes:
+        has_port = any(port.has_address(address) for port in cloud.ports)
+        if not has_port:
+            nodes_without_port.append(f"{node} ({address})")
     if nodes_without_port:
         return (
             f"no port of the project holds the address of {', '.join(nodes_without_port)}: "
@@ -165,9 +176,7 @@ def find_vip_port(cloud: Cloud, desired: DesiredCloud) -> Port | None:
     Raise ValueError if that port is in use or has other addresses too.
     """
     location = find_cluster_network(cloud, desired)
-    port = next(
-        (port for port in cloud.ports if port.network == location.network and port.has_address(desired.vip)), None
-    )
+    port = _find_port(cloud, location.network, desired.vip)
     if port is None:
         return None
     if port.is_bound:
@@ -252,8 +261,11 @@ def find_allowed_pair(port: Port, address: str) -> Mapping[str, str] | None:
     IP's port by the text of the pair (neutron, ovn_client.py, _set_unset_virtual_port_type). With a CIDR range, even
     /32, that port stays an ordinary one, and no floating IP reaches the nodes.
     """
-    own_pairs = (pair for pair in port.pairs if not port.mac or pair.get("mac_address", port.mac) == port.mac)
-    return next((pair for pair in own_pairs if pair.get("ip_address") == address), None)
+    for pair in port.pairs:
+        has_own_mac = not port.mac or pair.get("mac_address", port.mac) == port.mac
+        if has_own_mac and pair.get("ip_address") == address:
+            return pair
+    return None
 
 
 def find_managed_pair(port: Port, address: str) -> Mapping[str, str] | None:
@@ -261,7 +273,9 @@ def find_managed_pair(port: Port, address: str) -> Mapping[str, str] | None:
 
     Earlier releases added the address as a /32, so both forms are recognised.
     """
-    return find_allowed_pair(port, address) or find_allowed_pair(port, f"{address}/32")
+    if pair := find_allowed_pair(port, address):
+        return pair
+    return find_allowed_pair(port, f"{address}/32")
 
 
 def plan_address_pairs(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:

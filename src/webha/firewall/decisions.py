@@ -32,8 +32,12 @@ def build_allow_rules(
     They cover the stack's ``ports`` and the ``firewall_open`` entries in ``extra_rules`` (see
     :func:`webha.ground.ports.parse_allow_rule`). ``is_vip_private`` means that the virtual IP is in the nodes' subnet.
     """
+    node_addresses = [node.address for node in nodes]
     # A node may use a private virtual IP as its source address if its route is more specific.
-    node_networks = parse_networks([*(node.address for node in nodes), *([vip] if is_vip_private else [])])
+    if is_vip_private:
+        node_addresses.append(vip)
+    node_networks = parse_networks(node_addresses)
+    virtual_ips = [address for address in (vip, vip6) if address]
     networks_by_setting = {
         "web_sources": parse_networks([*map(str, node_networks), *web_sources]),
         "database_sources": parse_networks(database_sources),
@@ -43,10 +47,8 @@ def build_allow_rules(
     for port in ports:
         port_range = port.protocol, port.first, port.last
         if port.source == "anywhere":
-            rules += [
-                AllowRule(f"{port.service}, at the virtual IP", *port_range, at=address)
-                for address in filter(None, (vip, vip6))
-            ]
+            label = f"{port.service}, at the virtual IP"
+            rules += [AllowRule(label, *port_range, at=address) for address in virtual_ips]
             rules.append(
                 AllowRule(f"{port.service}, at a node's own address", *port_range, networks_by_setting["web_sources"])
             )
@@ -67,10 +69,9 @@ def build_ssh_rules(ports: Iterable[int], sources: Iterable[str]) -> tuple[Allow
     """Return the allow rules for sshd's ``ports``, or for port 22 if no port is known."""
     allowed = parse_networks(sources)
     allows_any_source = {"0.0.0.0/0", "::/0"} <= {str(network) for network in allowed}
-    return tuple(
-        AllowRule(SSH_RULE_LABEL, "tcp", port, port, None if allows_any_source else allowed)
-        for port in sorted(set(ports)) or (DEFAULT_SSH_PORT,)
-    )
+    source = None if allows_any_source else allowed
+    ssh_ports = sorted(set(ports)) or [DEFAULT_SSH_PORT]
+    return tuple(AllowRule(SSH_RULE_LABEL, "tcp", port, port, source) for port in ssh_ports)
 
 
 def find_forbidden_connections(
@@ -82,15 +83,15 @@ def find_forbidden_connections(
     """
     rules = [rule for rule in allow_rules if rule.why != SSH_RULE_LABEL]
     listening_ports = {listener.port for listener in firewall.listeners if listener.protocol == "tcp"}
-    return [
-        connection
-        for connection in connections
-        if connection.port in listening_ports
-        and any(rule.is_for_port("tcp", connection.port) for rule in rules)
-        and not any(
-            rule.is_for_port("tcp", connection.port) and rule.is_source_allowed(connection.peer) for rule in rules
-        )
-    ]
+    forbidden = []
+    for connection in connections:
+        if connection.port not in listening_ports:
+            continue
+        port_rules = [rule for rule in rules if rule.is_for_port("tcp", connection.port)]
+        is_allowed = any(rule.is_source_allowed(connection.peer) for rule in port_rules)
+        if port_rules and not is_allowed:
+            forbidden.append(connection)
+    return forbidden
 
 
 def describe_blocked_web_ports(firewall: Firewall, vip: str, ports: Iterable[Port]) -> str:
@@ -111,14 +112,18 @@ def describe_blocked_listeners(firewall: Firewall, allow_rules: Iterable[AllowRu
     Once the rules are active, such a service can be reached only from the node itself.
     """
     rules = [*allow_rules, *DHCP_RULES]
-    return [
-        f"{listener.process or 'something'} ({listener.protocol} {listener.port})"
-        if listener.port
-        else f"{listener.process} ({listener.protocol})"
-        for listener in firewall.listeners
-        if listener.process != DOCKER_PROXY_PROCESS
-        and not any(rule.is_for_port(listener.protocol, listener.port) for rule in rules)
-    ]
+    labels = []
+    for listener in firewall.listeners:
+        if listener.process == DOCKER_PROXY_PROCESS:
+            continue
+        if any(rule.is_for_port(listener.protocol, listener.port) for rule in rules):
+            continue
+        if listener.port:
+            program = listener.process or "something"
+            labels.append(f"{program} ({listener.protocol} {listener.port})")
+        else:
+            labels.append(f"{listener.process} ({listener.protocol})")
+    return labels
 
 
 def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[Problem]:
@@ -130,8 +135,9 @@ def find_firewall_problems(firewall: Firewall | None, *, enabled: bool) -> list[
     if firewall is None:
         return [build_unknown("cannot read its firewall rules", "nft list ruleset")]
     if not enabled:
-        text = "the firewall is on, but the setting firewall is False"
-        return [build_problem("settings-differ", text, step)] if firewall.loaded else []
+        if not firewall.loaded:
+            return []
+        return [build_problem("settings-differ", "the firewall is on, but the setting firewall is False", step)]
     if firewall.rules is None or not firewall.loaded:
         cause = "" if firewall.rules is None else ", since its rules were flushed from the kernel (nft flush ruleset?)"
         return [

@@ -24,10 +24,14 @@ def add_node_entries(
     The block maps ``site_names`` to the node itself, except for names that another line has already.
     """
     node_list = list(nodes)
-    node_names = {name for node in node_list for name in (node.name, node.fqdn)} | set(own_names)
+    node_names = set(own_names)
+    for node in node_list:
+        node_names.update((node.name, node.fqdn))
     entries = [f"{node.address} {node.fqdn} {node.name}" for node in node_list]
     other_lines = [_comment_out_loopback_line(line, node_names) for line in _split_lines(remove_node_entries(text))]
-    taken_names = {name.lower() for line in (*other_lines, *entries) for name in line.split("#", 1)[0].split()}
+    taken_names: set[str] = set()
+    for line in (*other_lines, *entries):
+        taken_names.update(name.lower() for name in _split_fields(line))
     entries += [f"{LOCAL_SITE_ADDRESS} {name}" for name in site_names if name not in taken_names]
     return "\n".join([*other_lines, BEGIN_MARKER, *entries, END_MARKER]) + "\n"
 
@@ -41,7 +45,8 @@ def remove_node_entries(text: str) -> str:
     block: list[str] | None = None
     for line in _split_lines(text):
         if line == BEGIN_MARKER:
-            other_lines += block or []
+            if block:
+                other_lines += block
             block = []
         elif line == END_MARKER and block is not None:
             block = None
@@ -49,7 +54,9 @@ def remove_node_entries(text: str) -> str:
             block.append(line)
         else:
             other_lines.append(line)
-    return "".join(f"{line.removeprefix(DISABLED_LINE_PREFIX)}\n" for line in [*other_lines, *(block or [])])
+    if block:
+        other_lines += block
+    return "".join(f"{line.removeprefix(DISABLED_LINE_PREFIX)}\n" for line in other_lines)
 
 
 def _split_lines(text: str) -> list[str]:
@@ -61,6 +68,11 @@ def _split_lines(text: str) -> list[str]:
     return lines if lines[-1] else lines[:-1]
 
 
+def _split_fields(line: str) -> list[str]:
+    """Return the address and the names on a line, without its comment."""
+    return line.split("#", 1)[0].split()
+
+
 def find_conflicting_entries(text: str, nodes: Iterable[Node], local_node: str) -> list[str]:
     """Return a message for each line of a hosts file that maps a node's name to a wrong IPv4 address.
 
@@ -70,7 +82,10 @@ def find_conflicting_entries(text: str, nodes: Iterable[Node], local_node: str) 
     """
     problems = []
     for line in _split_lines(text):
-        address, *names = line.split("#", 1)[0].split() or [""]
+        fields = _split_fields(line)
+        if not fields:
+            continue
+        address, *names = fields
         line_names = {name.lower() for name in names}
         for node in nodes:
             is_own_loopback = address.startswith("127.") and node.name == local_node
@@ -83,7 +98,7 @@ def find_conflicting_entries(text: str, nodes: Iterable[Node], local_node: str) 
 
 
 def _comment_out_loopback_line(line: str, node_names: set[str]) -> str:
-    fields = line.split("#", 1)[0].split()
+    fields = _split_fields(line)
     if fields and fields[0].startswith("127.") and fields[0] != "127.0.0.1" and node_names & set(fields[1:]):
         return DISABLED_LINE_PREFIX + line
     return line

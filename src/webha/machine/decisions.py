@@ -38,12 +38,8 @@ def find_machine_problems(
                 f"{name}: cannot read its state: is it a Debian machine that lets you in as root or with sudo?"
             )
         else:
-            problems += [
-                f"{name}: {sentence}"
-                for sentence in _find_node_problems(
-                    machine, addresses[name], data, releases, ram_mb, stack_ports=stack_ports
-                )
-            ]
+            messages = _find_node_problems(machine, addresses[name], data, releases, ram_mb, stack_ports=stack_ports)
+            problems += [f"{name}: {message}" for message in messages]
     known = {name: machine for name, machine in machines.items() if machine is not None}
     for (first_name, first), (second_name, second) in combinations(sorted(known.items()), 2):
         skew = abs(first.clock_offset - second.clock_offset)
@@ -101,11 +97,10 @@ def find_networkd_vip_problems(machines: Mapping[str, Machine | None], vip: str)
 
 def find_memory_shortage(machines: Mapping[str, Machine | None]) -> list[str]:
     """Return a warning for machines with enough memory to start the stack but too little for visitors."""
-    small = [
-        f"{name} ({machine.ram_mb} MB)"
-        for name, machine in sorted(machines.items())
-        if machine is not None and machine.ram_mb < MINIMUM_RAM_MB
-    ]
+    small = []
+    for name, machine in sorted(machines.items()):
+        if machine is not None and machine.ram_mb < MINIMUM_RAM_MB:
+            small.append(f"{name} ({machine.ram_mb} MB)")
     if not small:
         return []
     return [f"little memory on {', '.join(small)}: a node under load needs {MINIMUM_RAM_MB} MB; use 2 GB"]
@@ -117,17 +112,18 @@ def find_reboot_collisions(machines: Mapping[str, Machine | None]) -> list[Probl
     A reboot at "now" happens during the node's turn to upgrade. A reboot at a fixed time happens after that turn has
     ended.
     """
-    minutes = {
-        name: int(time[1]) * 60 + int(time[2])
-        for name, machine in sorted(machines.items())
-        if machine is not None and (time := re.fullmatch(r"(\d{1,2}):(\d{1,2})", machine.reboot_time or ""))
-    }
-    colliding = {
-        name
-        for first, second in combinations(minutes, 2)
-        if min(gap := abs(minutes[first] - minutes[second]), _MINUTES_PER_DAY - gap) < REBOOT_GAP_MINUTES
-        for name in (first, second)
-    }
+    minutes = {}
+    for name, machine in sorted(machines.items()):
+        if machine is None or not machine.reboot_time:
+            continue
+        if time := re.fullmatch(r"(\d{1,2}):(\d{1,2})", machine.reboot_time):
+            minutes[name] = int(time[1]) * 60 + int(time[2])
+    colliding: set[str] = set()
+    for first, second in combinations(minutes, 2):
+        gap = abs(minutes[first] - minutes[second])
+        gap_over_midnight = _MINUTES_PER_DAY - gap
+        if min(gap, gap_over_midnight) < REBOOT_GAP_MINUTES:
+            colliding.update((first, second))
     if not colliding:
         return []
     setting = "Unattended-Upgrade::Automatic-Reboot-Time"
@@ -154,8 +150,10 @@ def find_boot_problems(unit: str, unit_file_state: str) -> Iterator[Problem]:
 def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) -> int:
     if data.minimum_ram_mb is not None:
         return data.minimum_ram_mb
-    processes = {listener.process for machine in machines.values() if machine for listener in machine.listeners}
-    return FORMER_MINIMUM_RAM_MB if "glusterd" in processes else MINIMUM_RAM_MB
+    for machine in machines.values():
+        if machine and any(listener.process == "glusterd" for listener in machine.listeners):
+            return FORMER_MINIMUM_RAM_MB
+    return MINIMUM_RAM_MB
 
 
 def _find_node_problems(
@@ -170,10 +168,9 @@ def _find_node_problems(
     problems = []
     if machine.system != "debian" or machine.release not in releases:
         supported = " or ".join(map(str, releases))
-        problems.append(
-            f"the machine runs {machine.system or 'an unknown system'} {machine.release or ''}: install Debian "
-            f"{supported}"
-        )
+        system = machine.system or "an unknown system"
+        release = machine.release or ""
+        problems.append(f"the machine runs {system} {release}: install Debian {supported}")
     if not machine.root:
         problems.append("commands do not run as root: log in as root, or set _sudo in inventory.py")
     if machine.ram_mb < ram_mb:
@@ -209,14 +206,13 @@ def _find_node_problems(
 
 
 def _find_vip_conflicts(machines: Mapping[str, Machine], vip: str) -> list[str]:
-    node_macs = {address for machine in machines.values() for address in machine.hardware}
-    foreign_macs = sorted(
-        {
-            machine.vip_holder
-            for machine in machines.values()
-            if machine.vip_holder and machine.vip_holder not in node_macs
-        }
-    )
+    node_macs: set[str] = set()
+    vip_macs = set()
+    for machine in machines.values():
+        node_macs.update(machine.hardware)
+        if machine.vip_holder:
+            vip_macs.add(machine.vip_holder)
+    foreign_macs = sorted(vip_macs - node_macs)
     if foreign_macs:
         return [
             (

@@ -20,16 +20,18 @@ _DISABLED_MYSQL_COLLECTORS = (
 def build_exporter_options(exporter: Exporter, debian: int, address: str, health_port: int) -> tuple[str, ...]:
     """Return an exporter's command-line options for a Debian release, listening only on ``address``."""
     # prometheus-apache-exporter 0.12 in Debian 12 has a different name for this option.
-    listen_option = (
-        "telemetry.address" if exporter is WEB_EXPORTER and debian == _DEBIAN_BOOKWORM else "web.listen-address"
-    )
+    if exporter is WEB_EXPORTER and debian == _DEBIAN_BOOKWORM:
+        listen_option = "telemetry.address"
+    else:
+        listen_option = "web.listen-address"
     arguments = [f"--{listen_option}={address}:{exporter.port}"]
     if exporter is WEB_EXPORTER:
         arguments.append(f"--scrape_uri=http://127.0.0.1:{health_port}/server-status?auto")
     if exporter is DATABASE_EXPORTER:
         arguments += [f"--no-collect.{collector}" for collector in _DISABLED_MYSQL_COLLECTORS]
         # %d: systemd's credentials directory
-        arguments += [] if debian == _DEBIAN_BOOKWORM else ["--config.my-cnf=%d/my.cnf"]
+        if debian != _DEBIAN_BOOKWORM:
+            arguments.append("--config.my-cnf=%d/my.cnf")
     return tuple(arguments)
 
 
@@ -54,8 +56,9 @@ def find_units_to_restart(states: Mapping[str, ExporterState], desired_digests: 
 
     ``desired_digests`` maps each unit to the digest of its current drop-in.
     """
-    return [
-        unit
-        for unit, digest in desired_digests.items()
-        if (state := states[unit]).active != "active" or state.enabled != "enabled" or state.started_with != digest
-    ]
+    units = []
+    for unit, digest in desired_digests.items():
+        state = states[unit]
+        if state.active != "active" or state.enabled != "enabled" or state.started_with != digest:
+            units.append(unit)
+    return units

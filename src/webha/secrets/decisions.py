@@ -71,14 +71,11 @@ def _find_key_problems(key: str, chain: Sequence[Certificate]) -> list[str]:
     problems = []
     public_key = encode_public_key(private_key.public_key())
     if public_key != chain[0].key:
-        order_hint = next(
-            (
-                f", but matches {certificate.subject!r}: put the site's certificate first"
-                for certificate in chain
-                if certificate.key == public_key
-            ),
-            "",
-        )
+        order_hint = ""
+        for certificate in chain:
+            if certificate.key == public_key:
+                order_hint = f", but matches {certificate.subject!r}: put the site's certificate first"
+                break
         problems.append(f"the private key does not match the first certificate in the chain{order_hint}")
     if isinstance(private_key, rsa.RSAPrivateKey) and private_key.key_size < MIN_RSA_BITS:
         problems.append(f"the private key has {private_key.key_size} bits: OpenSSL needs {MIN_RSA_BITS} or more")
@@ -96,18 +93,17 @@ def build_pem_bundle(chain: str, key: str) -> str:
     """
     private_key = load_pem_private_key(key.encode(), None)
     certificates = dict.fromkeys(x509.load_pem_x509_certificates(chain.encode()))
-    return encode_private_key(private_key) + "".join(
-        certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates
-    )
+    pem_blocks = [certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates]
+    return encode_private_key(private_key) + "".join(pem_blocks)
 
 
 def _find_chain_order_problems(chain: list[x509.Certificate]) -> list[str]:
     """Return a message for the first certificate in the chain that is not signed by the next one."""
     for certificate, next_certificate in pairwise(dict.fromkeys(chain)):
         if not is_signed_by(certificate, next_certificate):
-            subject, issuer, next_subject = (
-                name.rfc4514_string() for name in (certificate.subject, certificate.issuer, next_certificate.subject)
-            )
+            subject = certificate.subject.rfc4514_string()
+            issuer = certificate.issuer.rfc4514_string()
+            next_subject = next_certificate.subject.rfc4514_string()
             return [f"the chain is out of order: {subject} is signed by {issuer}, and {next_subject} comes next"]
     return []
 
@@ -118,12 +114,12 @@ def describe_expiry(certificates: Iterable[Certificate], now: float) -> str:
     "Soon" means within :data:`EXPIRY_WARNING_DAYS` days or the last quarter of its lifetime, whichever is shorter. The
     result is empty if no certificate is affected.
     """
-    expiring = (
-        certificate
-        for certificate in certificates
-        if certificate.ends - now
-        < min(EXPIRY_WARNING_DAYS * _SECONDS_PER_DAY, (certificate.ends - certificate.begins) / 4)
-    )
+    expiring = []
+    for certificate in certificates:
+        lifetime = certificate.ends - certificate.begins
+        warning_period = min(EXPIRY_WARNING_DAYS * _SECONDS_PER_DAY, lifetime / 4)
+        if certificate.ends - now < warning_period:
+            expiring.append(certificate)
     first = min(expiring, key=lambda certificate: certificate.ends, default=None)
     return _describe_end(first, now) if first else ""
 
@@ -184,7 +180,10 @@ def get_trusted_cas(nodes: Mapping[str, Any]) -> dict[str, Sequence[Certificate]
 
     ``nodes`` maps each node name to its Galera or Gluster state.
     """
-    return {name: state.authorities if state is not None else None for name, state in nodes.items()}
+    cas_by_node = {}
+    for name, state in nodes.items():
+        cas_by_node[name] = None if state is None else state.authorities
+    return cas_by_node
 
 
 def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] | None], local_cas: str) -> list[str]:
@@ -194,14 +193,13 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
     change.
     """
     local_keys = {ca.key for ca in parse_pem_certificates(local_cas)}
-    foreign_nodes = [
-        name for name, chain in chains_by_node.items() if chain and not local_keys & {ca.key for ca in chain}
-    ]
-    problems = [
-        f"{name}: cannot read which CAs it trusts: run {TaskHint('status')}"
-        for name, chain in chains_by_node.items()
-        if chain is None
-    ]
+    problems = []
+    foreign_nodes = []
+    for name, chain in chains_by_node.items():
+        if chain is None:
+            problems.append(f"{name}: cannot read which CAs it trusts: run {TaskHint('status')}")
+        elif chain and not any(ca.key in local_keys for ca in chain):
+            foreign_nodes.append(name)
     if foreign_nodes:
         problems.append(
             f"{', '.join(foreign_nodes)}: the nodes trust another CA than the one in secrets/ca.pem here: restore the "
