@@ -77,15 +77,14 @@ def decide_restore(
     if site.mounted and site.code == "none" and site.tables == 0:
         return Verdict(Action.RESTORE, "there is no site")
     if not confirmed:
-        warning = (
-            "This replaces the current site with the restore point"
-            if site.mounted and site.tables is not None
-            else (
+        if site.mounted and site.tables is not None:
+            warning = "This replaces the current site with the restore point"
+        else:
+            warning = (
                 "This replaces any current site with the restore point; this node cannot tell whether there is one "
                 "(its docroot is not mounted, or its MariaDB is in no reachable primary component: "
                 f"{TaskHint('status')})"
             )
-        )
         return refuse(request_confirmation(warning, cluster))
     return Verdict(Action.REPLACE, "asked for")
 
@@ -99,7 +98,9 @@ def request_confirmation(warning: str, cluster: str, *, saves_first: bool = True
 def describe_other_databases(databases: Iterable[str], site_database: str) -> str:
     """Name the databases that restore points leave out, or return an empty string."""
     others = ", ".join(sorted(set(databases) - {site_database}))
-    return others and (
+    if not others:
+        return ""
+    return (
         f"restore points hold only the database {site_database}, not {others}: "
         "dump the others yourself, with mariadb-dump --single-transaction"
     )

@@ -57,7 +57,9 @@ class Comparison:
 
     def describe_change(self, path: str) -> str:
         old, new = flat.format_value(self.record.values, path), flat.format_value(self.folder, path)
-        text = f"{path}: {old} -> {'another hidden part' if old == new else new}"
+        if old == new:
+            new = "another hidden part"
+        text = f"{path}: {old} -> {new}"
         author = self.find_replacement(path)
         return f"{text} (this undoes a change by {author})" if author else text
 
@@ -65,7 +67,7 @@ class Comparison:
         """Return the harm that each outdated value of the folder would do, by the name that confirms it."""
         risks = {}
         for path in self.list_outdated():
-            risk = next((risk for risk, keys in _RISKS.items() if flat.has_key(path, keys)), None)
+            risk = _find_risk(path)
             if risk is None:
                 continue
             if not self._is_site_added_or_removed(path):
@@ -128,9 +130,17 @@ class Comparison:
 
     def is_applied(self, path: str, is_finished_by_step: Mapping[str, bool]) -> bool:
         """Return True if a run had steps that apply the setting, and has finished them all."""
-        steps = scopes.list_steps(flat.SITES if self._is_site_added_or_removed(path) else path)
+        changed_path = flat.SITES if self._is_site_added_or_removed(path) else path
+        steps = scopes.list_steps(changed_path)
         results = [is_finished_by_step[step] for step in steps if step in is_finished_by_step]
         return bool(results) and all(results)
+
+
+def _find_risk(path: str) -> str | None:
+    for risk, keys in _RISKS.items():
+        if flat.has_key(path, keys):
+            return risk
+    return None
 
 
 def describe_outdated_package(own_version: str, cluster_versions: Collection[str]) -> str:

@@ -124,17 +124,19 @@ def find_managed_packages(record: Collection[str], history: str) -> frozenset[st
                 managed_by_package[name] = (
                     kind == "Install" and is_managed_install and not details.endswith("automatic")
                 )
-    return frozenset(
-        {name for name in record if name not in managed_by_package}
-        | {name for name, is_managed in managed_by_package.items() if is_managed}
-    )
+    only_in_record = {name for name in record if name not in managed_by_package}
+    managed_in_history = {name for name, is_managed in managed_by_package.items() if is_managed}
+    return frozenset(only_in_record | managed_in_history)
 
 
 def find_removable_packages(
     packages_by_layer: Mapping[str, Collection[str]], layer: str, erased_layers: Collection[str]
 ) -> tuple[str, ...]:
     """Return the packages of ``layer`` that none of the remaining layers needs."""
-    still_needed = {name for other, names in packages_by_layer.items() if other not in erased_layers for name in names}
+    still_needed: set[str] = set()
+    for other_layer, packages in packages_by_layer.items():
+        if other_layer not in erased_layers:
+            still_needed.update(packages)
     return tuple(name for name in packages_by_layer[layer] if name not in still_needed)
 
 
@@ -153,20 +155,19 @@ def find_foreign_data_problems(
     Each message names the node, the location and a remedy. ``database`` is the site's database. It counts as managed if
     it carries the project's marker, or if the volume or a brick holds a managed release with managed settings.
     """
-    problems = [
-        f"{name}: cannot read what there is to erase: run {TaskHint('status')}"
-        for name, state in nodes.items()
-        if state is None
-    ]
-    readable = {name: state for name, state in nodes.items() if state is not None}
+    problems = []
+    readable = {}
+    for name, state in nodes.items():
+        if state is None:
+            problems.append(f"{name}: cannot read what there is to erase: run {TaskHint('status')}")
+        else:
+            readable[name] = state
     sites = [state.drupal for state in readable.values() if state.drupal is not None]
     bricks = [state.gluster.brick_site for state in readable.values() if state.gluster is not None]
-    is_managed_site = any(entry.is_managed for entry in sites) or any(
-        {"release", "settings"} <= entry for entry in bricks
-    )
-    has_release_marker = any(entry.release is not None for entry in sites) or any(
-        "release" in entry for entry in bricks
-    )
+    has_managed_brick = any({"release", "settings"} <= markers for markers in bricks)
+    is_managed_site = has_managed_brick or any(site.is_managed for site in sites)
+    has_release_on_brick = any("release" in markers for markers in bricks)
+    has_release_marker = has_release_on_brick or any(site.release is not None for site in sites)
     volumes = gluster.collect_volume_ids((state.gluster for state in readable.values()), volume)
     for name, state in readable.items():
         if "drupal" in layers:
@@ -178,5 +179,6 @@ def find_foreign_data_problems(
         if "cluster" in layers:
             problems += cluster.find_foreign_cluster_problems({name: state.cluster}, cluster_name)
         if "galera" in layers:
-            problems += galera.describe_unmanaged_data(name, state.galera, {database} if is_managed_site else set())
+            managed_databases = {database} if is_managed_site else set()
+            problems += galera.describe_unmanaged_data(name, state.galera, managed_databases)
     return problems

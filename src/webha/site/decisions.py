@@ -52,14 +52,17 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
         )
     if site.code == "complete":
         return Verdict(Action.NOTHING, "the release is on the volume")
-    return Verdict(Action.UNPACK, "no release on the volume" if site.code == "none" else "unpacking was interrupted")
+    reason = "no release on the volume" if site.code == "none" else "unpacking was interrupted"
+    return Verdict(Action.UNPACK, reason)
 
 
 def find_site_problems(site: SiteState, root: str) -> list[Problem]:
     """Return the problems of a site whose state could be read, each with its remedy."""
     step = TaskHint("drupal")
-    if blocker := find_interruption(site) or _find_missing_part(site):
-        return [blocker]
+    if interruption := find_interruption(site):
+        return [interruption]
+    if missing_part := _find_missing_part(site):
+        return [missing_part]
     problems, was_deployed = [], site.release is not None or site.unmarked
     if site.mounted and site.settings == "absent" and was_deployed:
         problems.append(build_problem("site-incomplete", "the site's settings.php is gone", step))
@@ -93,7 +96,9 @@ def _find_missing_part(site: SiteState) -> Problem | None:
     if site.has_lost_tables:
         text = "the site is not installed, or its database was emptied"
         return build_problem("site-incomplete", text, step, f"import its dump, or run {step}")
-    return None if site.is_installed else build_problem("site-incomplete", "the site is not installed", step)
+    if not site.is_installed:
+        return build_problem("site-incomplete", "the site is not installed", step)
+    return None
 
 
 def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdict:  # noqa: PLR0911 (one return per case)
@@ -134,11 +139,8 @@ def decide_install(site: SiteState | None, confirm: str | None = None) -> Verdic
 
 def build_trusted_host_patterns(literals: Sequence[str], patterns: Sequence[str]) -> list[str]:
     """Return Drupal's ``trusted_host_patterns``: the escaped ``literals``, then the ``patterns``."""
-    escaped = [
-        "^" + "".join(f"\\{char}" if char in ".-+[]" else char for char in literal) + "$"
-        for literal in dict.fromkeys(literals)
-        if literal
-    ]
+    escapes = str.maketrans({char: f"\\{char}" for char in ".-+[]"})
+    escaped = [f"^{literal.translate(escapes)}$" for literal in dict.fromkeys(literals) if literal]
     return [*escaped, *patterns]
 
 
@@ -151,21 +153,21 @@ def find_data_conflicts(
     database holds foreign tables; the database lacks the tables of the site on the volume (``confirm`` as in
     :func:`decide_install`); the volume holds an application other than ``app``.
     """
-    messages = [
-        f"{name}: cannot read {root} and the database: run {TaskHint('status')}"
-        for name, site in sites.items()
-        if site is None
-    ]
-    is_managed = any(site is not None and site.is_managed for site in sites.values())
-    foreign_site = next((site for site in sites.values() if site is not None and site.has_foreign_tables), None)
-    if foreign_site is not None and not is_managed:
-        messages.append(FOREIGN_TABLES_MESSAGE.format(foreign_site.tables))
+    messages = []
+    readable = {}
+    for name, site in sites.items():
+        if site is None:
+            messages.append(f"{name}: cannot read {root} and the database: run {TaskHint('status')}")
+        else:
+            readable[name] = site
+    is_managed = any(site.is_managed for site in readable.values())
+    foreign_sites = [site for site in readable.values() if site.has_foreign_tables]
+    if foreign_sites and not is_managed:
+        messages.append(FOREIGN_TABLES_MESSAGE.format(foreign_sites[0].tables))
     messages += find_app_mismatches(sites, app, root) + find_manual_changes(sites, root, app)
-    if confirm is not None and any(site is not None and site.has_lost_tables for site in sites.values()):
+    if confirm is not None and any(site.has_lost_tables for site in readable.values()):
         messages.append(LOST_TABLES_MESSAGE.format(confirm))
-    foreign_nodes = [
-        name for name, site in sites.items() if site is not None and site.mounted and site.code == "foreign"
-    ]
+    foreign_nodes = [name for name, site in readable.items() if site.mounted and site.code == "foreign"]
     if foreign_nodes:
         messages.append(
             f"the volume at {root} has files that pyinfra-webha did not put there (seen from "
@@ -179,15 +181,13 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str, root: s
 
     Nodes that do not report an application are ignored.
     """
-    other_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None} - {
-        app
-    }
-    remedy = (
-        f"(remove it from further_sites, run {TaskHint('deploy')}, and then "
-        f"{TaskHint('erase_site', site=further_name)})"
-        if (further_name := get_further_name(root))
-        else f"({TaskHint('reset', confirm='CLUSTER', layer='vip,drupal')}), which also erases any further sites"
-    )
+    found_apps = {site.app for site in sites.values() if site is not None and site.mounted and site.app is not None}
+    other_apps = found_apps - {app}
+    if further_name := get_further_name(root):
+        erase_command = TaskHint("erase_site", site=further_name)
+        remedy = f"(remove it from further_sites, run {TaskHint('deploy')}, and then {erase_command})"
+    else:
+        remedy = f"({TaskHint('reset', confirm='CLUSTER', layer='vip,drupal')}), which also erases any further sites"
     return [
         f"the volume has a {APPS[other_app].title} site, but the setting app is {app!r}, and a site cannot be "
         f"converted: restore app, or erase the site and its database {remedy}"

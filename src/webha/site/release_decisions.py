@@ -19,7 +19,10 @@ def build_release_name(version: str | None, checksum: str, local: bool = False) 
 
     ``checksum`` has the form ``sha512:…``. A release without a version is called ``site``.
     """
-    return f"{version or 'site'}-{checksum.partition(':')[2][:CHECKSUM_DIGITS]}{LOCAL_SUFFIX if local else ''}"
+    label = version or "site"
+    digest = checksum.partition(":")[2]
+    suffix = LOCAL_SUFFIX if local else ""
+    return f"{label}-{digest[:CHECKSUM_DIGITS]}{suffix}"
 
 
 def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | None) -> str:  # noqa: PLR0911 (one return per case)
@@ -49,7 +52,8 @@ def decide_unpack_update(
     volume: ReleaseState | None, site: SiteState | None, release: str, checksum: str | None
 ) -> Verdict:
     """Decide whether to unpack a release beside the active one."""
-    if (obstacle := _describe_release_obstacle(volume, site)) or volume is None or site is None:
+    obstacle = _describe_release_obstacle(volume, site)
+    if obstacle or volume is None or site is None:
         return refuse(obstacle)
     if volume.flat and checksum is not None and site.release == checksum:
         return Verdict(Action.NOTHING, f"the release {release} runs")
@@ -65,7 +69,9 @@ def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | N
     verdict = decide_unpack(site, None)
     if verdict.action == Action.UNPACK and volume is None:
         return refuse(f"cannot read the volume: run {TaskHint('status')}")
-    return Verdict(Action.NOTHING, verdict.reason) if verdict.action == Action.MARK else verdict
+    if verdict.action == Action.MARK:
+        return Verdict(Action.NOTHING, verdict.reason)
+    return verdict
 
 
 def decide_activation(  # noqa: PLR0911 (one return per case)
@@ -84,11 +90,7 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
         return Verdict(Action.CHANGE, "a change of the release was interrupted")
     if states[0].flat and checksum is not None and site is not None and site.release == checksum:
         return Verdict(Action.NOTHING, f"the release {release} runs")
-    outdated_nodes = [
-        name
-        for name, volume in volumes.items()
-        if volume is not None and (volume.told != volume.running or volume.is_local_copy_missing)
-    ]
+    outdated_nodes = [name for name, volume in volumes.items() if _is_outdated(volume)]
     if states[0].running == release and not outdated_nodes:
         return Verdict(Action.NOTHING, f"the release {release} runs")
     if states[0].running == release:
@@ -96,6 +98,10 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
             Action.FOLLOW, f"{', '.join(outdated_nodes)} runs another release, or does not have this one on its disk"
         )
     return Verdict(Action.CHANGE, f"the release {states[0].running or 'at the top of the volume'} runs")
+
+
+def _is_outdated(volume: ReleaseState | None) -> bool:
+    return volume is not None and (volume.told != volume.running or volume.is_local_copy_missing)
 
 
 def decide_rollback(  # noqa: PLR0911 (one return per case)
@@ -107,9 +113,10 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     discards everything written since the update.
     """
     verdict = decide_activation(volumes, site, release or "", None)
-    volume = next((state for state in volumes.values() if state is not None), None)
-    if verdict.action == Action.REFUSE or volume is None:
+    states = [state for state in volumes.values() if state is not None]
+    if verdict.action == Action.REFUSE or not states:
         return verdict
+    volume = states[0]
     target = release or volume.before
     if volume.unfinished:
         return Verdict(Action.CHANGE, "a change of the release was interrupted")
@@ -201,9 +208,8 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     if volume is None or site is None or site.code is None:
         return refuse(f"cannot read the volume: run {TaskHint('status')}")
     if checksum in volume.imported and (kind != "database" or (site.tables and not site.importing)):
-        return Verdict(
-            Action.NOTHING, "the files were already imported" if kind != "database" else "the dump was already imported"
-        )
+        reason = "the dump was already imported" if kind == "database" else "the files were already imported"
+        return Verdict(Action.NOTHING, reason)
     if not volume.mounted or site.code != "complete" or site.settings == "absent" or not site.database:
         return refuse(
             f"the site has no code or no database to import into: run {TaskHint('deploy')} with site_source and "

@@ -52,17 +52,25 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
         cause = diagnosis.diagnose_problems(layers)
         shown = {name: list(layer.findings) for name, layer in layers.items()}
     if cause:
-        cause = diagnosis.diagnose_fencing(layers, cause.absent) or cause
-    lock_records = {name: statuses[name].recorded.runs if name in statuses else None for name in expected.names}
-    sites = [part.site for status in statuses.values() for part in status.further.values()]
-    sites += [status.site for status in statuses.values()]
+        fencing_cause = diagnosis.diagnose_fencing(layers, cause.absent)
+        if fencing_cause:
+            cause = fencing_cause
+    runs_by_node = {name: status.recorded.runs for name, status in statuses.items()}
+    lock_records = {name: runs_by_node.get(name) for name in expected.names}
+    scan_ages = []
+    for status in statuses.values():
+        scan_ages += [part.site.scan_age for part in status.further.values()]
+        scan_ages.append(status.site.scan_age)
+    merged_problems = {}
+    if statuses:
+        merged_problems = {name: diagnosis.merge_problems(shown[name]) for name in LAYERS}
     return Report(
         layers,
         summarize_lock_status(lock_records),
         merge_recent_entries(lock_records, JOURNAL_LINES),
         cause,
-        {name: diagnosis.merge_problems(shown[name]) for name in LAYERS if statuses},
-        max((site_status.scan_age for site_status in sites), default=0),
+        merged_problems,
+        max(scan_ages, default=0),
     )
 
 
@@ -86,7 +94,8 @@ def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     unknown = [not_reached.found_on(node) for node in expected.names if node not in statuses]
     layers = {}
     for name in LAYERS:
-        layer = _CHECKS.get(name, partial(_check_daemons, table.LAYERS[name]))(statuses, expected)
+        check = _CHECKS.get(name, partial(_check_daemons, table.LAYERS[name]))
+        layer = check(statuses, expected)
         layers[name] = replace(layer, findings=(*unknown, *layer.findings))
     return layers
 
@@ -95,27 +104,31 @@ def _check_daemons(layer: Layer, statuses: Mapping[str, NodeStatus], expected: E
     """Check a layer that has no check of its own: its daemons must run."""
     if not layer.is_enabled(expected.data):
         return LayerStatus("off")
-    problems = [
-        assign_node(name, hosts.find_daemon_problems(status, lambda unit: unit in layer.daemons))
-        for name, status in statuses.items()
-    ]
+    problems = []
+    for name, status in statuses.items():
+        daemon_problems = hosts.find_daemon_problems(status, lambda unit: unit in layer.daemons)
+        problems.append(assign_node(name, daemon_problems))
     return LayerStatus(f"runs on {problems.count([])} of {len(expected.names)} nodes", tuple(chain(*problems)))
 
 
 def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    reported_elsewhere = {unit for name, layer in table.LAYERS.items() if name not in _CHECKS for unit in layer.daemons}
+    reported_elsewhere: set[str] = set()
+    for name, layer in table.LAYERS.items():
+        if name not in _CHECKS:
+            reported_elsewhere.update(layer.daemons)
     return pacemaker.check_cluster(statuses, expected, reported_elsewhere)
 
 
 def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    problems = [
-        problem.found_on(name)
-        for name, status in statuses.items()
-        for problem in find_firewall_problems(status.firewall, enabled=expected.data.firewall)
-    ]
+    problems = []
+    for name, status in statuses.items():
+        node_problems = find_firewall_problems(status.firewall, enabled=expected.data.firewall)
+        problems += [problem.found_on(name) for problem in node_problems]
     states = [status.firewall for status in statuses.values() if status.firewall is not None]
-    others = sorted({other for firewall in states for other in firewall.others})
-    beside = f", beside {', '.join(others)}" if others else ""
+    others: set[str] = set()
+    for firewall in states:
+        others.update(firewall.others)
+    beside = f", beside {', '.join(sorted(others))}" if others else ""
     if not expected.data.firewall:
         return LayerStatus(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
     closed = sum(bool(firewall.loaded and firewall.in_force) for firewall in states)
