@@ -4,14 +4,13 @@ from functools import partial
 
 from webha.apache import manifest
 from webha.apache.facts import APACHE_PID_FILE
+from webha.apache.site_php import build_site_php
 from webha.apache.state import RESOURCE_AGENT_PATH
 from webha.ground import render
 from webha.machine.operations import File
 from webha.run.context import call_or_abort
 from webha.secrets import keys, status_page
 from webha.settings.schema import Settings
-from webha_node.system.sites import add_label
-from webha_node.web import fpm
 
 
 def load_site_certificate(data: Settings) -> str | None:
@@ -34,7 +33,7 @@ def render_status_password(data: Settings) -> File:
 
 def render_failover_files(data: Settings) -> list[File]:
     """Return the resource agent, the health pages, and the drop-in with which systemd leaves Apache to Pacemaker."""
-    site_socket = add_label(fpm.SOCKET, data.site.account.label) if data.has_site_accounts else None
+    site_socket = build_site_php(data, is_fpm=True).fpm_socket if data.has_site_accounts else None
     return [
         File(RESOURCE_AGENT_PATH, render.render("apache/agent.sh.j2"), mode="755"),
         File(

@@ -1,10 +1,12 @@
 """Render PHP's settings, the PHP-FPM pools and the script that runs before each request."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
-from webha.apache import limits, manifest, page_cache
+from webha.apache import manifest, page_cache
 from webha.apache.handler import WebTier
+from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
 from webha.machine.logs import build_tmpfiles_command
@@ -16,7 +18,6 @@ from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
-from webha_node.web import fpm
 from webha_node.web.account import APACHE_ACCOUNT, Account
 
 # Limits for web requests that would break the installer, updates and drush.
@@ -69,41 +70,31 @@ def _render_ini_texts(values: Mapping[str, Any]) -> tuple[str, str]:
 
 def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
     """Return the script that limits the wait for a PHP worker and labels 503 responses."""
-    account = data.site.account
+    php = build_site_php(data, is_fpm=tier.is_fpm)
     text = render.render(
         "apache/prepend.php.j2",
-        runtime=add_label(manifest.PHP_RUNTIME_DIR, account.label),
-        overload_marker=str(get_overload_marker(account.label)),
-        socket=add_label(fpm.SOCKET, account.label),
+        php=php,
+        overload_marker=str(get_overload_marker(php.account.label)),
         queue=max(sizes.php_connections * 9 // 10, sizes.php_workers + 32) if tier.is_fpm else 0,
         workers=sizes.php_workers,
-        wait_seconds=limits.FPM_WAIT_SECONDS if tier.is_fpm else limits.MOD_PHP_WAIT_SECONDS,
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
         stall_socket=str(stall_probe.SOCKET_PATH),
         stall_microseconds=round(stall_probe.STALL_SECONDS * 1e6),
-        is_fpm=tier.is_fpm,
-        long_headers=limits.LONG_HEADERS,
-        header_joint=limits.HEADER_JOINT,
         shared=f"{get_document_root(data.site.root)}/{data.site.app.shared}",
     )
-    return File(manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, account), text)
+    return File(php.prepend_script, text)
 
 
 def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:
     """Return the pools of the master for ``account``. With site accounts, Debian's master runs no site."""
     return render.render(
         "apache/fpm-pools.conf.j2",
-        account=account,
+        php=replace(build_site_php(data, is_fpm=True), account=account),
         has_site=account == data.site.account,
-        socket=add_label(fpm.SOCKET, account.label),
-        health_socket=add_label(fpm.HEALTH_SOCKET, account.label),
-        pid_file=add_label(manifest.SITE_PID_FILE, account.label),
         sizes=sizes,
         has_check_pages=bool(data.shared_sites),
-        request_timeout=limits.choose_request_timeout(data.php_settings),
-        prepend=manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, account),
     )
 
 

@@ -7,6 +7,7 @@ from posixpath import dirname
 from webha.apache import manifest, php, staging
 from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
+from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component
 from webha.machine.logs import build_tmpfiles_command
@@ -32,6 +33,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
     """Return a site's PHP-FPM with its settings, and its mail command. Raises ValueError."""
     site, sizes = data.site, sizes.for_site(data.site_name)
     label, folder, tmpfiles = site.name, site.account.config_dir, add_label(_TMPFILES, site.name)
+    site_php = build_site_php(data, is_fpm=True)
     unit = render.render(
         "apache/site-fpm.service.j2",
         label=label,
@@ -43,7 +45,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         "apache/site-tmpfiles.conf.j2",
         user=site.account.user,
         local_dir=layout.get_local_dir(site.root),
-        runtime=add_label(manifest.PHP_RUNTIME_DIR, label),
+        runtime=site_php.runtime_dir,
         twig_cache=add_label(TWIG_CACHE, label),
         gates=[add_label(path, label) for path in _GATES],
     )
@@ -60,7 +62,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
         File(tmpfiles, directories),
         File(add_label(_SESSION_CLEANUP, label), session_cleanup),
-        File(f"{UNIT_DIR}/{add_label(fpm.SITE_UNIT, label)}", unit),
+        File(f"{UNIT_DIR}/{site_php.own_unit}", unit),
     ]
 
 

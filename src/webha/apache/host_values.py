@@ -1,0 +1,180 @@
+"""The values from which a site's virtual hosts are rendered, apart from its PHP and its page cache."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import ClassVar
+
+from webha.apache import folder_guards, limits, manifest
+from webha.apache.handler import WebTier
+from webha.apache.networks import format_networks, list_direct_networks
+from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusions
+from webha.ground.inventory import Node, get_cluster_subnet
+from webha.proxy.files import list_services
+from webha.secrets import certificates, keys
+from webha.settings.schema import Settings
+from webha_node.acme.dns_check import CHALLENGE_DIR
+from webha_node.acme.program import LOCAL_BUNDLE_PATH
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH
+from webha_node.monitor.page import live
+from webha_node.site import htaccess
+from webha_node.site.apps import App
+from webha_node.site.webroot import get_document_root
+from webha_node.system.sites import add_label
+from webha_node.web import proxy
+
+_AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
+
+
+@dataclass(frozen=True, kw_only=True)
+class VirtualHost:
+    """A site's names, application, logs and passwords."""
+
+    server_name: str
+    aliases: Sequence[str]
+    redirected_aliases: Sequence[str]  # patterns of the names that are redirected to server_name
+    cluster_name: str
+    app: App
+    is_first: bool
+    error_log: str
+    access_log: str
+    rules: str  # the owner's apache_rules
+    image_rules: str
+    staging_users: str | None  # the password file of a staging site
+    status_page: Path | None
+
+    status_users: ClassVar = manifest.STATUS_HTPASSWD_PATH
+
+
+@dataclass(frozen=True, kw_only=True)
+class Folders:
+    """The places from which a site's files are served."""
+
+    webroot: Path
+    volume: str
+    brick: str
+    writable_dirs: Sequence[str]
+    writable_pattern: str
+    aggregate_pattern: str | None  # matches Drupal's CSS and JavaScript aggregates, which are read from the brick
+    applies_htaccess: bool
+
+    complete_marker: ClassVar = COMPLETE_MARKER_PATH
+    harmless_pattern: ClassVar = folder_guards.HARMLESS_PATTERN
+    redirects_only_header: ClassVar = htaccess.REDIRECTS_ONLY_HEADER
+
+
+@dataclass(frozen=True, kw_only=True)
+class Https:
+    """A site's certificates, and its redirects to HTTPS."""
+
+    certificate: str | None  # None if HTTPS is off
+    acme_certificate: Path | None
+    redirected: Sequence[str]  # patterns of the host names that are redirected from port 80 to 443
+    hsts: int | None  # the max-age of Strict-Transport-Security
+
+    challenges: ClassVar = CHALLENGE_DIR
+
+
+@dataclass(frozen=True, kw_only=True)
+class Routing:
+    """The origins of a site's requests, and the information that the PHP proxy needs to route them."""
+
+    node_networks: Sequence[str]
+    trusted_proxies: Sequence[str]
+    direct_networks: Sequence[str]  # with proxy_protocol, the networks that do not use it
+    tunnels: Mapping[str, str]  # by service, the socket through which another node reaches this one
+
+    login_pattern: ClassVar = limits.LOGIN_PATTERN
+
+
+def build_virtual_host(data: Settings, nodes: Sequence[Node], rules: str) -> VirtualHost:
+    """Return the site's virtual host. ``rules`` is the text of apache_rules."""
+    site = data.site
+    is_first = not site.further_name
+    webroot = str(get_document_root(site.root))
+    return VirtualHost(
+        server_name=data.server_name,
+        aliases=data.list_site_hosts(nodes),
+        redirected_aliases=_list_redirected_aliases(data),
+        cluster_name=data.cluster_name,
+        app=site.app,
+        is_first=is_first,
+        error_log=site.get_path("error.log"),
+        access_log=site.get_path("access.log"),
+        rules=add_auth_merging(translate_cache_exclusions(rules), webroot, site.app.uploads_url),
+        image_rules=htaccess.build_image_rules(site.app),
+        staging_users=add_label(manifest.STAGING_HTPASSWD_PATH, site.account.label) if site.staging_of else None,
+        status_page=live.STATUS_PAGE_PATH if data.status_page and is_first else None,
+    )
+
+
+def build_folders(data: Settings, tier: WebTier, rules: str) -> Folders:
+    """Return the site's folders. ``rules`` is the text of apache_rules."""
+    webroot = get_document_root(data.site.root)
+    writable_folders = list_writable_folders(data)
+    writable_dirs = [f"{webroot}/{folder}" for folder in writable_folders]
+    is_drupal = data.site.app.family == "drupal"
+    if is_drupal:
+        writable_dirs.append(f"{data.site_brick}/sites/*/files")
+    has_directory_rules = re.search(r"(?im)^\s*(<Directory|Include)", rules)  # they would not apply to the brick
+    return Folders(
+        webroot=webroot,
+        volume=data.volume_mount,
+        brick=data.site_brick,
+        writable_dirs=writable_dirs,
+        writable_pattern=build_folder_pattern(writable_folders),
+        aggregate_pattern=_AGGREGATE_PATTERN if is_drupal and not has_directory_rules else None,
+        applies_htaccess=tier.htaccess == "all",
+    )
+
+
+def build_https(data: Settings, custom_chain: Sequence[certificates.Certificate]) -> Https:
+    """Return the site's HTTPS settings. Raise ValueError if https_hsts does not fit ``https``.
+
+    ``custom_chain`` holds the certificates of ``https = "files"``.
+    """
+    redirected: Sequence[str] = ()
+    if data.https == "acme":
+        redirected = [re.escape(name) for name in data.dns_names]
+    elif custom_chain:
+        redirected = custom_chain[0].host_name_patterns
+    return Https(
+        certificate=manifest.SITE_CERTIFICATE_PATH if data.https != "off" else None,
+        acme_certificate=LOCAL_BUNDLE_PATH if data.https == "acme" else None,
+        redirected=redirected,
+        hsts=keys.validate_hsts(data.https, data.https_hsts),
+    )
+
+
+def build_routing(data: Settings, nodes: Sequence[Node], address: str) -> Routing:
+    """Return the site's routing on the node that has ``address``."""
+    own_addresses = (*(node.address for node in nodes), data.active_address, "127.0.0.1", "::1")
+    return Routing(
+        node_networks=_list_node_networks(data, nodes),
+        trusted_proxies=format_networks(data.http_proxies),
+        direct_networks=list_direct_networks(data.trusted_proxies, own_addresses) if data.proxy_protocol else (),
+        tunnels={service: proxy.get_tunnel_path(data.site_name, address, service) for service in list_services(data)},
+    )
+
+
+def list_writable_folders(data: Settings) -> list[str]:
+    """Return the uploads and the other writable folders below the DocumentRoot. A "*" stands for any Drupal site."""
+    folders = [folder for folder in data.site.writable_folders if not folder.startswith("../")]
+    return [data.site.app.uploads_url.replace("sites/default/", "sites/*/"), *folders]
+
+
+def build_folder_pattern(folders: Iterable[str]) -> str:
+    return "|".join(re.escape(folder).replace(r"\*", "[^/]+") for folder in folders)
+
+
+def _list_node_networks(data: Settings, nodes: Sequence[Node]) -> list[str]:
+    """Return the networks and addresses from which the nodes request the site."""
+    if data.active_interface is None:
+        return [str(get_cluster_subnet(nodes, data.vip_netmask))]
+    return [*(node.address for node in nodes), data.active_address, "127.0.0.1"]
+
+
+def _list_redirected_aliases(data: Settings) -> list[str]:
+    """Return patterns of the host names that are redirected to ``server_name``."""
+    return [re.escape(name) for name in data.dns_names if data.redirect_aliases and name != data.server_name.lower()]
