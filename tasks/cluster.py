@@ -40,6 +40,7 @@ if context.is_cluster_node():
         Cluster(),
     )
 
+    # §2.3.2: install Corosync and Pacemaker.
     machine.packages(name="Cluster: packages", names=get_packages_by_layer(data)["cluster"])
 
     log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
@@ -51,10 +52,12 @@ if context.is_cluster_node():
         name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names
     )
 
+    # §2.3.2: run corosync-keygen on one node, and copy the key to the others.
     cluster.generate_authkey(name="Cluster: Corosync key exists", nodes=names, _if=context.is_first_node)
 
     cluster.copy_authkey(name="Cluster: Corosync key on every node", nodes=names)
 
+    # §2.3.2: write corosync.conf, and start the cluster.
     corosync_file = machine.File(COROSYNC_CONF_PATH, configuration, shipped=True)
 
     validation.validate_config(name="Cluster: Corosync accepts its configuration", file=corosync_file, trial=COROSYNC)
@@ -121,6 +124,7 @@ if context.is_cluster_node():
     # tasks/fencing.py first checks the devices.
     stonith_enabled = None if data.manages_fencing else data.stonith_enabled
 
+    # The how-to's crm configure property commands.
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",
         wanted=DesiredCib(properties=safety.build_cluster_properties(stonith_enabled, data.cluster_properties)),

@@ -4,28 +4,17 @@ Sets up the database, the release, the settings files and the site. Cron runs on
 further_sites goes through the same steps.
 """
 
-from webha.apache.fpm import create_state_folders
-from webha.apache.site_files import render_site_description
-from webha.apache.site_services import local_release
 from webha.apache.tier import list_deployed_caches
 from webha.deployment import run as deployment
-from webha.galera import operations as galera
 from webha.machine import operations as machine
-from webha.object_cache.manifest import build_cache_part
-from webha.object_cache.operations import cache_connection
 from webha.programs.values import build_program_files
-from webha.proxy.files import render_check_page
-from webha.proxy.rendering import shared_rendering
-from webha.reset.operations import remove_part
 from webha.run import context
 from webha.secrets.credentials import get_or_create_secret
-from webha.site import deploy_plan, fences, installation, preflight, settings_files
+from webha.site import deploy_plan, installation, preflight, settings_files
 from webha.site import operations as releases
 from webha.site.changed_code import repair_code
-from webha.site.cron import choose_cron_minutes
-from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, build_cron_part
 from webha.site.writable_folders import writable_folders
-from webha_node.protocol import CheckUpdates
+from webha.steps import object_cache, proxy, site_setup
 from webha_node.site.apps import DRUPAL
 
 if context.is_cluster_node():
@@ -40,13 +29,9 @@ if context.is_cluster_node():
         preflight.require_no_conflicting_data(data)
         first_release = deploy_plan.plan_first_release(data)
 
-        if site.further_name:
-            fences.further_site_folder(name=f"{step}: folder on the volume", root=site.root, _if=context.is_first_node)
+        site_setup.register_site(data)
 
-            machine.managed_files(name=f"{step}: known to the programs", files=[render_site_description(data)])
-        else:
-            galera.account(name=f"{step}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
-
+        # §2.5.2.1: create the database and its user.
         installation.database(
             name=f"{step}: database and user",
             **site.storage,
@@ -54,6 +39,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
+        # §2.5.2: download the release and unpack it.
         releases.unpack_release(
             name=f"{step}: release unpacked",
             wanted=first_release.to_unpack,
@@ -73,38 +59,10 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        installation.writable_directories(
-            name=f"{step}: writable folders",
-            paths=tuple(f"{site.root}/{folder}" for folder in app.writable),
-            owner=site.account.user,
-            _if=context.is_first_node,
-        )
+        site_setup.create_writable_folders(data)
+        site_setup.install_scripts(data)
 
-        create_state_folders(
-            name=f"{step}: folders for sessions and temporary files",
-            root=site.root,
-            owner=site.account.user,
-            _if=context.is_first_node,
-        )
-
-        machine.managed_files(
-            name=f"{step}: scripts and cron",
-            files=settings_files.render_app_scripts(
-                app,
-                site.root,
-                data.active_address,
-                choose_cron_minutes(data),
-                site.url,
-                account=site.account,
-                update_check=CheckUpdates(site.release.feed or "", site=site.further_name)
-                if data.has_update_checks
-                else None,
-            ),
-        )
-
-        if app is DRUPAL and not data.has_site_accounts:
-            installation.template_cache(name=f"{step}: local template cache", path=TWIG_CACHE)
-
+        # §2.5.2.2: run the installer, which the how-to does in a browser.
         installation.site(
             name=f"{step}: site settings and installation",
             **deploy_plan.build_installation_arguments(data, nodes, password),
@@ -120,12 +78,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        if site.further_name:
-            local_release(name=f"{step}: code on each node's disk", root=site.root)
-        elif data.has_site_accounts:
-            fences.fence_first_site(
-                name=f"{step}: closed to other sites", root=site.root, app=app.name, _if=context.is_first_node
-            )
+        site_setup.separate_from_other_sites(data)
 
         machine.managed_files(
             name=f"{step}: programs on the nodes",
@@ -143,27 +96,10 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        if app.program and (data.object_cache or site.name in deployed_caches):
-            cache_connection(
-                name=f"{step}: caches in {'the object cache' if data.object_cache else 'the database'}",
-                where=site,
-                app=app.name,
-                nodes=names,
-                present=data.object_cache,
-                _if=context.is_first_node,
-            )
-
-        if site.name in deployed_caches and not data.object_cache:
-            remove_part(name=f"{step}: object cache removed", part=build_cache_part(site.name))
+        object_cache.connect_site(data, names, is_deployed=site.name in deployed_caches)
 
         # Only now do the settings and the object cache fit, so only now may other nodes render pages.
-        if data.render_on_all_nodes:
-            shared_rendering(
-                name=f"{step}: pages on all nodes",
-                site=site.name,
-                settings=f"{site.root}/{app.settings}",
-                check_page=render_check_page(data),
-            )
+        proxy.share_rendering(data)
 
         releases.report_code_files(
             name=f"{step}: scripts and settings among the code",
@@ -180,9 +116,4 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        if site.staging_of:
-            remove_part(name=f"{step}: no cron", part=build_cron_part(site.name))
-        else:
-            machine.unit(
-                name=f"{step}: cron timer", unit=site.get_path(CRON_TIMER), starts=(site.get_path(CRON_SERVICE),)
-            )
+        site_setup.schedule_cron(data)

@@ -55,6 +55,7 @@ if context.is_cluster_node():
             **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
         )
 
+    # §2.1.2: install MariaDB and Galera.
     machine.packages(name="Galera: packages", names=get_packages_by_layer(data)["galera"])
 
     if node_keys:
@@ -77,6 +78,7 @@ if context.is_cluster_node():
 
     machine.managed_files(name="Galera: systemd drop-in and site settings", files=build_service_files())
 
+    # §2.1.3: write galera.cnf on every node.
     galera.configuration_file(
         name="Galera: configuration",
         between=transitional_configuration,
@@ -89,6 +91,7 @@ if context.is_cluster_node():
 
     galera.wait_for_start_or_stop(name="Galera: wait for a pending start or stop")
 
+    # §2.1.3: start a new cluster on one node, and then start the others.
     galera.bootstrap_cluster(name="Galera: a primary component exists", nodes=names, _if=context.is_first_node)
 
     galera.account(name="Galera: state transfer account", **TRANSFER_ACCOUNT, _if=context.is_first_node)
@@ -130,4 +133,5 @@ if context.is_cluster_node():
 
     galera.allow_triggers(name="Galera: the site may create triggers")
 
+    # §2.1.3: check wsrep_cluster_size.
     galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

@@ -5,16 +5,12 @@ The nodes form one trusted pool. Each mounts the volume at its document root thr
 
 from typing import Any
 
-from pyinfra.context import host
-
 from webha.deployment import run as deployment
-from webha.gluster import identity, preflight, replacement, units
 from webha.gluster import operations as gluster
-from webha.gluster.facts import UNFILLED_MARKER_PATH, Gluster
+from webha.gluster import preflight, units
 from webha.gluster.key_files import build_gluster_key_files, list_key_paths
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER, LOG_DIRECTORIES, TMPFILES_PATH
 from webha.gluster.state import get_mount_unit_name
-from webha.ground.render import render
 from webha.hosts import operations as hosts
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
@@ -22,8 +18,8 @@ from webha.machine.logs import log_directories
 from webha.machine.releases import require_same_release
 from webha.programs.rights import get_program_rights
 from webha.programs.values import build_program_files
-from webha.run import context, survey
-from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
+from webha.run import context
+from webha.steps.gluster_nodes import plan_node_change
 
 if context.is_cluster_node():
     nodes = deployment.start_step("gluster")
@@ -51,15 +47,11 @@ if context.is_cluster_node():
 
     preflight.require_usable_storage(volume, names, brick, root, node_keys)
 
-    only_copies = identity.find_only_copies(
-        volume,
-        survey.query_all_nodes(Gluster(), brick=brick, root=root),
-        is_changing_nodes=context.can_change_membership(),
-    )
-    only_copy_drop_in = ONLY_COPY_DROP_IN.format(unit=mount)
+    node_change = plan_node_change(data, names)
 
     hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
+    # §2.4.2: install GlusterFS.
     machine.packages(name="Gluster: packages", names=get_packages_by_layer(data)["gluster"])
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
@@ -73,21 +65,7 @@ if context.is_cluster_node():
 
     gluster.management_tls(name="Gluster: TLS between the daemons", nodes=names, brick=brick, root=root, tls=tls)
 
-    if only_copies:
-        machine.managed_files(
-            name="Gluster: mounted only with the filled brick",
-            files=[machine.File(only_copy_drop_in, render("recover/docroot.mount.conf.j2", volume=volume))],
-            _if=lambda: host.name in only_copies,
-        )
-
-    if context.can_change_membership():
-        replacement.adopt_peer_uuid(
-            name="Gluster: new machine has the lost one's identity",
-            nodes=names,
-            brick=brick,
-            root=root,
-            _if=context.is_new_node,
-        )
+    node_change.prepare_new_nodes()
 
     machine.unit(name="Gluster: glusterd is running", unit="glusterd.service")
 
@@ -100,18 +78,9 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
-    if context.can_change_membership():
-        replacement.remove_departed_peers(
-            name="Gluster: nodes that left are out of the pool",
-            volume=volume,
-            nodes=names,
-            aliases=aliases,
-            brick=brick,
-            root=root,
-            options={name: value for name, value in options.items() if name == "auth.ssl-allow"},
-            _if=context.is_first_node,
-        )
+    node_change.remove_departed_nodes(aliases, options)
 
+    # §2.4.2: gluster peer probe.
     gluster.peers(
         name="Gluster: pool, seen from the first node", nodes=names, aliases=aliases, _if=context.is_first_node
     )
@@ -120,27 +89,9 @@ if context.is_cluster_node():
         name="Gluster: pool, seen from the second node", nodes=names, aliases=aliases, _if=context.is_second_node
     )
 
-    if context.can_change_membership():
-        for _, is_here in context.iterate_node_turns(names):
-            replacement.reset_empty_brick(
-                name="Gluster: new machine's brick belongs to the volume",
-                volume=volume,
-                nodes=names,
-                brick=brick,
-                root=root,
-                _if=is_here,
-            )
+    node_change.fill_new_bricks()
 
-    if only_copies:
-        # Before the quorum rules return and before the new machines mount the volume, so that they cannot serve it.
-        replacement.wait_for_heal(
-            name="Gluster: new bricks are filled", volume=volume, nodes=names, brick=brick, _if=context.is_first_node
-        )
-
-        machine.remove_managed_files(name="Gluster: mounted with any brick", paths=(only_copy_drop_in,))
-
-        machine.remove_managed_files(name="Gluster: new bricks count as filled", paths=(UNFILLED_MARKER_PATH,))
-
+    # §2.4.2: gluster volume create, and gluster volume start.
     gluster.brick_directory(name="Gluster: brick directory", brick=brick, root=root)
 
     gluster.volume(
@@ -153,6 +104,7 @@ if context.is_cluster_node():
         _if=context.is_first_node,
     )
 
+    # §2.4.2, and the third error of §3: files replicate only through a mount of the Gluster client.
     gluster.immutable_mountpoint(name="Gluster: immutable mount point", brick=brick, root=root)
 
     machine.managed_files(

@@ -27,7 +27,7 @@ from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.settings.further_sites import ALL_SITES
 from webha.site import fences, installation, preflight
-from webha.web_tier.proxy_steps import render_on_active_node
+from webha.steps.proxy import render_on_active_node
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}

@@ -15,20 +15,13 @@ from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
 from webha.deployment import run as deployment
 from webha.firewall import operations as firewall
-from webha.gluster.state import get_mount_unit_name
-from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, UNIT_DIR, build_program_command
-from webha.ground.render import render
-from webha.layers.lists import list_managed_paths, list_ports
-from webha.machine import operations as machine
+from webha.layers.lists import list_ports
 from webha.machine.releases import require_same_release
-from webha.programs import rights
-from webha.programs.daemons import build_daemon_unit
-from webha.programs.values import build_program_files
 from webha.proxy.rendering import report_idle_nodes
 from webha.run import context, summary
 from webha.run.folder import task
-from webha.vip import files, manifest
-from webha.vip.operations import assert_public_link, support_files
+from webha.steps import failover_services
+from webha.vip import manifest
 from webha.vip.summary_rows import build_site_rows
 
 task("fencing")  # not local.include: a folder from an earlier `webha init` has no file for this step
@@ -54,62 +47,9 @@ if context.is_cluster_node():
         ports=list_ports(data),
     )
 
-    support_files(
-        name="VIP: readiness, guard and handover files",
-        vip=data.active_address,
-        files=[
-            *build_program_files(nodes),
-            *files.build_gateway_agent_files(data),
-            *files.build_cache_agent_files(data),
-            build_daemon_unit(
-                manifest.READY_UNIT,
-                "ready",
-                task="vip",
-                description="Whether this node can serve the site",
-                docroot=data.volume_mount,
-                unit_rights=rights.PUBLIC_LINK_RIGHTS if data.vip_interface else None,
-            ),
-            build_daemon_unit(
-                manifest.GUARD_UNIT,
-                "guard",
-                task="vip",
-                description="Let go of a virtual IP that others may hold, and of connections to nodes that are lost",
-                urgent=True,
-            ),
-            machine.File(
-                f"{UNIT_DIR}/{manifest.HANDOVER_UNIT}",
-                render(
-                    "vip/webha-handover.service.j2",
-                    program=build_program_command("handover"),
-                    mount=get_mount_unit_name(data.volume_mount),
-                    rights=rights.get_program_rights("handover") if data.vip else rights.BALANCED_HANDOVER_RIGHTS,
-                    is_balanced=data.vip is None,
-                ),
-                at_boot=True,
-            ),
-            *files.build_service_hook_files(),
-        ],
-        networkd=render("vip/networkd.conf.j2"),
-        interface=data.active_interface,
-    )
+    failover_services.run_services(data, nodes)
 
-    if data.vip_interface:
-        assert_public_link(name="VIP: public link works")
-
-    if data.evict_slow_node:
-        machine.packages(name="VIP: packet filter for evictions", names=("nftables",))
-
-    machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
-
-    machine.daemon(name="VIP: address guard service", unit=manifest.GUARD_UNIT, program="guard")
-
-    machine.unit(name="VIP: handover before a shutdown", unit=manifest.HANDOVER_UNIT)
-
-    machine.remove_obsolete_programs(
-        name="VIP: remove leftovers of other versions",
-        known=(*list_managed_paths(context.get_debian_release()), NODE_ARCHIVE, NODE_VALUES_FILE),
-    )
-
+    # §2.3.3 and §2.3.4: the IPaddr2 and Apache resources, with their colocation and order.
     cluster.cib_objects(
         name="VIP: resources and constraints",
         wanted=address_resources.build_desired_cib(data, timers, followers),
@@ -154,6 +94,7 @@ if context.is_cluster_node():
         next="webha status; see docs/operations.md and docs/troubleshooting.md",
     )
 
+# §2.3.3: the OpenStack port of the virtual IP, and its floating IP.
 local.include("tasks/cloud.py")
 
 if context.is_cluster_node() and data.trusts_allocated_ip:

@@ -65,7 +65,7 @@ def test_modules_with_pure_decision_logic_do_not_import_pyinfra():
         }, path
 
 
-FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above", "web_tier")
+FLOORS = ("ground", "formats", "lock", "settings", "run", "secrets", "machine", "layers", "above", "steps")
 ABOVE = ("cli", "console", "deployment", "programs", "recover", "replace", "reset", "status")
 
 

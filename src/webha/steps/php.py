@@ -2,8 +2,9 @@
 
 from pyinfra.context import host
 
-from webha.apache import files, fpm, manifest, php, site_services, staging
+from webha.apache import files, fpm, limits, manifest, php, site_services, staging
 from webha.apache.handler import WebTier
+from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files
 from webha.apache.validation import build_fpm_validator, build_php_validator
@@ -14,12 +15,61 @@ from webha.machine.sizing import Sizes
 from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
+from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
 from webha_node.system.hints import TaskHint
 
 
-def run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
+def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
+    """Add the operations that configure and start PHP, before Apache sends requests to it."""
+    if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
+        summary.add_deploy_note(warning)
+    web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
+    mail = context.call_or_abort(read_mail_settings, data)
+    if warning := describe_sender_problem(mail):
+        summary.add_deploy_note(warning)
+
+    validation.validate_config(
+        name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
+    )
+
+    if data.has_site_accounts:
+        _start_site_services(data, tier, sizes, debian)
+    else:
+        fpm.create_state_folders(
+            name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
+        )
+
+        machine.managed_files(
+            name="Apache: PHP settings, health page, resource agent",
+            files=[
+                *render_mail_files(mail),
+                web_php_ini,
+                cli_php_ini,
+                php.render_prepend_script(data, tier, sizes),
+                *files.render_failover_files(data),
+            ],
+        )
+
+    if not data.site_mail_user:
+        machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
+
+    if tier.is_fpm and not data.has_site_accounts:
+        _run_debian_fpm(data, sizes, debian)
+
+
+def remove_unused_files(data: Settings, tier: WebTier, debian: int) -> None:
+    """Add the operations that stop an unused PHP-FPM, and remove the files of features that are off."""
+    if not tier.is_fpm:
+        fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
+
+    machine.remove_managed_files(
+        name="Apache: unused files removed", paths=files.list_unused_files(data, debian, is_fpm=tier.is_fpm)
+    )
+
+
+def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
     """Add the operations that make Debian's PHP-FPM run this project's pools."""
     pools, drop_in = php.render_fpm_files(data, debian, sizes)
     validation.validate_config(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian))
@@ -31,7 +81,7 @@ def run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
     fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
 
-def start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
+def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
     """Add the operations that start each site's PHP-FPM, and that take removed sites off the node."""
     uids = {site.name: site.uid for site in data.sites}
     preflight.require_site_in_releases(data)
@@ -95,7 +145,7 @@ def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     # Until now, Debian's PHP-FPM had to remain able to serve the first site. It keeps the health page.
     machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian, is_fpm=True))
 
-    run_debian_fpm(data, sizes, debian)
+    _run_debian_fpm(data, sizes, debian)
 
     site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
 

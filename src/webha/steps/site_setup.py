@@ -1,0 +1,97 @@
+"""The parts of tasks/drupal.py that differ between the first site, a further site and a staging site."""
+
+from webha.apache.fpm import create_state_folders
+from webha.apache.site_files import render_site_description
+from webha.apache.site_services import local_release
+from webha.galera import operations as galera
+from webha.machine import operations as machine
+from webha.reset.operations import remove_part
+from webha.run import context
+from webha.settings.schema import Settings
+from webha.site import fences, installation, settings_files
+from webha.site.cron import choose_cron_minutes
+from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, build_cron_part
+from webha_node.protocol import CheckUpdates
+from webha_node.site.apps import DRUPAL
+
+
+def register_site(data: Settings) -> None:
+    """Add the operations that make a further site known to the nodes, or create the health page's account."""
+    site = data.site
+    step = site.name_step(site.app.title)
+
+    if site.further_name:
+        fences.further_site_folder(name=f"{step}: folder on the volume", root=site.root, _if=context.is_first_node)
+
+        machine.managed_files(name=f"{step}: known to the programs", files=[render_site_description(data)])
+    else:
+        galera.account(name=f"{step}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
+
+
+def create_writable_folders(data: Settings) -> None:
+    """Add the operations that create the folders for uploads, sessions and temporary files on the volume."""
+    site, app = data.site, data.site.app
+    step = site.name_step(app.title)
+
+    installation.writable_directories(
+        name=f"{step}: writable folders",
+        paths=tuple(f"{site.root}/{folder}" for folder in app.writable),
+        owner=site.account.user,
+        _if=context.is_first_node,
+    )
+
+    create_state_folders(
+        name=f"{step}: folders for sessions and temporary files",
+        root=site.root,
+        owner=site.account.user,
+        _if=context.is_first_node,
+    )
+
+
+def install_scripts(data: Settings) -> None:
+    """Add the operations that install the application's scripts and cron units, and Drupal's template cache."""
+    site, app = data.site, data.site.app
+    step = site.name_step(app.title)
+    update_check = None
+    if data.has_update_checks:
+        update_check = CheckUpdates(site.release.feed or "", site=site.further_name)
+
+    machine.managed_files(
+        name=f"{step}: scripts and cron",
+        files=settings_files.render_app_scripts(
+            app,
+            site.root,
+            data.active_address,
+            choose_cron_minutes(data),
+            site.url,
+            account=site.account,
+            update_check=update_check,
+        ),
+    )
+
+    if app is DRUPAL and not data.has_site_accounts:
+        installation.template_cache(name=f"{step}: local template cache", path=TWIG_CACHE)
+
+
+def separate_from_other_sites(data: Settings) -> None:
+    """Add the operation that gives a further site its own code on each node, or closes the first site's folder."""
+    site, app = data.site, data.site.app
+    step = site.name_step(app.title)
+
+    if site.further_name:
+        local_release(name=f"{step}: code on each node's disk", root=site.root)
+    elif data.has_site_accounts:
+        fences.fence_first_site(
+            name=f"{step}: closed to other sites", root=site.root, app=app.name, _if=context.is_first_node
+        )
+
+
+def schedule_cron(data: Settings) -> None:
+    """Add the operation that starts the site's cron timer. A staging site has no cron."""
+    site = data.site
+    step = site.name_step(site.app.title)
+
+    if site.staging_of:
+        remove_part(name=f"{step}: no cron", part=build_cron_part(site.name))
+    else:
+        machine.unit(name=f"{step}: cron timer", unit=site.get_path(CRON_TIMER), starts=(site.get_path(CRON_SERVICE),))
