@@ -17,7 +17,7 @@ from webha_node.system.lock import MAX_LOCK_BYTES, LockHolder
 
 REPLY_NOT_ROOT, REPLY_ACQUIRED, REPLY_RELEASED = "no root", "taken", "given back"  # printed by the scripts
 # Succeeds if the lock belongs to a node program that died without releasing it: the kernel has dropped its flock.
-STALE_LOCK_TEST = f"grep -q '\"flock\": true' {LOCK_FILE} && flock -n -s {LOCK_FILE} true"
+_STALE_LOCK_TEST = f"grep -q '\"flock\": true' {LOCK_FILE} && flock -n -s {LOCK_FILE} true"
 _SHARED_FUNCTIONS = load_script(
     "lock/functions",
     LOCK_DIR=LOCK_DIR,
@@ -26,7 +26,7 @@ _SHARED_FUNCTIONS = load_script(
     MAX_LOCK_BYTES=MAX_LOCK_BYTES,
 )
 _ACQUIRE_SCRIPT = f"""{_SHARED_FUNCTIONS}
-is_stale() {{ {STALE_LOCK_TEST}; }}
+is_stale() {{ {_STALE_LOCK_TEST}; }}
 {load_script("lock/acquire")}
 """
 _RELEASE_SCRIPT = f"""{_SHARED_FUNCTIONS}

@@ -6,12 +6,15 @@ from typing import ClassVar
 from webha.ground import probe
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import ANY_EXIT_STATUS, Probe
+from webha.ground.scripts import load_script
 from webha.lock import state
-from webha.lock.commands import STALE_LOCK_TEST
 from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE
 from webha_node.system.lock import MAX_LOCK_BYTES
 
 NO_LOCK_EXIT_STATUS = 3  # the lock query exits with this if the node is not locked
+_READ_LOCK_SCRIPT = load_script(
+    "lock/read", LOCK_DIR=LOCK_DIR, LOCK_FILE=LOCK_FILE, MAX_LOCK_BYTES=MAX_LOCK_BYTES, NO_LOCK=NO_LOCK_EXIT_STATUS
+)
 
 
 class LockAndJournal(Probe[state.NodeLockState]):
@@ -38,13 +41,7 @@ class LockAndJournal(Probe[state.NodeLockState]):
         )
         return probe.build_script(
             {
-                "lock": (
-                    f"if [ -e {LOCK_FILE} ] || [ -L {LOCK_FILE} ]; then {{ {STALE_LOCK_TEST}; }} && exit "
-                    f"{NO_LOCK_EXIT_STATUS}; [ -f {LOCK_FILE} ] && [ -r {LOCK_FILE} ] && head -c {MAX_LOCK_BYTES} "
-                    f"{LOCK_FILE} | base64 -w0 && exit; [ ! -e {LOCK_FILE} ] && [ ! -L {LOCK_FILE} ] && exit "
-                    f"{NO_LOCK_EXIT_STATUS}; elif [ -e {LOCK_DIR} ] && ! [ -x {LOCK_DIR} ]; then exit 1; else exit "
-                    f"{NO_LOCK_EXIT_STATUS}; fi"
-                ),
+                "lock": _READ_LOCK_SCRIPT,
                 "journal": f"[ ! -e {JOURNAL_FILE} ] || {{ [ -r {JOURNAL_FILE} ] && {{ {lines}; }} | base64 -w0; }}",
             }
         )

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 from dataclasses import asdict
 
@@ -169,3 +170,17 @@ def test_deploy_lock_is_still_reported_if_the_deploy_history_is_unreadable():
     ]
     lock_state = LockAndJournal().process(output)
     assert (lock_state.lock, lock_state.journal) == (lock(run()), None)
+
+
+@pytest.mark.parametrize("program", ["grep", "head", "flock"])
+@pytest.mark.parametrize("is_from_node_program", [False, True])
+def test_lock_that_is_released_while_it_is_read_causes_no_error(tmp_path, monkeypatch, program, is_from_node_program):
+    lock_file = tmp_path / "webha/lock"
+    lock_file.parent.mkdir()
+    lock_file.write_bytes(b'{"flock": true}' if is_from_node_program else run(9).file_content)
+    wrapper = tmp_path / program
+    wrapper.write_text(f'#!/bin/sh\nrm -f {lock_file}\nexec {shutil.which(program)} "$@"\n')
+    wrapper.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    assert read_lock_fact(tmp_path) in (free(), held(run(9)))
+    assert not lock_file.exists() or lock_file.read_bytes(), "reading the lock must not create one"
