@@ -124,7 +124,7 @@ if context.is_cluster_node():
     # tasks/fencing.py first checks the devices.
     stonith_enabled = None if data.manages_fencing else data.stonith_enabled
 
-    # The how-to's crm configure property commands.
+    # §2.3.2: crm configure property stonith-enabled=false.
     cluster.cib_objects(
         name="Cluster: Pacemaker properties",
         wanted=DesiredCib(properties=safety.build_cluster_properties(stonith_enabled, data.cluster_properties)),

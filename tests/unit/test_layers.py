@@ -54,8 +54,8 @@ def test_deploy_py_includes_the_tasks_in_the_same_order_as_the_table_of_cluster_
 
 def test_full_reset_has_a_removal_step_for_everything_that_each_component_installs():
     operations = prepare("tasks/reset.py", confirm="hacloud").operations
-    expected = [f"Reset {name}: {part.name}" for name, layer in table.LAYERS.items() for part in layer.parts(13)]
-    assert "Reset backup: binary logs" in expected
+    expected = [f"Reset {name}: {part.name}" for name, layer in table.LAYERS.items() for part in layer.list_parts(13)]
+    assert {"Reset backup: binary logs", "Reset apache: PHP proxy"} <= set(expected)
     assert set(expected) <= set(operations)
 
 

@@ -7,7 +7,6 @@ from webha.apache.state import APACHE_UNIT, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.ports import Port
-from webha.proxy import manifest as proxy
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
@@ -126,14 +125,12 @@ def list_packages(data: Settings) -> tuple[str, ...]:
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
     has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
     app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
-    app_packages += ("php-redis",) * bool(data.cached_sites)
-    app_packages += (proxy.PACKAGE, "socat") * data.has_php_proxy
     app_packages += ("nftables",) * any(site.staging_of for site in data.sites)
     return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
 
 
 def list_ports(data: Settings) -> Iterator[Port]:
-    """Yield the ports that Apache and the PHP proxy listen on."""
+    """Yield the ports that Apache listens on."""
     process = ("apache2",)
     yield Port("Apache", 80, 80, "tcp", "anywhere", process)
     if data.https != "off":
@@ -142,6 +139,3 @@ def list_ports(data: Settings) -> Iterator[Port]:
         yield Port("the health URL", port, port, "tcp", "web_sources", process, "set active_port")
     port = data.health_port
     yield Port("the health page", port, port, "tcp", "nobody", process, "set health_port to a free one")
-    if data.shared_sites:
-        port = data.render_port
-        yield Port("the PHP proxy", port, port, "tcp", "nodes", ("haproxy",), "set render_port")

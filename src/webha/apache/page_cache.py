@@ -54,7 +54,7 @@ def build_page_cache(data: Settings, seconds: int, rules: str) -> PageCache:
     return PageCache(
         seconds=seconds,
         suffix=f"-{label}" if label else "",
-        declares_pages_public=data.page_cache_public,
+        declares_pages_public=bool(data.page_cache_public),
         has_header_rules=re.search(HEADER_RULE_PATTERN, rules) is not None,
         has_own_index="directoryindex" in rules.lower(),
         index_rule=htaccess.build_cache_rule("^", "index.php"),

@@ -26,7 +26,7 @@ def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dic
 
     Without ``php_handler``, Apache's packages include those of both handlers.
     """
-    packages = {name: tuple(layer.packages(data)) for name, layer in LAYERS.items() if layer.packages}
+    packages = {name: layer.list_packages(data) for name, layer in LAYERS.items() if layer.packages}
     unused = {package for handler, package in PHP_HANDLER_PACKAGES.items() if php_handler not in (handler, None)}
     packages["apache"] = tuple(name for name in packages["apache"] if name not in unused - {*data.apache_packages})
     if php_handler is None:  # the Apache step installs the one for its Debian release
@@ -44,7 +44,7 @@ def list_deploy_packages(data: Settings, php_handler: str | None = None) -> tupl
 
 def list_ports(data: Settings) -> tuple[Port, ...]:
     """Return the ports that the enabled layers listen on, with the visitors' ports first."""
-    ports = (port for layer in LAYERS.values() if layer.is_enabled(data) for port in layer.ports(data))
+    ports = (port for layer in LAYERS.values() for port in layer.list_ports(data))
     return tuple(sorted(ports, key=lambda port: port.source not in ("anywhere", "web_sources")))
 
 
@@ -66,12 +66,12 @@ def list_managed_paths(debian: int) -> tuple[str, ...]:
 
     The archive of the node programs and its values file are not included, because all layers share them.
     """
-    return tuple(path for layer in LAYERS.values() for part in layer.parts(debian) for path in part.paths)
+    return tuple(path for layer in LAYERS.values() for part in layer.list_parts(debian) for path in part.paths)
 
 
 def build_package_cleanup_part(debian: int, layers: Iterable[str]) -> Component:
     """Return a part with the directories to remove, if empty, after purging these layers' packages."""
-    folders = (folder for name in layers for part in LAYERS[name].parts(debian) for folder in part.folders)
+    folders = (folder for name in layers for part in LAYERS[name].list_parts(debian) for folder in part.folders)
     return Component("packages", stop=RECORD_PURGE_SCRIPT, folders=tuple(folders))
 
 

@@ -13,7 +13,7 @@ from webha.ground.ports import Port
 from webha.layers.record import Layer, Step
 from webha.metrics import manifest as metrics
 from webha.object_cache.manifest import build_cache_part
-from webha.proxy.manifest import PROXY_PART
+from webha.proxy import manifest as proxy
 from webha.site import manifest as site
 from webha.vip import manifest as vip
 from webha_node.system.sites import FIRST_SITE
@@ -42,11 +42,23 @@ TABLE: tuple[Step, ...] = (
         task="apache",
         packages=apache.list_packages,
         ports=apache.list_ports,
-        parts=lambda debian: (
-            PROXY_PART,
-            build_cache_part(FIRST_SITE),
-            apache.ACME_PART,
-            apache.build_apache_manifest(debian),
+        parts=lambda debian: (apache.ACME_PART, apache.build_apache_manifest(debian)),
+        sublayers=(
+            Layer(
+                name="proxy",
+                task=None,
+                is_enabled=lambda data: data.has_php_proxy,
+                packages=lambda _: (proxy.PACKAGE, "socat"),
+                ports=proxy.list_ports,
+                parts=lambda _: (proxy.PROXY_PART,),
+            ),
+            Layer(
+                name="object_cache",
+                task=None,
+                is_enabled=lambda data: bool(data.cached_sites),
+                packages=lambda _: ("php-redis",),  # the server's package depends on the Debian release
+                parts=lambda _: (build_cache_part(FIRST_SITE),),
+            ),
         ),
     ),
     Layer(

@@ -1,6 +1,10 @@
 """The PHP proxy's package, files and unit on a node."""
 
+from collections.abc import Iterator
+
 from webha.ground.manifest import Component
+from webha.ground.ports import Port
+from webha.settings.schema import Settings
 from webha_node.system.sites import add_label
 from webha_node.web import proxy
 
@@ -19,3 +23,10 @@ PROXY_PART = Component(
 
 def get_check_page(site: str) -> str:
     return add_label(proxy.CHECK_PAGE, site)
+
+
+def list_ports(data: Settings) -> Iterator[Port]:
+    """Yield the port on which the nodes render pages for each other."""
+    if data.shared_sites:
+        port = data.render_port
+        yield Port("the PHP proxy", port, port, "tcp", "nodes", ("haproxy",), "set render_port")

@@ -38,7 +38,7 @@ class Teardown:
 
     @property
     def parts(self) -> tuple[Component, ...]:
-        return tuple(LAYERS[self.layer].parts(context.get_debian_release()))
+        return LAYERS[self.layer].list_parts(context.get_debian_release())
 
     def run(self) -> None:
         """Add the layer's operations to the run."""
