@@ -72,7 +72,7 @@ def run_guard(monkeypatch):
                 pass
 
         monkeypatch.setattr(daemon.eviction, "supervise_forever", lambda *_: None)
-        monkeypatch.setattr(daemon.address_watch, "watch_forever", lambda *_: None)
+        monkeypatch.setattr(daemon.address_watch, "watch_forever", lambda *_, **_options: None)
         monkeypatch.setattr(daemon, "DetachTracker", DetachTracker)
         monkeypatch.setattr(
             daemon.maintenance, "is_enabled", lambda: options.get("maintenance", options.get("detached", False))
@@ -170,7 +170,7 @@ def run_readiness(monkeypatch):
         monkeypatch.setattr(daemon.readiness, "write_report", lambda _findings: None)
         monkeypatch.setattr(daemon.ReadinessChecks, "describe_galera_minority", lambda _self, now: minority(now))
         monkeypatch.setattr(daemon.hangs.SharedStallMonitor, "exchange_forever", lambda _self: None)
-        monkeypatch.setattr(daemon.slow_node, "watch_forever", lambda *_: None)
+        monkeypatch.setattr(daemon.slow_node, "watch_forever", lambda *_, **_options: None)
         monkeypatch.setattr(daemon.stall_probe, "serve_forever", lambda *_: None)
         for name, fake in (
             ("CheckStatus", CheckStatus),
