@@ -86,3 +86,11 @@ def test_status_text_and_html_page_report_the_stopped_daemon_of_a_newly_added_co
 def test_status_ignores_the_stopped_daemon_of_a_disabled_component():
     report = status.build_report(build_nodes_with_example(stopped_on=NAMES[1]), build_expected_stack(metrics=True))
     assert (report.healthy, report.layers["example"].state) == (True, "off")
+
+
+def test_index_of_tasks_names_every_task_once_and_the_steps_in_their_order():
+    rows = [line for line in (ROOT / "tasks/README.md").read_text().splitlines() if line.startswith("|")]
+    indexed = re.findall(r"`(\w+)\.py`", "\n".join(rows))
+    assert sorted(indexed) == sorted(path.stem for path in (ROOT / "tasks").glob("*.py"))
+    steps = [step.task for step in table.TABLE if step.task]
+    assert [name for name in indexed if name in steps] == steps
