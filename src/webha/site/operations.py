@@ -207,6 +207,8 @@ def rollback(
     verdict = decide_rollback(volumes, read_site_state(where), release, confirmed)
     volume = next((state for state in volumes.values() if state is not None), None)
     target = release or (volume.before if volume else None)
+    if volume is not None and verdict.action == Action.FOLLOW:
+        target = volume.running
     request: protocol.SiteRequest = protocol.RollBackRelease(
         release=target or "", restore=verdict.action == Action.RESTORE, dumps_database=dumps_database
     )

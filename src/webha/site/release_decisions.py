@@ -120,8 +120,8 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     target = release or volume.before
     if volume.unfinished:
         return Verdict(Action.CHANGE, "a change of the release was interrupted")
-    if release is None and volume.returned and verdict.action != Action.FOLLOW:
-        return Verdict(Action.NOTHING, f"the release {volume.running} runs, after going back to it")
+    if release is None and volume.returned:
+        return _decide_repeated_rollback(volumes, site, volume.running or "")
     if target is None or (target not in volume.placed and target != volume.running):
         available = f"are {', '.join(volume.placed)}" if volume.placed else "is none"
         return refuse(f"there is no release {target or 'before this one'} of the site on the volume: there {available}")
@@ -140,6 +140,16 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
             f"repeat with {OptionHint('confirm', 'CLUSTER')}, giving the cluster's name"
         )
     return Verdict(Action.RESTORE, f"the database goes back with the release {target}")
+
+
+def _decide_repeated_rollback(
+    volumes: Mapping[str, ReleaseState | None], site: SiteState | None, running: str
+) -> Verdict:
+    """Go no further back, but switch the nodes that the previous rollback did not reach."""
+    verdict = decide_activation(volumes, site, running, None)
+    if verdict.action == Action.FOLLOW:
+        return verdict
+    return Verdict(Action.NOTHING, f"the release {running} runs, after going back to it")
 
 
 def _decide_rollback_without_dump(volume: ReleaseState, target: str) -> Verdict:
@@ -227,7 +237,8 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     if kind == "database" and site.tables and not site.importing:
         return refuse(
             f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty "
-            "one. Nothing was changed; drop the tables yourself or, for the first site, set drupal_db to another name"
+            "one. Nothing was changed; drop the tables yourself or, for the first site, set site_database_name to "
+            "another name"
         )
     if kind == "database" and not site.privileges:
         return refuse(

@@ -183,3 +183,10 @@ def test_status_shows_the_name_of_the_active_site_release():
 def test_rollback_that_was_interrupted_while_the_database_was_empty_can_be_repeated():
     volumes = build_node_states(replace(ACTIVE, unfinished=True))
     assert decide_rollback(volumes, replace(SITE, tables=0), None, confirmed=False).action == "change"
+
+
+def test_repeated_rollback_switches_a_node_that_still_serves_the_other_release():
+    states = build_node_states(replace(ACTIVE, before=None, returned=True), told=OLD)
+    verdict = decide_rollback(states, SITE, None, confirmed=False)
+    assert verdict.action == "follow"
+    assert verdict.reason.startswith("nodoha runs another release")
