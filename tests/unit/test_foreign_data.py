@@ -139,7 +139,7 @@ def test_galera_deploy_refuses_if_a_database_it_did_not_create_has_the_name_of_t
     foreign = replace(SHOP, databases=("drupal",), configured=None)
     assert galera.find_deploy_blockers(by_node(foreign, BARE, BARE), "shop_site") == []
     (problem,) = galera.find_deploy_blockers(by_node(foreign, BARE, BARE), "drupal")
-    assert "set drupal_db to another name" in problem
+    assert "set site_database_name to another name" in problem
     assert galera.find_deploy_blockers(by_node(replace(foreign, made=("drupal",)), BARE, BARE), "drupal") == []
 
 
@@ -227,7 +227,7 @@ def test_deploy_still_accepts_the_existing_site_database_if_a_node_has_the_volum
 def test_site_install_refuses_a_database_with_tables_not_created_by_the_deploy():
     foreign = build_site_state(code="none", release=None, settings="absent", made=False, tables=7)
     (problem,) = find_data_conflicts(by_node(foreign, foreign, foreign), "/r")
-    assert "7 tables that pyinfra-webha did not make: set drupal_db to another name" in problem
+    assert "7 tables that pyinfra-webha did not make: set site_database_name to another name" in problem
     assert decide_install(replace(foreign, code="complete", release="sha256:1")).action == "refuse"
     assert find_data_conflicts(by_node(*[replace(foreign, installing=True)] * 3), "/r") == []
     assert find_data_conflicts(by_node(*[replace(foreign, settings="foreign")] * 3), "/r") == []

@@ -118,11 +118,11 @@ def describe_blocked_listeners(firewall: Firewall, allow_rules: Iterable[AllowRu
             continue
         if any(rule.is_for_port(listener.protocol, listener.port) for rule in rules):
             continue
+        program = listener.process or "something"
         if listener.port:
-            program = listener.process or "something"
             labels.append(f"{program} ({listener.protocol} {listener.port})")
         else:
-            labels.append(f"{listener.process} ({listener.protocol})")
+            labels.append(f"{program} ({listener.protocol})")
     return labels
 
 

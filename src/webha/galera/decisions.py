@@ -315,7 +315,8 @@ def _describe_new_node_blocker(name: str, member: GaleraNodeState, site_database
         )
     if site_database in member.local_only_data and member.configured is None:
         return (
-            f"already has a database {site_database}, which would be used as the site's: set drupal_db to another name"
+            f"already has a database {site_database}, which would be used as the site's: set site_database_name to "
+            "another name"
         )
     if member.is_running and member.configured is None:
         databases_note = ""

@@ -11,13 +11,14 @@ from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_further_name
 
 FOREIGN_TABLES_MESSAGE = (
-    "the site's database has {} tables that pyinfra-webha did not make: set drupal_db to another name, or, "
+    "the site's database has {} tables that pyinfra-webha did not make: set site_database_name to another name, or, "
     "if they are your site's, put its settings.php in place first"
 )
 
 LOST_TABLES_MESSAGE = (
-    "the volume has a site (release, settings), but its database (drupal_db) is empty or missing: import its dump; "
-    "or, also if it was never installed, repeat with --data confirm={} to install a new site beside the old uploads"
+    "the volume has a site (release, settings), but its database (site_database_name) is empty or missing: import "
+    "its dump; or, also if it was never installed, repeat with --data confirm={} to install a new site beside the "
+    "old uploads"
 )
 
 

@@ -62,7 +62,7 @@ def _describe_database_obstacle(site: SiteState, database: str, user: str, passw
         return (
             f"MariaDB's account {user}@localhost has another password, and the database {database} was not made by "
             "pyinfra-webha: write the password in use into secrets/drupal_db_password, "
-            "or set another drupal_db and drupal_db_user"
+            "or set another site_database_name and site_database_user"
         )
     return ""
 

@@ -16,7 +16,7 @@ def format_duration(seconds: float) -> str:
     for unit, size in (("days", 86400), ("hours", 3600), ("minutes", 60)):
         if seconds >= 2 * size:
             return f"{seconds / size:.0f} {unit}"
-    return f"{max(seconds, 0):.0f} seconds"
+    return "1 second" if round(seconds) == 1 else f"{max(seconds, 0):.0f} seconds"
 
 
 def format_progress(action: str, done: float, total: float, unit: str, per_second: float) -> str:
