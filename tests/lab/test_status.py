@@ -234,7 +234,8 @@ def test_nodes_find_by_themselves_the_latent_faults_that_the_status_reports(tmp_
         assert inspect_node(node) == LATENT_FAULTS.keys()
         _, (_, report, screen) = time_status(tmp_path / "report.json")
         codes = {finding["code"] for layer in report["layers"].values() for finding in layer["findings"]}
-        assert codes >= LATENT_FAULTS.keys(), screen
+        # The status has separate codes for an expiring and an expired certificate. The nodes have one alert for both.
+        assert codes >= (LATENT_FAULTS.keys() - {"node-certificate"}) | {"node-certificate-expired"}, screen
     assert inspect_node(node) == set()
 
 
