@@ -17,23 +17,25 @@ from os import environ as _environ
 # The inventory group that contains the cluster's machines.
 nodes_group = "nodes"
 
-# The inventory group that contains the control machine, @local. The OpenStack step needs it.
+# The inventory group that contains the control machine (@local), which is the machine that you deploy from. The
+# OpenStack step needs this group.
 control_group = "control"
 
 # --- Failover -----------------------------------------------------------------------------------------------------
 
-# The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
-# the how-to's timers. "balanced", which `webha init` selects: after 5.1 s; it tolerates the same pauses of a
-# machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md.
+# The timer profile, which determines how soon an unresponsive node counts as lost. "document" uses the how-to's
+# timers and takes 8.0 s. "balanced", which `webha init` selects, takes 5.1 s. Both tolerate about the same pauses
+# of a machine, such as those caused by a live migration or a busy host. "fast" takes 2.2 s and is meant for your
+# own hardware. See docs/failover.md.
 failover = "document"
 
-# Whether the other nodes shut out a passive node for which their writes have waited for a minute. It stays out
-# until `webha back`. With False, they only send an alert. See docs/troubleshooting.md.
+# True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
+# you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
 evict_slow_node = False
 
-# The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
-# gluster_options or wsrep_provider_options. The other timers can only be set here. A profile that your own table
-# lacks keeps the package's timers.
+# The timers of each failover profile. Some timers also exist as separate settings, such as corosync_token, which
+# override the profile unless they are None. Keys in gluster_options and wsrep_provider_options also override the
+# profile. All other timers can only be set here. A profile that you omit keeps its default timers.
 failovers = {
     "document": {
         "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -43,7 +45,7 @@ failovers = {
         "knet_ping_timeout": 10000,
         "vip_monitor_interval": "20s",  # as in the how-to
         "apache_monitor_interval": "10s",
-        # A node that missed up to this amount of writes rejoins by IST instead of a full copy.
+        # A node that missed up to this amount of writes receives only those writes (IST), not a full copy.
         "wsrep_provider_options": {"gcache.size": "256M"},
         "gluster_options": {
             "network.ping-timeout": "10",  # Gluster's default of 42 freezes I/O for up to 80 s on a power loss
@@ -61,11 +63,11 @@ failovers = {
     "balanced": {
         "corosync_token": 2300,
         "corosync_token_coefficient": 0,  # a lost node is detected after 5.1 s
-        # A node that sends but does not receive disturbs the others until Knet gives its link up.
+        # A node that sends but does not receive disturbs the others until Knet declares its link down.
         "knet_ping_timeout": 6500,
         "vip_monitor_interval": "20s",
         "apache_monitor_interval": "10s",
-        # Galera gives a node up at the same moment as Corosync, and then needs less time for the new membership.
+        # Galera declares a node lost at the same moment as Corosync, and then forms the new membership faster.
         "wsrep_provider_options": {
             "gcache.size": "256M",
             "evs.keepalive_period": "PT0.5S",
@@ -80,7 +82,7 @@ failovers = {
         },
         "ready_interval": 2,
         "ready_patience": 20,
-        # Optional: a shorter timeout for an Apache, PHP-FPM or MariaDB that neither answers nor works.
+        # Optional: a shorter timeout for an Apache, PHP-FPM or MariaDB that does not answer and is not busy.
         "ready_hang_timeout": 6,
         "guard_patience": 3.7,
     },
@@ -127,31 +129,33 @@ vip = "10.0.0.250"
 # The prefix length of the nodes' subnet.
 vip_netmask = 24
 
-# The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every
-# node. None: the interface with the node's own address.
+# The network interface for the virtual IP, such as "eth1" on a public network. The interface must have this name on
+# every node. None: use the interface that has the node's own address.
 vip_interface = None
 
-# With vip_interface: the router for replies from the virtual IP. None: use the node's own routes.
+# The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
+# routes.
 vip_gateway = None
 
-# With vip_interface: an IPv6 address for visitors, which moves with the virtual IP.
+# An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
 vip6 = None
 
-# With vip6: the router for replies from that address, such as "fe80::1". None: use the node's own routes.
+# The router through which replies from the `vip6` address are sent, such as "fe80::1". None: use the node's own
+# routes.
 vip6_gateway = None
 
-# The port of the health URL, which answers 200 only on the active node. It is open to the nodes and web_sources,
-# and exists only if vip is None or vip_interface is set.
+# The port of the health URL, which returns status 200 only on the active node. The port is open to the nodes and
+# web_sources. The URL exists only if `vip` is None or vip_interface is set.
 active_port = 8082
 
-# With vip = None: the seconds for which a node keeps serving after a planned switchover. The load balancer's health
-# checks must notice the change within this time.
+# The number of seconds for which a node keeps serving after a planned switchover. The load balancer's health checks
+# must notice the change within this time. Used only if `vip` is None.
 balancer_grace_seconds = 10
 
 # --- Machine requirements -----------------------------------------------------------------------------------------
 # A deploy refuses machines that do not meet these limits.
 
-# The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
+# The minimum memory of a machine, in MB. None: 1200 for a new cluster, or 900 for an existing cluster.
 minimum_ram_mb = None
 
 # The minimum free disk space, in MB.
@@ -181,8 +185,8 @@ status_page = False
 # --- Firewall -----------------------------------------------------------------------------------------------------
 
 # True: SSH and the site at the virtual IP are open to everyone, the cluster's ports are open to the nodes, and all
-# other ports are closed. False: all ports are open, as in the how-to, and every run warns about it. Rules of other
-# software (fail2ban, Docker) are never changed.
+# other ports are closed. False: all ports are open, as in the how-to, and every run prints a warning. Rules of
+# other software (fail2ban, Docker) are never changed.
 firewall = True
 
 # The Debian packages for the firewall.
@@ -236,11 +240,11 @@ galera_bind_address = None
 galera_tls = True
 
 # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
-# donor.
+# node that sends the copy.
 wsrep_sst_method = "mariabackup"
 
-# True: every node keeps binary logs, so that you can restore to a given second (docs/backup.md).
-# This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
+# True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). The
+# logs cost one more disk write per commit, and disk space for all writes within the period in galera_binlog_days.
 galera_binlog = False
 
 # The number of days for which binary logs are kept.
@@ -249,16 +253,16 @@ galera_binlog_days = 3
 # The number of threads that apply the writes of other nodes.
 wsrep_slave_threads = 4
 
-# The memory for caching MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for
-# a new database, while an existing one keeps its size.
+# The memory for caching MariaDB's tables, such as "512M". "auto": calculate the size from the node's memory. None:
+# a new database uses "auto", and an existing database keeps its current value.
 innodb_buffer_pool_size = None
 
-# MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database, while an
-# existing one keeps its limit.
+# MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
+# "auto", and an existing database keeps its current limit.
 galera_max_connections = None
 
-# Galera options, merged over those in failovers. For example, a node that missed less than gcache.size receives
-# only the missed writes instead of a full copy.
+# Galera options that add to or override the options in failovers. For example, gcache.size sets the amount of
+# writes that a node can miss and still catch up without a full copy of the database.
 wsrep_provider_options = {}
 
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
@@ -273,102 +277,112 @@ apache_packages = [
 # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
 apache_modules = ["rewrite", "headers", "expires", "status"]
 
-# The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": as in the how-to. None: "fpm"
-# for a new cluster, while an existing one keeps its handler.
+# The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": Apache's PHP module, as in the
+# how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current handler.
 php_handler = None
 
-# The number of PHP requests that a node runs at the same time. None: derived from its memory and CPU cores.
+# The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
+# and CPU cores.
 php_workers = None
 
-# The number of Apache threads with "fpm", rounded up to a multiple of 256. None: derived from the CPU cores.
+# The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
+# the number from the node's CPU cores.
 apache_threads = None
 
-# The number of seconds for which pages are cached for anonymous visitors; 0 disables the cache. Requires "fpm".
-# None: 5 for a new cluster, while an existing one keeps its value.
+# The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache. The
+# cache requires PHP-FPM (see php_handler). None: a new cluster uses 5, and an existing cluster keeps its current
+# value.
 page_cache_seconds = None
 
-# True: also cache the anonymous pages of a Drupal or WordPress that does not declare them public itself. None: as
-# False, but an upgrade from 0.4.0 says that such pages are no longer cached.
+# True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
+# only pages that are marked as public. None: the same as False, but a deploy that upgrades a cluster from version
+# 0.4.0 tells you that unmarked pages are no longer cached.
 page_cache_public = None
 
 # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. The site's code
-# needs Drupal's redis module, or the plugin Redis Object Cache.
+# needs Drupal's redis module, or the WordPress plugin Redis Object Cache.
 object_cache = False
 
-# The megabytes for that cache. None: a 32nd of the node's memory for all sites together, and 32 to 512 for each.
+# The size of the object cache, in MB. None: the sites share 1/32 of the node's memory, but each site gets at least
+# 32 MB and at most 512 MB.
 object_cache_mb = None
 
-# True: the passive nodes render the anonymous pages of a Drupal or WordPress when the active node's cores are busy.
-# Requires "fpm" and galera_tls.
+# True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
+# visitors. Requires galera_tls and PHP-FPM (see php_handler).
 render_on_all_nodes = False
 
-# The port on which the nodes pass these pages to each other.
+# The port on which the nodes pass pages to each other if render_on_all_nodes is True.
 render_port = 8083
 
-# True: one address gets only a few PHP workers, and its repeated logins are slowed. Requires "fpm". webha init
-# turns this on.
+# True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
+# down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
 client_limits = False
 
 # The addresses and networks to which client_limits does not apply.
 client_limits_exempt = []
 
-# The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
-# rules. "access": only access rules, and none at the top. None: "all" for a new cluster, unless site_code is
-# "volume", while an existing one keeps its value.
+# The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
+# headers and rewrite rules. "access": apply only access rules, and ignore the top-level .htaccess file. None: an
+# existing cluster keeps its current value. A new cluster uses "all", or "access" if site_code is "volume".
 htaccess = None
 
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 
-# The site's other host names, such as ["example.org"]. They are in the certificate and among the trusted hosts.
+# The site's other host names, such as ["example.org"]. They are added to the site's certificate and to its trusted
+# hosts.
 server_aliases = []
 
 # True: redirect visitors from server_aliases to server_name.
 redirect_aliases = False
 
-# True: on the nodes, server_name and server_aliases lead to this cluster, whatever DNS says. None: True, unless one
-# of trusted_proxies holds the site's certificate.
+# True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
+# unless a proxy in trusted_proxies holds the site's certificate.
 resolve_site_locally = None
 
-# HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
-# (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you
-# accept. "files": use your own certificate. With "acme" and "files", visitors are redirected from port 80. "off":
-# serve port 80 only.
+# The source of the certificate for HTTPS, which is served on port 443 in addition to port 80. "self-signed": use a
+# certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a certificate from the
+# CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use your own
+# certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80 only.
 https = "self-signed"
 
-# With "acme": the CA's directory URL. The default is Let's Encrypt's.
+# The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
 acme_directory = "https://acme-v02.api.letsencrypt.org/directory"
 
-# With "files": the certificate and its chain, as a PEM file on the control machine.
+# The site's certificate and its chain, as a PEM file on the control machine. Used if `https` is "files".
 https_certificate = None
 
-# With "files": the certificate's private key, as a PEM file without a passphrase on the control machine.
+# The certificate's private key, as a PEM file without a passphrase on the control machine. Used if `https` is
+# "files".
 https_key = None
 
-# With "acme" or "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security).
-# None: the header is not sent.
+# The number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). Used if `https` is
+# "acme" or "files". None: the header is not sent.
 https_hsts = None
 
 # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
-# visitor's address from their X-Forwarded-For header.
+# visitor's address from these proxies' X-Forwarded-For header.
 trusted_proxies = []
 
-# True: trusted_proxies only forward TCP, and name the visitor with the PROXY protocol. Their X-Forwarded headers
-# are then ignored. Everyone else connects without the protocol.
+# True: the proxies in trusted_proxies only forward TCP connections, and send the visitor's address with the PROXY
+# protocol. X-Forwarded headers from these proxies are then ignored. All other clients connect without the PROXY
+# protocol.
 proxy_protocol = False
 
-# With proxy_protocol: True if trusted_proxies also use the protocol for the health URL.
+# True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL. Used only if
+# proxy_protocol is True.
 proxy_protocol_checks = False
 
 # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
 # 465 and 587 require TLS with a valid certificate. None: no mail is sent.
 site_mail_relay = None
 
-# The account at that server. Write its password into secrets/site_mail_password; it is sent only over TLS with a
-# valid certificate. None: the server accepts mail without a login.
+# The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
+# password is sent only over TLS with a valid certificate. None: the server accepts mail without a login.
 site_mail_user = None
 
-# The sender's address. None: site_mail_user if that is an address, otherwise drupal_admin_mail.
+# The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
+# drupal_admin_mail.
 site_mail_from = None
 
 # A file on the control machine with your own Apache directives for the site, such as redirects, a second
@@ -378,7 +392,7 @@ apache_rules = None
 # The port for server-status and the health page, on 127.0.0.1 only.
 health_port = 8081
 
-# Settings for php.ini. Yours are merged over these defaults, and a value of None removes one.
+# Settings for php.ini. Your entries add to or override the defaults. To remove a default entry, set it to None.
 php_settings = {
     "memory_limit": "256M",
     "upload_max_filesize": "32M",
@@ -404,43 +418,48 @@ cluster_packages = [
     "logrotate",  # for the logs of all layers
 ]
 
-# The milliseconds without a response after which a node is suspected to have failed. None: 3000 or 1000, depending
-# on the failover profile.
+# The number of milliseconds without a response after which a node is suspected to have failed. None: use the
+# failover profile's value, which is 3000 for "document", 2300 for "balanced" and 1000 for "fast".
 corosync_token = None
 
-# The milliseconds added to the token timeout for each node beyond the second. None: 650 or 0, depending on the
-# failover profile.
+# The number of milliseconds added to corosync_token for each node beyond the second. None: use 650 with the
+# failover profile "document", and 0 with the other profiles.
 corosync_token_coefficient = None
 
-# The cipher that encrypts Corosync's traffic. The how-to uses none.
+# The cipher that encrypts Corosync's traffic. The how-to uses no encryption.
 corosync_crypto_cipher = "aes256"
 
-# The hash that authenticates Corosync's traffic. The how-to uses none.
+# The hash that authenticates Corosync's traffic. The how-to uses no authentication.
 corosync_crypto_hash = "sha256"
 
 # Corosync's UDP port (mcastport in the how-to).
 corosync_port = 5405
 
-# The fence agent and its parameters for each node (docs/fencing.md). Empty: no fencing, as in the how-to, and every
-# run warns about the risk.
+# The fence agent and its parameters for each node (docs/fencing.md). If this setting is empty, there is no fencing,
+# as in the how-to, and every run warns about the risk.
 fencing = {}
 
-# The nodes that reset themselves through their watchdog when they are cut off (diskless SBD), such as ["web1",
-# "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. Not possible in containers.
+# The nodes that reset themselves through their watchdog when they are cut off from the cluster (diskless SBD), such
+# as ["web1", "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. SBD does not work
+# in containers.
 sbd_nodes = []
 
-# Seconds after which the watchdog resets such a node. The other nodes wait twice as long before they take over.
+# The number of seconds after which the watchdog resets a node in sbd_nodes that is cut off. The other nodes wait
+# twice as long before they take over.
 sbd_timeout = 5
 
-# True: enable fencing with devices that you have configured in Pacemaker yourself. They are left alone.
+# True: enable fencing with devices that you have configured in Pacemaker yourself. A deploy does not change these
+# devices.
 stonith_enabled = False
 
 # --- §2.3.3-2.3.4 Pacemaker resources -----------------------------------------------------------------------------
 
-# The interval at which Pacemaker checks the virtual IP. None: "20s" or "5s", depending on the failover profile.
+# The interval at which Pacemaker checks the virtual IP. None: use "5s" with the failover profile "fast", and "20s"
+# with the other profiles.
 vip_monitor_interval = None
 
-# The interval at which Pacemaker checks Apache. None: "10s" or "5s", depending on the failover profile.
+# The interval at which Pacemaker checks Apache. None: use "5s" with the failover profile "fast", and "10s" with the
+# other profiles.
 apache_monitor_interval = None
 
 # The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
@@ -451,8 +470,9 @@ apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 # The timeouts for starting, stopping and monitoring the virtual IP.
 vip_timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-# Pacemaker's defaults for all resources. A resource stays on its current node, and three failures ban it from a
-# node. Failures expire after a minute, so a brief problem needs no manual cleanup.
+# Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
+# banned from a node after failing there three times. Failures expire after a minute, so a brief problem needs no
+# manual cleanup.
 resource_defaults = {
     "resource-stickiness": "100",
     "migration-threshold": "3",
@@ -472,13 +492,13 @@ cluster_properties = {
 # The Debian packages for GlusterFS.
 gluster_packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
 
-# The volume's name.
+# The name of the GlusterFS volume, which holds the files that the nodes share.
 gluster_volume = "fs_ha"
 
 # The directory on each node that holds its copy of the files (the brick).
 gluster_brick = "/gluster"
 
-# The volume's options, merged over the timeouts in failovers.
+# The volume's options. They add to or override the Gluster timeouts in failovers.
 gluster_options = {
     "server.keepalive-time": "10",
     "server.keepalive-interval": "2",
@@ -498,7 +518,7 @@ gluster_options = {
     "performance.stat-prefetch": "on",
     "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
     "performance.parallel-readdir": "on",
-    "network.inode-lru-limit": "50000",  # each of these files takes about 3 KB of a brick's memory
+    "network.inode-lru-limit": "50000",  # each cached inode takes about 3 KB of a brick's memory
     "storage.reserve": "1",
 }
 
@@ -511,14 +531,15 @@ gluster_mount_options = "defaults,_netdev"
 
 # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
-# The mount point of the volume. The default is the how-to's.
+# The mount point of the shared volume. The default is the path that the how-to uses.
 drupal_root = "/var/www/html/drupal"
 
-# A release archive, as a file on the control machine or a URL. None: the newest supported release that runs on the
-# node's PHP.
+# A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
+# that runs on the node's PHP.
 drupal_archive = _environ.get("WEBHA_DRUPAL_ARCHIVE")
 
-# The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required for a URL.
+# The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required if
+# drupal_archive is a URL.
 drupal_checksum = None
 
 # A specific release to install instead of the newest, such as "11.4.7".
@@ -530,9 +551,9 @@ drupal_insecure = False
 # The URL of drupal.org's list of releases. None: do not query it.
 drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 
-# The releases to use if that list is unavailable. For each of Debian "13" and "12", give an archive, its checksum,
-# and the date on which it was the newest release, such as "2026-12-01". None: without the list, a new site is
-# refused until drupal_archive names a release.
+# The releases to use if the list at drupal_feed is unavailable. For each of Debian "13" and "12", give an archive,
+# its checksum, and the date on which it was the newest release, such as "2026-12-01". None: if the list is
+# unavailable, the deploy refuses to install a new site until you set drupal_archive.
 drupal_releases = None
 
 # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -542,60 +563,67 @@ app = "drupal"
 # A Drupal project must include vendor/, or create it in site_build.
 site_source = None
 
-# The branch, tag or commit of the git repository in site_source. None: its default branch.
+# The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
 site_ref = None
 
-# The subfolder of that repository or folder that holds the site, such as "sites/shop". None: all of it.
+# The subfolder of the repository or folder in site_source that holds the site, such as "sites/shop". None: use the
+# whole repository or folder.
 site_folder = None
 
-# A shell command that builds a clean checkout of that repository, such as "composer install --no-dev".
+# A shell command that builds the site in a clean checkout of the repository in site_source, such as "composer
+# install --no-dev".
 site_build = None
 
 # The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
-# closed, and are rolled back with the update.
+# closed to visitors. If the update is rolled back, their changes are rolled back too.
 site_database_commands = []
 
 # The commands that run after an update, such as ["wp cache flush"].
 site_after_commands = []
 
 # True: dump the database before each update that may change data, because plugins migrate their tables when they
-# load. False: dump it only before database updates and site_database_commands, which is quicker on a large site.
+# load. False: dump the database only before database updates or site_database_commands run. False is quicker on a
+# large site.
 site_update_dump = True
 
-# The pages that must still work after an update, such as ["/checkout/"]. If one of them, the front page or the
-# login page breaks, the update is undone.
+# The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
+# always checked too. If an update breaks any of these pages, it is rolled back.
 site_check_paths = []
 
-# True, as in a new folder: the active node asks wordpress.org or drupal.org for updates four times a day. The
-# status lists them, and an insecure version sends an alert. See docs/updates.md.
+# True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
+# updates, and the nodes send an alert if an installed version is insecure. `webha init` sets this to True. See
+# docs/updates.md.
 update_checks = False
 
-# The server from which the control machine gets WordPress, and with which it compares the updates from a node.
+# The server from which the control machine downloads WordPress. The control machine also compares updates that it
+# receives from a node with the files on this server.
 wordpress_downloads = "https://downloads.wordpress.org"
 
-# WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download it.
+# WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
 wordpress_archive = None
 
-# wp-cli for a site that has none of its own: a URL, or a file on the control machine.
+# The wp-cli program to use if the site does not include wp-cli, as a URL or a file on the control machine.
 wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 
-# Its checksum: "sha256:…" or "sha512:…".
+# The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
 wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
 # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-# None: "local" for a new site, while an existing one keeps its location. Run webha update to move the code.
+# None: a new site uses "local", and an existing site keeps its current location. After changing this setting, run
+# `webha update` to move the code.
 site_code = None
 
-# Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed
-# up. "private": only backed up. "cache": only served. "backups": neither. Yours are merged over WordPress's
-# well-known folders, and a value of None removes one.
+# Additional folders that the site may write to, such as {"wp-content/exports": "private"}. A "public" folder is
+# served to visitors and backed up. A "private" folder is backed up but not served. A "cache" folder is served but
+# not backed up. A "backups" folder is neither served nor backed up. Your entries add to or override a built-in list
+# of well-known WordPress folders. To remove a folder from that list, set it to None.
 writable_folders = {}
 
 # The number of older releases to keep for a rollback.
 site_keep = 2
 
-# False: skip the installation, so that you can install the site in the browser or import one. Unless site_source is
-# set, the web installer is then open to everyone until this is True again.
+# False: skip the installation, so that you can install the site in the browser or import an existing site. Unless
+# site_source is set, the web installer is then open to everyone until this setting is True again.
 drupal_install = True
 
 # Drupal's installation profile.
@@ -619,53 +647,56 @@ drupal_db = "drupal"
 # The site's database user, at localhost.
 drupal_db_user = "drupal"
 
-# Additional host names that Drupal accepts, as regular expressions. It always accepts server_name,
+# Additional host names that Drupal accepts, as regular expressions. Drupal always accepts server_name,
 # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
 drupal_trusted_hosts = []
 
-# The minutes between two cron runs. Cron runs on the active node. None: 1 for a new WordPress and 15 for the other
-# applications, while an existing site keeps its value.
+# The number of minutes between two cron runs. Cron runs on the active node. None: a new WordPress site uses 1, any
+# other new site uses 15, and an existing site keeps its current value.
 drupal_cron_minutes = None
 
 # --- Several sites ------------------------------------------------------------------------------------------------
 
-# More sites and staging copies by name, each with settings like those of the first site, "main". See
-# docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
+# Additional sites and staging copies, as a dictionary from each site's name to its settings. The settings are like
+# those of the first site, which is named "main". If further_sites is set, each site runs under its own Unix
+# account. See docs/several-sites.md.
 further_sites = None
 
-# With further_sites: the ID of the site's Unix user and group. None: one from 50000 to 59999 that follows from the
-# site's name.
+# The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
+# and 59999 from the site's name.
 site_uid = None
 
 # --- Restore points -----------------------------------------------------------------------------------------------
 
-# The location of the restore points: a directory that all nodes share at this path (NFS, for example), another
-# machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups are made.
+# The location of the restore points (backups). It can be a directory that all nodes share at this path (NFS, for
+# example), another machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups
+# are made.
 backup_target = None
 
 # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
 backup_host_key = None
 
-# True: the password in secrets/backup_second_password also opens the restore points, so that you can store it in a
-# second safe place.
+# True: the password in secrets/backup_second_password also opens the restore points, so that you can keep a second
+# password in another safe place.
 backup_second_password = False
 
 # The time of the daily backup, which runs on a node other than the active one.
 backup_at = "03:15"
 
-# The day and time of the weekly test restore of the newest restore point.
+# The day and time of the weekly drill, which is a test restore of the newest restore point.
 backup_drill_at = "Sun 05:15"
 
-# The number of restore points to keep, in addition to all from the last two days.
+# The number of daily, weekly and monthly restore points to keep. All restore points from the last two days are also
+# kept.
 backup_keep = {"daily": 7, "weekly": 5, "monthly": 12}
 
-# The age in hours at which the status reports the newest restore point as too old.
+# The age in hours at which `webha status` reports the newest restore point as too old.
 backup_max_age = 48
 
-# With galera_binlog: the minutes between two backups of the binary logs.
+# The number of minutes between two backups of the binary logs. Used only if galera_binlog is True.
 backup_log_minutes = 5
 
-# The upload limit for backups, in KiB per second; 0 means no limit.
+# The upload limit for backups, in KiB per second. A value of 0 means no limit.
 backup_limit = 0
 
 # The Debian packages for backups.
@@ -677,17 +708,18 @@ backup_packages = ["restic", "rsync"]
 # OpenStack step and says so.
 openstack_cloud = None
 
-# A floating IP of the OpenStack project. None, as in a new folder: allocate one. The default is the how-to's.
+# A floating IP of the OpenStack project. The default is the address that the how-to uses. None, which `webha init`
+# sets: allocate a floating IP.
 floating_ip = "172.22.206.1"
 
 # True: take over the floating IP even if it is attached elsewhere.
 floating_ip_takeover = False
 
-# The name or ID of the nodes' network. None: the network that contains the nodes' addresses.
+# The name or ID of the nodes' network. None: use the network that contains the nodes' addresses.
 openstack_network = None
 
-# The name or ID of the external network. None: use the only one that exists.
+# The name or ID of the external network. None: use the cloud's external network, provided that there is only one.
 openstack_external_network = None
 
-# The name of a security group to create for the nodes. None: do not create one.
+# The name of a security group to create for the nodes. None: do not create a security group.
 openstack_security_group = None

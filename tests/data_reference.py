@@ -48,7 +48,8 @@ pyinfra inventory.py deploy.py          # shows the changes and asks for confirm
 To set a value for one run, use `--data key=value`. Never pass a secret that way, because it would show in the process
 list. To set a value for one node, use `inventory.py`. `None` (`null` on the command line) means "not set", unless the
 setting's description says otherwise. For the effect on a running cluster, see [Change a setting](#change-a-setting).
-"The how-to" is [the guide that this package implements](deviations.md).
+"The how-to" is [the guide that this package implements](deviations.md). Numbers such as §2.1 refer to its sections.
+The active node is the node that currently serves the site, and the other nodes are passive.
 
 The tables are generated from `src/webha/settings` by `python -m tests.data_reference`. Do not edit them by hand.
 """

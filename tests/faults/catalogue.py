@@ -53,7 +53,7 @@ f"{_BRICK}; systemctl stop webha-docroot.timer; {_RESET} $brick start && find /g
           f"-delete && {_RESET} $brick $brick commit force; systemctl start webha-docroot.timer"
 ),
           active=False, lasting=25, bound=1, says="is not the brick it was", healing=1800,
-          hands="gluster volume reset-brick, twice"),
+          hands="run `gluster volume reset-brick` with `start`, then with `commit force`"),
 )  # fmt: skip
 _POWER = (
     Fault("power-cut-active", _cut, _boot, bound=4.5, lasting=20, short=True, measures_return=True),
@@ -112,7 +112,7 @@ _DAEMONS = (
     Fault("mount-killed-active", run("pkill -KILL -f 'glusterfs.*fs_ha.*drupal'"), bound=15, short=True),
     Fault("memory-exhausted-active", scenarios.exhaust_memory, scenarios.end_hogs, lasting=30, bound=30),
     Fault("slow-passive", scenarios.slow_down, scenarios.evict_and_bring_back, active=False, lasting=60,
-          says="tasks/evict.py", hands="webha evict; later, webha back"),
+          says="tasks/evict.py", hands="run `webha evict`, then `webha back` once the node is fast again"),
 )  # fmt: skip
 _CLUSTER = (
     Fault("corosync-killed-active", _kill("corosync"), bound=10, short=True),
@@ -124,7 +124,7 @@ _CLUSTER = (
 ),
           run("mv /root/authkey.kept /etc/corosync/authkey; systemctl restart corosync pacemaker"),
           active=False, lasting=20, bound=1, says="key",
-          hands="copy the right authkey; restart Corosync"),
+          hands="restore the correct `authkey` file, then restart Corosync"),
     Fault("pacemakerd-killed-active", _kill("pacemakerd"), bound=1),
     Fault("vip-does-not-stop-active",
           run(
@@ -132,7 +132,7 @@ f"mv {_VIP_AGENT} {_VIP_AGENT}.kept; printf '#!/bin/sh\\n[ \"$1\" = stop ] && "
           f"exit 1\\nexec {_VIP_AGENT}.kept \"$@\"\\n' > {_VIP_AGENT}; chmod 755 {_VIP_AGENT}; crm_standby -v on"
 ),
           run(f"mv {_VIP_AGENT}.kept {_VIP_AGENT}; crm_standby -v off; crm_resource --cleanup"),
-          lasting=15, says="HA_VIP", hands="remove the cause; crm_resource --cleanup"),
+          lasting=15, says="HA_VIP", hands="fix the cause, then run `crm_resource --cleanup`"),
     Fault("paused-2s-active", lab("pause"), lab("resume"), lasting=2, bound=4.5),
     Fault("paused-10s-active", lab("pause"), lab("resume"), lasting=10, bound=4.5),
     Fault("paused-60s-active", lab("pause"), lab("resume"), lasting=60, bound=4.5),
@@ -153,8 +153,8 @@ SHORT = [fault.name for fault in FAULTS.values() if fault.short]
 NOT_SHOWN = {
     "A separate brick disk failing": "each node has one disk, so the disk faults hit every layer at once",
     "A clock jump on one node": "the nodes share a clock",
-    "Latency": "it needs netem, which not every kernel has",
-    "Loss of unsynced data in a power cut": "the shared kernel keeps its page cache",
+    "Network latency": "simulating latency needs netem, which not every kernel has",
+    "Loss of unsynced data in a power cut": "the nodes share a kernel, whose page cache survives a simulated power cut",
     "Kernel panics and watchdogs": "the nodes share a kernel",
-    "A DNS failure": "the lab has no DNS, so every run is without it",
+    "A DNS failure": "the lab has no DNS server, so all runs already take place without DNS",
 }

@@ -24,10 +24,10 @@ class Kind:
     no_alert: str = ""  # the reason why the nodes cannot alert on it
 
 
-_DELIBERATE = "It is an administrator's own change, and a node cannot tell whether it is still wanted."
-_NEEDS_ALL_NODES = "It shows only when the state of all nodes is compared, and a node cannot log in to the others."
-_NEEDS_FOLDER = "It is a difference from your folder, which the nodes cannot read."
-_SHOWN_BY_COMMAND = "It arises only in a deploy or an update, and never while the cluster is left alone."
+_DELIBERATE = "An administrator made the change, and a node cannot tell whether the change is still intended."
+_NEEDS_ALL_NODES = "The check compares the state of all nodes, and a node cannot log in to the other nodes."
+_NEEDS_FOLDER = "The check needs your inventory and settings on the control machine, which the nodes cannot read."
+_SHOWN_BY_COMMAND = "The problem can arise only during a deploy or an update, never while the cluster runs unattended."
 _FREE_SPACE = "[Free some space](troubleshooting.md#a-disk-is-full-or-read-only), or enlarge the disk."
 
 KINDS_BY_AREA = {
@@ -35,8 +35,8 @@ KINDS_BY_AREA = {
         "unknown": Kind(
             Severity.ERROR,
             "A node did not report part of its state in time.",
-            "Run the status again. If it stays, check the node's load.",
-            no_alert="Only the control machine has missed the answer. A daemon that hangs has an alert of its own.",
+            "Run `webha status` again. If the problem persists, check the node's load.",
+            no_alert="Only the control machine notices the missing answer. A hung daemon triggers a separate alert.",
         ),
         "node-unreachable": Kind(
             Severity.ERROR,
@@ -46,24 +46,31 @@ KINDS_BY_AREA = {
         ),
         "login-failed": Kind(
             Severity.ERROR,
-            "The control machine cannot log in to a node that the others still see.",
-            "Check its address and login in `inventory.py`.",
+            "The control machine cannot log in to a node that the other nodes can still reach.",
+            "Check the node's address and SSH login in `inventory.py`.",
             no_alert=_NEEDS_FOLDER,
         ),
         "node-left": Kind(Severity.ERROR, "A node was shut down and has not returned.", "Switch the machine on."),
         "node-silent": Kind(
-            Severity.ERROR, "A member does not report its state to the others.", "Restart `webha-watch` on that node."
+            Severity.ERROR,
+            "A node is in the cluster, but does not report its state to the other nodes.",
+            "Restart `webha-watch` on that node.",
         ),
         "node-new": Kind(
-            Severity.ERROR, "A node's machine is new, and has not joined.", "Run `webha nodes`.", alerts=("node-away",)
+            Severity.ERROR,
+            "A node has a new machine that has not joined the cluster yet.",
+            "Run `webha nodes`.",
+            alerts=("node-away",),
         ),
         "node-slow": Kind(
-            Severity.ERROR, "All writes wait for one node.", "Check its CPU and disk, or run `webha evict NODE`."
+            Severity.ERROR,
+            "One slow node delays all writes.",
+            "Check that node's CPU and disk, or run `webha evict NODE`.",
         ),
         "node-evicted": Kind(
             Severity.ERROR,
-            "A node was shut out by `webha evict` or `evict_slow_node`.",
-            "When it is fast again, run `webha back NODE`.",
+            "A node was excluded from the cluster by `webha evict` or `evict_slow_node`.",
+            "When the node runs at normal speed again, run `webha back NODE`.",
             alerts=("node-away",),
         ),
         "recovery-unfinished": Kind(
@@ -87,7 +94,7 @@ KINDS_BY_AREA = {
         "memory-low": Kind(
             Severity.NOTE,
             "Less than 10% of a node's memory is available.",
-            "Run `webha restart` if a daemon has grown. Otherwise add memory.",
+            "Run `webha restart` if a daemon's memory use has grown. Otherwise, add memory.",
             alerts=("memory-low",),
         ),
         "disk-read-only": Kind(
@@ -96,13 +103,15 @@ KINDS_BY_AREA = {
         "unit-failed": Kind(
             Severity.ERROR,
             "A systemd unit has failed.",
-            "Read its journal, then restart it or run `systemctl reset-failed`.",
+            "Read the unit's journal. Then restart the unit, or run `systemctl reset-failed`.",
         ),
         "unit-stopped": Kind(
-            Severity.ERROR, "A service of the cluster does not run.", "Start it, or run `webha deploy`."
+            Severity.ERROR, "A service of the cluster is not running.", "Start the service, or run `webha deploy`."
         ),
         "unit-disabled": Kind(
-            Severity.WARNING, "A service of the cluster will not start at the next boot.", "Unmask and enable it."
+            Severity.WARNING,
+            "A service of the cluster will not start at the next boot.",
+            "Unmask and enable the service.",
         ),
         "debian-mixed": Kind(
             Severity.WARNING,
@@ -112,12 +121,12 @@ KINDS_BY_AREA = {
         ),
         "upgrades-wait": Kind(
             Severity.WARNING,
-            "Debian's automatic upgrades have waited for three days.",
-            "Fix what `webha status` reports.",
+            "Debian's automatic upgrades have been postponed for three days.",
+            "Fix the problems that `webha status` reports.",
         ),
         "clock-skew": Kind(
             Severity.WARNING,
-            "The nodes' clocks differ, or a record is dated in the future.",
+            "The nodes' clocks differ, or the last backup or test restore is dated in the future.",
             "Check `timedatectl` on each node.",
             no_alert=_NEEDS_ALL_NODES,
         ),
@@ -129,24 +138,24 @@ KINDS_BY_AREA = {
         ),
         "address-conflict": Kind(
             Severity.ERROR,
-            "Another machine answers for a node's address.",
-            "Switch that machine off.",
+            "Another machine uses a node's IP address.",
+            "Switch the other machine off.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "settings-differ": Kind(
             Severity.WARNING,
-            "A daemon runs with other settings or keys than the configured ones.",
+            "A running daemon's settings or keys differ from your configuration.",
             "Run `webha deploy`.",
             no_alert=_NEEDS_FOLDER,
         ),
         "node-certificate": Kind(
             Severity.WARNING,
-            "A certificate between the nodes is missing, or expires within 90 days.",
-            "Run `webha deploy` if it is missing, and otherwise `webha rotate --part ca`.",
+            "A certificate for traffic between the nodes is missing, or expires within 90 days.",
+            "If the certificate is missing, run `webha deploy`. Otherwise, run `webha rotate --part ca`.",
         ),
         "node-certificate-expired": Kind(
             Severity.ERROR,
-            "A certificate between the nodes has expired, so a node that restarts cannot rejoin.",
+            "A certificate for traffic between the nodes has expired, so a node that restarts cannot rejoin.",
             "Switch all nodes on, and run `webha rotate --part ca`.",
             alerts=("node-certificate",),
         ),
@@ -155,16 +164,16 @@ KINDS_BY_AREA = {
         ),
         "firewall-rules": Kind(
             Severity.WARNING,
-            "The firewall's rules were changed, or block a program.",
-            "Open the port with `firewall_open`, and deploy.",
+            "Someone changed the firewall's rules, or the rules block a program.",
+            "Add any port or protocol that you need to `firewall_open`, and run `webha deploy`.",
             no_alert=_DELIBERATE,
         ),
     },
     "Database": {
         "database": Kind(
             Severity.ERROR,
-            "MariaDB does not run, or is not in sync.",
-            "Read `journalctl -u mariadb`. `webha deploy` starts it.",
+            "MariaDB is not running, or is not in sync with the other nodes.",
+            "Read `journalctl -u mariadb`. Run `webha deploy` to start MariaDB.",
         ),
         "database-size": Kind(
             Severity.ERROR,
@@ -174,49 +183,49 @@ KINDS_BY_AREA = {
         ),
         "database-no-primary": Kind(
             Severity.ERROR,
-            "The database has no primary component, and accepts no writes.",
-            "Follow the message, which names the node with the newest data.",
+            "The database has no quorum (Galera's primary component), and accepts no writes.",
+            "Follow the instructions in the message, which names the node with the newest data.",
             alerts=("database",),
         ),
         "database-split": Kind(
             Severity.ERROR,
             "The database has split into parts that each accept writes.",
-            "Follow the message, which says which side to discard.",
+            "Follow the instructions in the message, which says which part to discard.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "database-login": Kind(
             Severity.ERROR,
             "Root cannot log in to MariaDB through the socket.",
-            "Run the statement that the message gives.",
+            "Run the SQL statement shown in the message.",
         ),
         "database-unsafe": Kind(
             Severity.WARNING,
             "A MariaDB variable puts acknowledged writes at risk.",
-            "Reset the variable, and remove it from `/etc/mysql`.",
+            "Reset the variable, and remove it from the files in `/etc/mysql`.",
         ),
         "database-busy": Kind(
             Severity.ERROR,
-            "Writes wait for a schema change, or for a node that catches up.",
-            "Let it finish. Give each table a primary key.",
+            "Writes are waiting for a schema change, or for a node that is catching up.",
+            "Wait until the change has finished or the node has caught up. Give each table a primary key.",
             alerts=("overload",),
         ),
         "database-disk": Kind(
-            Severity.ERROR, "The database's disk is too full for the node to serve.", "Free some space."
+            Severity.ERROR, "A node cannot serve the site because its database disk is too full.", "Free some space."
         ),
         "galera-donor": Kind(
             Severity.WARNING,
-            "A node has been copying its database to another for an hour.",
-            "Read `journalctl -u mariadb` on both.",
+            "A node has been copying its database to another node for an hour.",
+            "Read `journalctl -u mariadb` on both nodes.",
         ),
         "table-lock": Kind(
-            Severity.ERROR, "A table lock stalls the site's writes.", "End the connection that holds it."
+            Severity.ERROR, "A table lock stalls the site's writes.", "End the database connection that holds the lock."
         ),
     },
     "Web server": {
         "web-server": Kind(
             Severity.ERROR,
             "Apache or PHP does not work on a node.",
-            "Read `webha logs`. `webha deploy` starts what is stopped.",
+            "Read `webha logs`. Run `webha deploy` to start any stopped services.",
         ),
         "web-configuration": Kind(
             Severity.ERROR,
@@ -225,33 +234,37 @@ KINDS_BY_AREA = {
         ),
         "overload": Kind(
             Severity.ERROR,
-            "Visitors got 503 because all PHP workers were busy.",
+            "Visitors got HTTP status 503 because all PHP workers were busy.",
             "See [Overload](web-server.md#overload).",
         ),
         "certificate": Kind(
             Severity.WARNING,
             "The site's certificate expires soon, or has expired.",
-            "Run `webha deploy`. If the certificate is your own, first get a new one.",
+            "Run `webha deploy`. If you supply your own certificate, renew it first.",
         ),
         "certificate-copies": Kind(
             Severity.WARNING,
-            "The nodes lack the site's certificate, or serve different ones.",
+            "The nodes lack the site's certificate, or do not all serve the same certificate.",
             "Run `webha deploy --step apache`.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "certificate-chain": Kind(
             Severity.WARNING,
-            "The site's certificate is served without its issuer's.",
-            "Name the full chain in `https_certificate`, and deploy.",
+            "The site's certificate is served without the certificate of the CA that issued it.",
+            "Set `https_certificate` to a file that contains the full chain, and deploy.",
             no_alert=_SHOWN_BY_COMMAND,
         ),
-        "acme": Kind(Severity.WARNING, "No new certificate could be ordered.", "Read `journalctl -u webha-acme`."),
+        "acme": Kind(
+            Severity.WARNING,
+            "The nodes could not get a new certificate from the ACME CA, such as Let's Encrypt.",
+            "Read `journalctl -u webha-acme`.",
+        ),
     },
     "Pacemaker and the virtual IP": {
         "node-away": Kind(
             Severity.ERROR,
             "A node is not a member of the cluster.",
-            "Switch it on, or check its network. `webha deploy` starts what is stopped.",
+            "Switch the node on, or check its network. Run `webha deploy` to start any stopped services.",
         ),
         "node-unlisted": Kind(
             Severity.WARNING,
@@ -261,16 +274,18 @@ KINDS_BY_AREA = {
         ),
         "pacemaker": Kind(
             Severity.ERROR,
-            "Pacemaker does not answer, or has no coordinator.",
+            "Pacemaker does not answer, or has not elected a coordinating node (DC).",
             "Run `webha deploy`.",
             alerts=("node-silent",),
         ),
         "no-quorum": Kind(
-            Severity.ERROR, "A node is outside the majority.", "Switch the other nodes on, or check the network."
+            Severity.ERROR,
+            "A node has no quorum, because it is not connected to a majority of the cluster.",
+            "Switch the other nodes on, or check the network.",
         ),
         "corosync-key": Kind(
             Severity.ERROR,
-            "A node's Corosync key differs from the others'.",
+            "A node's Corosync key differs from the key on the other nodes.",
             "Copy `/etc/corosync/authkey` from another node.",
             alerts=("node-away",),
         ),
@@ -281,30 +296,30 @@ KINDS_BY_AREA = {
         ),
         "resource-missing": Kind(
             Severity.ERROR,
-            "A Pacemaker resource does not run where it must.",
+            "A Pacemaker resource is not running on a node where it should run.",
             "Read `crm_mon -1rf`.",
             alerts=("resource-missing", "web-server"),
         ),
         "resource-override": Kind(
             Severity.ERROR,
             "A manual change keeps Pacemaker from managing a node or a resource.",
-            "Undo it with the command that the message gives.",
+            "Undo the change with the command shown in the message.",
             no_alert=_DELIBERATE,
         ),
         "maintenance": Kind(
-            Severity.ERROR, "Pacemaker's maintenance mode is on.", "Turn it off when your work is done."
+            Severity.ERROR, "Pacemaker's maintenance mode is on.", "Turn maintenance mode off when your work is done."
         ),
         "fence-failed": Kind(
             Severity.ERROR,
-            "A lost node could not be fenced, so nothing moves.",
-            "Make sure that it is off, then run `stonith_admin --confirm NODE`.",
+            "A lost node could not be fenced, so Pacemaker does not move any resources.",
+            "Make sure that the node is switched off, then run `stonith_admin --confirm NODE`.",
         ),
         "fence-device": Kind(
-            Severity.ERROR, "A fence device is missing, or does not work.", "Check its [settings](fencing.md)."
+            Severity.ERROR, "A fence device is missing, or does not work.", "Check the device's [settings](fencing.md)."
         ),
         "fence-setting": Kind(
             Severity.WARNING,
-            "Pacemaker's `stonith-enabled` differs from the settings.",
+            "Pacemaker's `stonith-enabled` property does not match your fencing settings.",
             "Run `webha deploy`.",
             no_alert=_NEEDS_FOLDER,
         ),
@@ -312,13 +327,17 @@ KINDS_BY_AREA = {
             Severity.WARNING, "A node was fenced within the last ten minutes.", "Read `stonith_admin --history NODE`."
         ),
         "readiness": Kind(
-            Severity.ERROR, "A node does not report whether it can serve.", "Read `journalctl -u webha-ready`."
+            Severity.ERROR,
+            "A node does not report whether it is ready to serve the site.",
+            "Read `journalctl -u webha-ready`.",
         ),
         "site-down": Kind(
             Severity.ERROR, "No node has the virtual IP.", "Fix the other problems first. Then read `crm_mon -1rf`."
         ),
         "address-shared": Kind(
-            Severity.ERROR, "Several machines answer for the virtual IP.", "Remove the address from the wrong one."
+            Severity.ERROR,
+            "Several machines use the virtual IP at the same time.",
+            "Remove the address from each machine that should not have it.",
         ),
         "address-restless": Kind(
             Severity.WARNING,
@@ -333,7 +352,9 @@ KINDS_BY_AREA = {
     },
     "Volume": {
         "volume": Kind(
-            Severity.ERROR, "The volume is not started, is not mounted, or does not answer.", "Run `webha deploy`."
+            Severity.ERROR,
+            "The shared GlusterFS volume is not started, is not mounted, or does not answer.",
+            "Run `webha deploy`.",
         ),
         "gluster-peer": Kind(
             Severity.ERROR,
@@ -341,26 +362,34 @@ KINDS_BY_AREA = {
             "Repair that node, or the network.",
             alerts=("gluster-peer", "node-away", "unit-stopped"),
         ),
-        "brick-away": Kind(Severity.ERROR, "A brick is down.", "Run `gluster volume start VOLUME force`."),
+        "brick-away": Kind(
+            Severity.ERROR,
+            "A brick (one node's copy of the volume) is offline.",
+            "Run `gluster volume start VOLUME force`.",
+        ),
         "brick-lost": Kind(
             Severity.ERROR,
             "A brick's folder no longer has the volume's data.",
-            "Mount its disk, or run `webha replace NODE`.",
+            "Mount the brick's disk, or run `webha replace NODE`.",
             alerts=("brick-away",),
         ),
         "gluster-heal": Kind(
             Severity.WARNING,
-            "Files wait to be copied to another node.",
-            "Wait. `gluster volume heal VOLUME info` lists them.",
+            "Files are waiting to be copied to another node.",
+            "Wait until Gluster has copied the files. `gluster volume heal VOLUME info` lists them.",
         ),
     },
     "Sites": {
-        "front-page": Kind(Severity.ERROR, "The first site's front page fails.", "Read `webha logs php`."),
-        "site-failing": Kind(Severity.ERROR, "A further site's front page fails.", "Read `webha logs php`."),
+        "front-page": Kind(
+            Severity.ERROR, "The front page of the first site (`main`) does not work.", "Read `webha logs php`."
+        ),
+        "site-failing": Kind(
+            Severity.ERROR, "The front page of a site in `further_sites` does not work.", "Read `webha logs php`."
+        ),
         "site-maintenance": Kind(
             Severity.ERROR,
             "The application's own maintenance mode is on.",
-            "Turn it off in the application.",
+            "Turn maintenance mode off in the application.",
             no_alert=_DELIBERATE,
         ),
         "site-incomplete": Kind(
@@ -373,32 +402,34 @@ KINDS_BY_AREA = {
         ),
         "site-commands": Kind(
             Severity.WARNING,
-            "The commands after the last update did not all succeed.",
+            "At least one of the commands that follow an update did not succeed in the last update.",
             "Run `webha update` again.",
             no_alert=_SHOWN_BY_COMMAND,
         ),
         "release-differs": Kind(
-            Severity.ERROR, "A node lacks the current release, or serves another.", "Run `webha update`."
+            Severity.ERROR,
+            "A node lacks the current release of the site's code, or serves a different release.",
+            "Run `webha update`.",
         ),
         "code-changed": Kind(
             Severity.WARNING,
-            "A file of the code was changed on one node.",
-            "Move the change into `site_source`. `webha deploy` sets the file aside.",
+            "A file in the site's code was changed on one node.",
+            "To keep the change, make it in `site_source`. `webha deploy` moves the changed file aside.",
         ),
         "code-writable": Kind(
             Severity.WARNING,
             "The site can write to its own code.",
-            "Correct the owners, as the message shows.",
+            "Correct the ownership of the files, as shown in the message.",
             no_alert=_DELIBERATE,
         ),
         "uploads-local": Kind(
             Severity.WARNING,
             "A folder of uploads is stored on each node's own disk.",
-            "Move it onto the volume, as the message shows.",
+            "Move the folder onto the shared volume, as shown in the message.",
         ),
         "htaccess-ignored": Kind(
             Severity.WARNING,
-            "Apache does not apply rules on which the site's code relies.",
+            "Apache ignores `.htaccess` rules that the site's code relies on.",
             'Set `htaccess = "all"`, and deploy.',
             no_alert=_SHOWN_BY_COMMAND,
         ),
@@ -407,39 +438,45 @@ KINDS_BY_AREA = {
         ),
         "table-differs": Kind(
             Severity.ERROR,
-            "A table has different rows on the nodes.",
-            "Dump it on the right node and load it again, as the message shows.",
+            "A table's rows differ between the nodes.",
+            "Dump the table on the node with the correct rows, and load the dump as shown in the message.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "site-files": Kind(
             Severity.NOTE,
-            "The code has a stray script, or PHP settings that have no effect.",
-            "Remove the file from `site_source`, and update.",
+            "The site's code contains an extra script that visitors can run, or PHP settings that have no effect.",
+            "Remove the file from `site_source`, and run `webha update`. PHP settings belong in `php_settings`.",
         ),
         "version-insecure": Kind(
             Severity.NOTE,
-            "The publisher marks a running version as insecure.",
-            "[Update it](updates.md) now.",
+            "The installed version of the application or an extension is marked as insecure by its publisher.",
+            "[Install the update](updates.md) now.",
             alerts=("version-insecure",),
         ),
-        "updates-available": Kind(Severity.NOTE, "The core or an extension has an update.", "[Apply it](updates.md)."),
+        "updates-available": Kind(
+            Severity.NOTE,
+            "An update is available for Drupal, WordPress or an extension.",
+            "[Install the update](updates.md).",
+        ),
         "updates-unknown": Kind(
             Severity.NOTE,
             "The check for updates has failed, or has not run yet.",
-            "Let the nodes reach the publisher, then run `webha status --recheck`.",
+            "Make sure that the nodes can reach drupal.org or wordpress.org, then run `webha status --recheck`.",
         ),
         "htaccess-rules": Kind(Severity.INFO, "The status lists how `.htaccess` files are applied.", "Nothing."),
-        "slow-checks": Kind(Severity.INFO, "A slow check did not finish in time.", "Nothing. The nodes repeat it."),
+        "slow-checks": Kind(
+            Severity.INFO, "A slow check did not finish in time.", "Nothing. The nodes repeat the check automatically."
+        ),
     },
     "Backups": {
         "backup-target": Kind(
             Severity.ERROR,
             "The backup target is missing, read-only or nearly full.",
-            "Mount it, or make room.",
+            "Mount the target with write access, or free some space on it.",
         ),
-        "backup-timer": Kind(Severity.WARNING, "A node has no timer for backups.", "Run `webha deploy`."),
+        "backup-timer": Kind(Severity.WARNING, "A node has no systemd timer for backups.", "Run `webha deploy`."),
         "backup-failed": Kind(
-            Severity.ERROR, "The last backup failed.", "Fix the reason that the message gives, and run `webha backup`."
+            Severity.ERROR, "The last backup failed.", "Fix the cause shown in the message, and run `webha backup`."
         ),
         "backup-none": Kind(Severity.WARNING, "The first restore point is overdue.", "Run `webha backup`."),
         "backup-old": Kind(
@@ -447,29 +484,35 @@ KINDS_BY_AREA = {
         ),
         "backup-inconsistent": Kind(
             Severity.WARNING,
-            "The last restore point's rows and files are from different moments.",
+            "The database and the files in the last restore point are from different moments.",
             "Run `webha backup` again.",
         ),
         "restore-space": Kind(
             Severity.WARNING,
-            "A restore of the last point would not fit on a node.",
+            "A node has too little free disk space to restore the last restore point.",
             "Free some space, or [enlarge the disk](large-sites.md#how-much-disk).",
         ),
         "binlog-old": Kind(
             Severity.WARNING,
-            "A node's binary logs are not being saved.",
+            "A node's MariaDB binary logs are not being backed up.",
             "Read `journalctl -u webha-logs` on that node.",
             alerts=("unit-failed", "backup-timer"),
         ),
         "drill-failed": Kind(
-            Severity.ERROR, "The last restore point failed its drill.", "Run `webha backup`, then `webha drill`."
+            Severity.ERROR,
+            "The test restore (drill) of the last restore point failed.",
+            "Run `webha backup`, then `webha drill`.",
         ),
-        "drill-old": Kind(Severity.WARNING, "No restore point was tested for eight days.", "Run `webha drill`."),
+        "drill-old": Kind(Severity.WARNING, "No restore point has been tested for eight days.", "Run `webha drill`."),
         "backup-pending": Kind(
-            Severity.NOTE, "The first backup or drill is not due yet.", "Wait, or run `webha backup` and `webha drill`."
+            Severity.NOTE,
+            "The first backup or test restore is not due yet.",
+            "Wait, or run `webha backup` and `webha drill`.",
         ),
         "other-databases": Kind(
-            Severity.NOTE, "Restore points leave out a database that belongs to no site.", "Dump it yourself."
+            Severity.NOTE,
+            "A database belongs to no site, so the restore points do not include it.",
+            "Back up that database yourself.",
         ),
     },
 }

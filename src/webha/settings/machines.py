@@ -20,23 +20,25 @@ class MachineSettings:
     # The inventory group that contains the cluster's machines.
     nodes_group: types.Identifier = "nodes"
 
-    # The inventory group that contains the control machine, @local. The OpenStack step needs it.
+    # The inventory group that contains the control machine (@local), which is the machine that you deploy from. The
+    # OpenStack step needs this group.
     control_group: types.Identifier = "control"
 
     # --- Failover -----------------------------------------------------------------------------------------------------
 
-    # The timer profile, which determines how soon an unresponsive node counts as lost. "document": after 8.0 s, with
-    # the how-to's timers. "balanced", which `webha init` selects: after 5.1 s; it tolerates the same pauses of a
-    # machine (live migration, busy hosts). "fast": after 2.2 s; for your own hardware. See docs/failover.md.
+    # The timer profile, which determines how soon an unresponsive node counts as lost. "document" uses the how-to's
+    # timers and takes 8.0 s. "balanced", which `webha init` selects, takes 5.1 s. Both tolerate about the same pauses
+    # of a machine, such as those caused by a live migration or a busy host. "fast" takes 2.2 s and is meant for your
+    # own hardware. See docs/failover.md.
     failover: types.Identifier = "document"
 
-    # Whether the other nodes shut out a passive node for which their writes have waited for a minute. It stays out
-    # until `webha back`. With False, they only send an alert. See docs/troubleshooting.md.
+    # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
+    # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
     evict_slow_node: bool = False
 
-    # The timers of each profile. A setting of the same name overrides a timer unless it is None, and so does a key in
-    # gluster_options or wsrep_provider_options. The other timers can only be set here. A profile that your own table
-    # lacks keeps the package's timers.
+    # The timers of each failover profile. Some timers also exist as separate settings, such as corosync_token, which
+    # override the profile unless they are None. Keys in gluster_options and wsrep_provider_options also override the
+    # profile. All other timers can only be set here. A profile that you omit keeps its default timers.
     failovers: FailoverProfiles = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -46,7 +48,7 @@ class MachineSettings:
             "knet_ping_timeout": 10000,
             "vip_monitor_interval": "20s",  # as in the how-to
             "apache_monitor_interval": "10s",
-            # A node that missed up to this amount of writes rejoins by IST instead of a full copy.
+            # A node that missed up to this amount of writes receives only those writes (IST), not a full copy.
             "wsrep_provider_options": {"gcache.size": "256M"},
             "gluster_options": {
                 "network.ping-timeout": "10",  # Gluster's default of 42 freezes I/O for up to 80 s on a power loss
@@ -64,11 +66,11 @@ class MachineSettings:
         "balanced": {
             "corosync_token": 2300,
             "corosync_token_coefficient": 0,  # a lost node is detected after 5.1 s
-            # A node that sends but does not receive disturbs the others until Knet gives its link up.
+            # A node that sends but does not receive disturbs the others until Knet declares its link down.
             "knet_ping_timeout": 6500,
             "vip_monitor_interval": "20s",
             "apache_monitor_interval": "10s",
-            # Galera gives a node up at the same moment as Corosync, and then needs less time for the new membership.
+            # Galera declares a node lost at the same moment as Corosync, and then forms the new membership faster.
             "wsrep_provider_options": {
                 "gcache.size": "256M",
                 "evs.keepalive_period": "PT0.5S",
@@ -83,7 +85,7 @@ class MachineSettings:
             },
             "ready_interval": 2,
             "ready_patience": 20,
-            # Optional: a shorter timeout for an Apache, PHP-FPM or MariaDB that neither answers nor works.
+            # Optional: a shorter timeout for an Apache, PHP-FPM or MariaDB that does not answer and is not busy.
             "ready_hang_timeout": 6,
             "guard_patience": 3.7,
         },
@@ -130,31 +132,33 @@ class MachineSettings:
     # The prefix length of the nodes' subnet.
     vip_netmask: types.PrefixLength = 24
 
-    # The network interface for the virtual IP, such as "eth1" on a public network. It must have this name on every
-    # node. None: the interface with the node's own address.
+    # The network interface for the virtual IP, such as "eth1" on a public network. The interface must have this name on
+    # every node. None: use the interface that has the node's own address.
     vip_interface: types.InterfaceName | None = None
 
-    # With vip_interface: the router for replies from the virtual IP. None: use the node's own routes.
+    # The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
+    # routes.
     vip_gateway: types.Address | None = None
 
-    # With vip_interface: an IPv6 address for visitors, which moves with the virtual IP.
+    # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
     vip6: types.Ipv6Address | None = None
 
-    # With vip6: the router for replies from that address, such as "fe80::1". None: use the node's own routes.
+    # The router through which replies from the `vip6` address are sent, such as "fe80::1". None: use the node's own
+    # routes.
     vip6_gateway: types.Ipv6Address | None = None
 
-    # The port of the health URL, which answers 200 only on the active node. It is open to the nodes and web_sources,
-    # and exists only if vip is None or vip_interface is set.
+    # The port of the health URL, which returns status 200 only on the active node. The port is open to the nodes and
+    # web_sources. The URL exists only if `vip` is None or vip_interface is set.
     active_port: types.Port = 8082
 
-    # With vip = None: the seconds for which a node keeps serving after a planned switchover. The load balancer's health
-    # checks must notice the change within this time.
+    # The number of seconds for which a node keeps serving after a planned switchover. The load balancer's health checks
+    # must notice the change within this time. Used only if `vip` is None.
     balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # A deploy refuses machines that do not meet these limits.
 
-    # The minimum memory of a machine, in MB. None: 1200, or 900 in an existing cluster.
+    # The minimum memory of a machine, in MB. None: 1200 for a new cluster, or 900 for an existing cluster.
     minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The minimum free disk space, in MB.
@@ -184,8 +188,8 @@ class MachineSettings:
     # --- Firewall -----------------------------------------------------------------------------------------------------
 
     # True: SSH and the site at the virtual IP are open to everyone, the cluster's ports are open to the nodes, and all
-    # other ports are closed. False: all ports are open, as in the how-to, and every run warns about it. Rules of other
-    # software (fail2ban, Docker) are never changed.
+    # other ports are closed. False: all ports are open, as in the how-to, and every run prints a warning. Rules of
+    # other software (fail2ban, Docker) are never changed.
     firewall: bool = True
 
     # The Debian packages for the firewall.

@@ -40,11 +40,11 @@ class ServiceSettings:
     galera_tls: bool = True
 
     # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
-    # donor.
+    # node that sends the copy.
     wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"
 
-    # True: every node keeps binary logs, so that you can restore to a given second (docs/backup.md).
-    # This costs one more disk write per commit, and disk space for galera_binlog_days of writes.
+    # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). The
+    # logs cost one more disk write per commit, and disk space for all writes within the period in galera_binlog_days.
     galera_binlog: bool = False
 
     # The number of days for which binary logs are kept.
@@ -53,16 +53,16 @@ class ServiceSettings:
     # The number of threads that apply the writes of other nodes.
     wsrep_slave_threads: Annotated[int, accept_number(1, 512)] = 4
 
-    # The memory for caching MariaDB's tables, such as "512M". "auto": derived from the node's memory. None: "auto" for
-    # a new database, while an existing one keeps its size.
+    # The memory for caching MariaDB's tables, such as "512M". "auto": calculate the size from the node's memory. None:
+    # a new database uses "auto", and an existing database keeps its current value.
     innodb_buffer_pool_size: types.Size | Literal["auto"] | None = None
 
-    # MariaDB's max_connections. "auto": enough for the node's PHP workers. None: "auto" for a new database, while an
-    # existing one keeps its limit.
+    # MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
+    # "auto", and an existing database keeps its current limit.
     galera_max_connections: Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None = None
 
-    # Galera options, merged over those in failovers. For example, a node that missed less than gcache.size receives
-    # only the missed writes instead of a full copy.
+    # Galera options that add to or override the options in failovers. For example, gcache.size sets the amount of
+    # writes that a node can miss and still catch up without a full copy of the database.
     wsrep_provider_options: types.ProviderOptions = {}
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
@@ -77,102 +77,112 @@ class ServiceSettings:
     # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
     apache_modules: Sequence[types.ModuleName] = ["rewrite", "headers", "expires", "status"]
 
-    # The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": as in the how-to. None: "fpm"
-    # for a new cluster, while an existing one keeps its handler.
+    # The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": Apache's PHP module, as in the
+    # how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current handler.
     php_handler: Literal["fpm", "mod_php"] | None = None
 
-    # The number of PHP requests that a node runs at the same time. None: derived from its memory and CPU cores.
+    # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
+    # and CPU cores.
     php_workers: Annotated[int, accept_number(1, 200)] | None = None
 
-    # The number of Apache threads with "fpm", rounded up to a multiple of 256. None: derived from the CPU cores.
+    # The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
+    # the number from the node's CPU cores.
     apache_threads: Annotated[int, accept_number(256, 4096)] | None = None
 
-    # The number of seconds for which pages are cached for anonymous visitors; 0 disables the cache. Requires "fpm".
-    # None: 5 for a new cluster, while an existing one keeps its value.
+    # The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache. The
+    # cache requires PHP-FPM (see php_handler). None: a new cluster uses 5, and an existing cluster keeps its current
+    # value.
     page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
-    # True: also cache the anonymous pages of a Drupal or WordPress that does not declare them public itself. None: as
-    # False, but an upgrade from 0.4.0 says that such pages are no longer cached.
+    # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
+    # only pages that are marked as public. None: the same as False, but a deploy that upgrades a cluster from version
+    # 0.4.0 tells you that unmarked pages are no longer cached.
     page_cache_public: bool | None = None
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. The site's code
-    # needs Drupal's redis module, or the plugin Redis Object Cache.
+    # needs Drupal's redis module, or the WordPress plugin Redis Object Cache.
     object_cache: bool = False
 
-    # The megabytes for that cache. None: a 32nd of the node's memory for all sites together, and 32 to 512 for each.
+    # The size of the object cache, in MB. None: the sites share 1/32 of the node's memory, but each site gets at least
+    # 32 MB and at most 512 MB.
     object_cache_mb: Annotated[int, accept_number(16, 100_000)] | None = None
 
-    # True: the passive nodes render the anonymous pages of a Drupal or WordPress when the active node's cores are busy.
-    # Requires "fpm" and galera_tls.
+    # True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
+    # visitors. Requires galera_tls and PHP-FPM (see php_handler).
     render_on_all_nodes: bool = False
 
-    # The port on which the nodes pass these pages to each other.
+    # The port on which the nodes pass pages to each other if render_on_all_nodes is True.
     render_port: types.Port = 8083
 
-    # True: one address gets only a few PHP workers, and its repeated logins are slowed. Requires "fpm". webha init
-    # turns this on.
+    # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
+    # down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
     client_limits: bool = False
 
     # The addresses and networks to which client_limits does not apply.
     client_limits_exempt: Sequence[types.Network] = []
 
-    # The rules of .htaccess files in the site's code that Apache applies. "all": also redirects, headers and rewrite
-    # rules. "access": only access rules, and none at the top. None: "all" for a new cluster, unless site_code is
-    # "volume", while an existing one keeps its value.
+    # The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
+    # headers and rewrite rules. "access": apply only access rules, and ignore the top-level .htaccess file. None: an
+    # existing cluster keeps its current value. A new cluster uses "all", or "access" if site_code is "volume".
     htaccess: Literal["all", "access"] | None = None
 
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
 
-    # The site's other host names, such as ["example.org"]. They are in the certificate and among the trusted hosts.
+    # The site's other host names, such as ["example.org"]. They are added to the site's certificate and to its trusted
+    # hosts.
     server_aliases: Sequence[types.HostName] = []
 
     # True: redirect visitors from server_aliases to server_name.
     redirect_aliases: bool = False
 
-    # True: on the nodes, server_name and server_aliases lead to this cluster, whatever DNS says. None: True, unless one
-    # of trusted_proxies holds the site's certificate.
+    # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
+    # unless a proxy in trusted_proxies holds the site's certificate.
     resolve_site_locally: bool | None = None
 
-    # HTTPS on port 443, in addition to port 80. "self-signed": use a certificate from the cluster's own CA
-    # (secrets/ca.crt). "acme": the nodes order and renew a certificate at acme_directory, whose terms of service you
-    # accept. "files": use your own certificate. With "acme" and "files", visitors are redirected from port 80. "off":
-    # serve port 80 only.
+    # The source of the certificate for HTTPS, which is served on port 443 in addition to port 80. "self-signed": use a
+    # certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a certificate from the
+    # CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use your own
+    # certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80 only.
     https: Literal["off", "self-signed", "acme", "files"] = "self-signed"
 
-    # With "acme": the CA's directory URL. The default is Let's Encrypt's.
+    # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
     acme_directory: types.HttpsUrl = "https://acme-v02.api.letsencrypt.org/directory"
 
-    # With "files": the certificate and its chain, as a PEM file on the control machine.
+    # The site's certificate and its chain, as a PEM file on the control machine. Used if `https` is "files".
     https_certificate: str | None = None
 
-    # With "files": the certificate's private key, as a PEM file without a passphrase on the control machine.
+    # The certificate's private key, as a PEM file without a passphrase on the control machine. Used if `https` is
+    # "files".
     https_key: str | None = None
 
-    # With "acme" or "files": the number of seconds for which browsers must use only HTTPS (Strict-Transport-Security).
-    # None: the header is not sent.
+    # The number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). Used if `https` is
+    # "acme" or "files". None: the header is not sent.
     https_hsts: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
-    # visitor's address from their X-Forwarded-For header.
+    # visitor's address from these proxies' X-Forwarded-For header.
     trusted_proxies: Sequence[types.Network] = []
 
-    # True: trusted_proxies only forward TCP, and name the visitor with the PROXY protocol. Their X-Forwarded headers
-    # are then ignored. Everyone else connects without the protocol.
+    # True: the proxies in trusted_proxies only forward TCP connections, and send the visitor's address with the PROXY
+    # protocol. X-Forwarded headers from these proxies are then ignored. All other clients connect without the PROXY
+    # protocol.
     proxy_protocol: bool = False
 
-    # With proxy_protocol: True if trusted_proxies also use the protocol for the health URL.
+    # True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL. Used only if
+    # proxy_protocol is True.
     proxy_protocol_checks: bool = False
 
     # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
     # 465 and 587 require TLS with a valid certificate. None: no mail is sent.
     site_mail_relay: types.MailRelay | None = None
 
-    # The account at that server. Write its password into secrets/site_mail_password; it is sent only over TLS with a
-    # valid certificate. None: the server accepts mail without a login.
+    # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
+    # password is sent only over TLS with a valid certificate. None: the server accepts mail without a login.
     site_mail_user: str | None = None
 
-    # The sender's address. None: site_mail_user if that is an address, otherwise drupal_admin_mail.
+    # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
+    # drupal_admin_mail.
     site_mail_from: types.MailAddress | None = None
 
     # A file on the control machine with your own Apache directives for the site, such as redirects, a second
@@ -182,7 +192,7 @@ class ServiceSettings:
     # The port for server-status and the health page, on 127.0.0.1 only.
     health_port: types.Port = 8081
 
-    # Settings for php.ini. Yours are merged over these defaults, and a value of None removes one.
+    # Settings for php.ini. Your entries add to or override the defaults. To remove a default entry, set it to None.
     php_settings: types.PhpSettings = {
         "memory_limit": "256M",
         "upload_max_filesize": "32M",
@@ -208,43 +218,48 @@ class ServiceSettings:
         "logrotate",  # for the logs of all layers
     ]
 
-    # The milliseconds without a response after which a node is suspected to have failed. None: 3000 or 1000, depending
-    # on the failover profile.
+    # The number of milliseconds without a response after which a node is suspected to have failed. None: use the
+    # failover profile's value, which is 3000 for "document", 2300 for "balanced" and 1000 for "fast".
     corosync_token: Annotated[int, accept_number(100, 600_000)] | None = None
 
-    # The milliseconds added to the token timeout for each node beyond the second. None: 650 or 0, depending on the
-    # failover profile.
+    # The number of milliseconds added to corosync_token for each node beyond the second. None: use 650 with the
+    # failover profile "document", and 0 with the other profiles.
     corosync_token_coefficient: Annotated[int, accept_number(0, 60_000)] | None = None
 
-    # The cipher that encrypts Corosync's traffic. The how-to uses none.
+    # The cipher that encrypts Corosync's traffic. The how-to uses no encryption.
     corosync_crypto_cipher: Literal["none", "aes128", "aes192", "aes256"] = "aes256"
 
-    # The hash that authenticates Corosync's traffic. The how-to uses none.
+    # The hash that authenticates Corosync's traffic. The how-to uses no authentication.
     corosync_crypto_hash: Literal["none", "md5", "sha1", "sha256", "sha384", "sha512"] = "sha256"
 
     # Corosync's UDP port (mcastport in the how-to).
     corosync_port: types.Port = 5405
 
-    # The fence agent and its parameters for each node (docs/fencing.md). Empty: no fencing, as in the how-to, and every
-    # run warns about the risk.
+    # The fence agent and its parameters for each node (docs/fencing.md). If this setting is empty, there is no fencing,
+    # as in the how-to, and every run warns about the risk.
     fencing: types.FenceDevices = {}
 
-    # The nodes that reset themselves through their watchdog when they are cut off (diskless SBD), such as ["web1",
-    # "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. Not possible in containers.
+    # The nodes that reset themselves through their watchdog when they are cut off from the cluster (diskless SBD), such
+    # as ["web1", "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. SBD does not work
+    # in containers.
     sbd_nodes: Sequence[types.HostName] = []
 
-    # Seconds after which the watchdog resets such a node. The other nodes wait twice as long before they take over.
+    # The number of seconds after which the watchdog resets a node in sbd_nodes that is cut off. The other nodes wait
+    # twice as long before they take over.
     sbd_timeout: Annotated[int, accept_number(5, 30)] = 5
 
-    # True: enable fencing with devices that you have configured in Pacemaker yourself. They are left alone.
+    # True: enable fencing with devices that you have configured in Pacemaker yourself. A deploy does not change these
+    # devices.
     stonith_enabled: bool = False
 
     # --- §2.3.3-2.3.4 Pacemaker resources -----------------------------------------------------------------------------
 
-    # The interval at which Pacemaker checks the virtual IP. None: "20s" or "5s", depending on the failover profile.
+    # The interval at which Pacemaker checks the virtual IP. None: use "5s" with the failover profile "fast", and "20s"
+    # with the other profiles.
     vip_monitor_interval: types.Duration | None = None
 
-    # The interval at which Pacemaker checks Apache. None: "10s" or "5s", depending on the failover profile.
+    # The interval at which Pacemaker checks Apache. None: use "5s" with the failover profile "fast", and "10s" with the
+    # other profiles.
     apache_monitor_interval: types.Duration | None = None
 
     # The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
@@ -255,8 +270,9 @@ class ServiceSettings:
     # The timeouts for starting, stopping and monitoring the virtual IP.
     vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-    # Pacemaker's defaults for all resources. A resource stays on its current node, and three failures ban it from a
-    # node. Failures expire after a minute, so a brief problem needs no manual cleanup.
+    # Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
+    # banned from a node after failing there three times. Failures expire after a minute, so a brief problem needs no
+    # manual cleanup.
     resource_defaults: types.Options = {
         "resource-stickiness": "100",
         "migration-threshold": "3",
@@ -276,13 +292,13 @@ class ServiceSettings:
     # The Debian packages for GlusterFS.
     gluster_packages: types.Packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
 
-    # The volume's name.
+    # The name of the GlusterFS volume, which holds the files that the nodes share.
     gluster_volume: types.Identifier = "fs_ha"
 
     # The directory on each node that holds its copy of the files (the brick).
     gluster_brick: types.FolderPath = "/gluster"
 
-    # The volume's options, merged over the timeouts in failovers.
+    # The volume's options. They add to or override the Gluster timeouts in failovers.
     gluster_options: types.Options = {
         "server.keepalive-time": "10",
         "server.keepalive-interval": "2",
@@ -302,7 +318,7 @@ class ServiceSettings:
         "performance.stat-prefetch": "on",
         "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
         "performance.parallel-readdir": "on",
-        "network.inode-lru-limit": "50000",  # each of these files takes about 3 KB of a brick's memory
+        "network.inode-lru-limit": "50000",  # each cached inode takes about 3 KB of a brick's memory
         "storage.reserve": "1",
     }
 

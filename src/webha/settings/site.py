@@ -17,14 +17,15 @@ class SiteSettings:
     # fmt: off
     # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
-    # The mount point of the volume. The default is the how-to's.
+    # The mount point of the shared volume. The default is the path that the how-to uses.
     drupal_root: types.FolderPath = "/var/www/html/drupal"
 
-    # A release archive, as a file on the control machine or a URL. None: the newest supported release that runs on the
-    # node's PHP.
+    # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
+    # that runs on the node's PHP.
     drupal_archive: str | None = environ.get("WEBHA_DRUPAL_ARCHIVE")
 
-    # The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required for a URL.
+    # The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required if
+    # drupal_archive is a URL.
     drupal_checksum: types.Checksum | None = None
 
     # A specific release to install instead of the newest, such as "11.4.7".
@@ -36,9 +37,9 @@ class SiteSettings:
     # The URL of drupal.org's list of releases. None: do not query it.
     drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
-    # The releases to use if that list is unavailable. For each of Debian "13" and "12", give an archive, its checksum,
-    # and the date on which it was the newest release, such as "2026-12-01". None: without the list, a new site is
-    # refused until drupal_archive names a release.
+    # The releases to use if the list at drupal_feed is unavailable. For each of Debian "13" and "12", give an archive,
+    # its checksum, and the date on which it was the newest release, such as "2026-12-01". None: if the list is
+    # unavailable, the deploy refuses to install a new site until you set drupal_archive.
     drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -48,60 +49,67 @@ class SiteSettings:
     # A Drupal project must include vendor/, or create it in site_build.
     site_source: str | None = None
 
-    # The branch, tag or commit of the git repository in site_source. None: its default branch.
+    # The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
     site_ref: types.GitReference | None = None
 
-    # The subfolder of that repository or folder that holds the site, such as "sites/shop". None: all of it.
+    # The subfolder of the repository or folder in site_source that holds the site, such as "sites/shop". None: use the
+    # whole repository or folder.
     site_folder: types.Subfolder | None = None
 
-    # A shell command that builds a clean checkout of that repository, such as "composer install --no-dev".
+    # A shell command that builds the site in a clean checkout of the repository in site_source, such as "composer
+    # install --no-dev".
     site_build: str | None = None
 
     # The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
-    # closed, and are rolled back with the update.
+    # closed to visitors. If the update is rolled back, their changes are rolled back too.
     site_database_commands: Sequence[types.CommandLine] = []
 
     # The commands that run after an update, such as ["wp cache flush"].
     site_after_commands: Sequence[types.CommandLine] = []
 
     # True: dump the database before each update that may change data, because plugins migrate their tables when they
-    # load. False: dump it only before database updates and site_database_commands, which is quicker on a large site.
+    # load. False: dump the database only before database updates or site_database_commands run. False is quicker on a
+    # large site.
     site_update_dump: bool = True
 
-    # The pages that must still work after an update, such as ["/checkout/"]. If one of them, the front page or the
-    # login page breaks, the update is undone.
+    # The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
+    # always checked too. If an update breaks any of these pages, it is rolled back.
     site_check_paths: Sequence[types.UrlPath] = []
 
-    # True, as in a new folder: the active node asks wordpress.org or drupal.org for updates four times a day. The
-    # status lists them, and an insecure version sends an alert. See docs/updates.md.
+    # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
+    # updates, and the nodes send an alert if an installed version is insecure. `webha init` sets this to True. See
+    # docs/updates.md.
     update_checks: bool = False
 
-    # The server from which the control machine gets WordPress, and with which it compares the updates from a node.
+    # The server from which the control machine downloads WordPress. The control machine also compares updates that it
+    # receives from a node with the files on this server.
     wordpress_downloads: types.HttpsUrl = "https://downloads.wordpress.org"
 
-    # WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download it.
+    # WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
     wordpress_archive: str | None = None
 
-    # wp-cli for a site that has none of its own: a URL, or a file on the control machine.
+    # The wp-cli program to use if the site does not include wp-cli, as a URL or a file on the control machine.
     wp_cli_phar: str = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 
-    # Its checksum: "sha256:…" or "sha512:…".
+    # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
     wp_cli_checksum: types.Checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
     # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-    # None: "local" for a new site, while an existing one keeps its location. Run webha update to move the code.
+    # None: a new site uses "local", and an existing site keeps its current location. After changing this setting, run
+    # `webha update` to move the code.
     site_code: Literal["volume", "local"] | None = None
 
-    # Further folders that the site may write to, such as {"wp-content/exports": "private"}. "public": served and backed
-    # up. "private": only backed up. "cache": only served. "backups": neither. Yours are merged over WordPress's
-    # well-known folders, and a value of None removes one.
+    # Additional folders that the site may write to, such as {"wp-content/exports": "private"}. A "public" folder is
+    # served to visitors and backed up. A "private" folder is backed up but not served. A "cache" folder is served but
+    # not backed up. A "backups" folder is neither served nor backed up. Your entries add to or override a built-in list
+    # of well-known WordPress folders. To remove a folder from that list, set it to None.
     writable_folders: types.WritableFolders = {}
 
     # The number of older releases to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: skip the installation, so that you can install the site in the browser or import one. Unless site_source is
-    # set, the web installer is then open to everyone until this is True again.
+    # False: skip the installation, so that you can install the site in the browser or import an existing site. Unless
+    # site_source is set, the web installer is then open to everyone until this setting is True again.
     drupal_install: bool = True
 
     # Drupal's installation profile.
@@ -125,53 +133,56 @@ class SiteSettings:
     # The site's database user, at localhost.
     drupal_db_user: types.SqlName = "drupal"
 
-    # Additional host names that Drupal accepts, as regular expressions. It always accepts server_name,
+    # Additional host names that Drupal accepts, as regular expressions. Drupal always accepts server_name,
     # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
     drupal_trusted_hosts: Sequence[types.HostPattern] = []
 
-    # The minutes between two cron runs. Cron runs on the active node. None: 1 for a new WordPress and 15 for the other
-    # applications, while an existing site keeps its value.
+    # The number of minutes between two cron runs. Cron runs on the active node. None: a new WordPress site uses 1, any
+    # other new site uses 15, and an existing site keeps its current value.
     drupal_cron_minutes: Annotated[int, accept_number(1, 1440)] | None = None
 
     # --- Several sites ------------------------------------------------------------------------------------------------
 
-    # More sites and staging copies by name, each with settings like those of the first site, "main". See
-    # docs/several-sites.md. Unless this is None, each site runs under its own Unix account.
+    # Additional sites and staging copies, as a dictionary from each site's name to its settings. The settings are like
+    # those of the first site, which is named "main". If further_sites is set, each site runs under its own Unix
+    # account. See docs/several-sites.md.
     further_sites: types.FurtherSites | None = None
 
-    # With further_sites: the ID of the site's Unix user and group. None: one from 50000 to 59999 that follows from the
-    # site's name.
+    # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
+    # and 59999 from the site's name.
     site_uid: Annotated[int, accept_number(100, 60000)] | None = None
 
     # --- Restore points -----------------------------------------------------------------------------------------------
 
-    # The location of the restore points: a directory that all nodes share at this path (NFS, for example), another
-    # machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups are made.
+    # The location of the restore points (backups). It can be a directory that all nodes share at this path (NFS, for
+    # example), another machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups
+    # are made.
     backup_target: types.BackupTarget | None = None
 
     # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
     backup_host_key: types.HostKey | None = None
 
-    # True: the password in secrets/backup_second_password also opens the restore points, so that you can store it in a
-    # second safe place.
+    # True: the password in secrets/backup_second_password also opens the restore points, so that you can keep a second
+    # password in another safe place.
     backup_second_password: bool = False
 
     # The time of the daily backup, which runs on a node other than the active one.
     backup_at: types.TimeOfDay = "03:15"
 
-    # The day and time of the weekly test restore of the newest restore point.
+    # The day and time of the weekly drill, which is a test restore of the newest restore point.
     backup_drill_at: types.TimeOfWeek = "Sun 05:15"
 
-    # The number of restore points to keep, in addition to all from the last two days.
+    # The number of daily, weekly and monthly restore points to keep. All restore points from the last two days are also
+    # kept.
     backup_keep: types.Retention = {"daily": 7, "weekly": 5, "monthly": 12}
 
-    # The age in hours at which the status reports the newest restore point as too old.
+    # The age in hours at which `webha status` reports the newest restore point as too old.
     backup_max_age: Annotated[int, accept_number(1, 100_000)] = 48
 
-    # With galera_binlog: the minutes between two backups of the binary logs.
+    # The number of minutes between two backups of the binary logs. Used only if galera_binlog is True.
     backup_log_minutes: Annotated[int, accept_number(1, 30)] = 5
 
-    # The upload limit for backups, in KiB per second; 0 means no limit.
+    # The upload limit for backups, in KiB per second. A value of 0 means no limit.
     backup_limit: Annotated[int, accept_number(0, 10**9)] = 0
 
     # The Debian packages for backups.
@@ -183,17 +194,18 @@ class SiteSettings:
     # OpenStack step and says so.
     openstack_cloud: str | None = None
 
-    # A floating IP of the OpenStack project. None, as in a new folder: allocate one. The default is the how-to's.
+    # A floating IP of the OpenStack project. The default is the address that the how-to uses. None, which `webha init`
+    # sets: allocate a floating IP.
     floating_ip: types.FloatingAddress = "172.22.206.1"
 
     # True: take over the floating IP even if it is attached elsewhere.
     floating_ip_takeover: bool = False
 
-    # The name or ID of the nodes' network. None: the network that contains the nodes' addresses.
+    # The name or ID of the nodes' network. None: use the network that contains the nodes' addresses.
     openstack_network: str | None = None
 
-    # The name or ID of the external network. None: use the only one that exists.
+    # The name or ID of the external network. None: use the cloud's external network, provided that there is only one.
     openstack_external_network: str | None = None
 
-    # The name of a security group to create for the nodes. None: do not create one.
+    # The name of a security group to create for the nodes. None: do not create a security group.
     openstack_security_group: str | None = None
