@@ -36,7 +36,7 @@ if context.is_cluster_node():
 
     proxy.stop_unwanted_sharing(data, tier)
 
-    # §2.2.1: install Apache and PHP.
+    # §2.2.1: install Apache and PHP. Pacemaker starts Apache later, in tasks/vip.py.
     machine.packages(
         name="Apache: packages",
         names=get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
@@ -71,7 +71,7 @@ if context.is_cluster_node():
 
     apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
-    # §3, second error: systemd and Pacemaker must not both manage Apache. Afterwards the systemd unit
+    # §2.3.4, and the second error of §3: systemd and Pacemaker must not both manage Apache. Afterwards the systemd unit
     # only serves to reload the Apache that Pacemaker runs.
     apache.hand_over_to_pacemaker(name="Apache: managed by Pacemaker, not systemd", health_port=data.health_port)
 

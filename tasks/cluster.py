@@ -40,7 +40,7 @@ if context.is_cluster_node():
         Cluster(),
     )
 
-    # §2.3.2: install Corosync and Pacemaker.
+    # §2.3.2: install Corosync, Pacemaker and crmsh. Debian has them, so no backports are needed.
     machine.packages(name="Cluster: packages", names=get_packages_by_layer(data)["cluster"])
 
     log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
@@ -48,6 +48,7 @@ if context.is_cluster_node():
     # Without logrotate, the logs of Corosync and Gluster grow forever. Debian's minimal images do not include it.
     machine.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
 
+    # §2.3.2: stop Pacemaker and Corosync if an earlier installation has started them.
     cluster.remove_default_cluster(
         name="Cluster: Debian's default cluster removed", cluster_name=data.cluster_name, nodes=names
     )

@@ -31,7 +31,7 @@ if context.is_cluster_node():
 
         site_setup.register_site(data)
 
-        # §2.5.2.1: create the database and its user.
+        # §2.5.2.1: create the database and its user, and grant the privileges.
         installation.database(
             name=f"{step}: database and user",
             **site.storage,
@@ -39,7 +39,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        # §2.5.2: download the release and unpack it.
+        # §2.5.2.2: download the release and unpack it.
         releases.unpack_release(
             name=f"{step}: release unpacked",
             wanted=first_release.to_unpack,
@@ -59,6 +59,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
+        # §2.5.2.2: instead of chown -R www-data, the code stays root's, and the site owns only these folders.
         site_setup.create_writable_folders(data)
         site_setup.install_scripts(data)
 

@@ -49,13 +49,14 @@ if context.is_cluster_node():
         Galera(),
     )
 
+    # §2.1.2: MariaDB's repository and its key are optional, because Debian has the packages.
     if data.mariadb_repository:
         repository(
             name="Galera: MariaDB's apt repository",
             **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
         )
 
-    # §2.1.2: install MariaDB and Galera.
+    # §2.1.2: install MariaDB and Galera. The installation starts no server, so §2.1.3 has none to stop.
     machine.packages(name="Galera: packages", names=get_packages_by_layer(data)["galera"])
 
     if node_keys:
@@ -133,5 +134,5 @@ if context.is_cluster_node():
 
     galera.allow_triggers(name="Galera: the site may create triggers")
 
-    # §2.1.3: check wsrep_cluster_size.
+    # §2.1.3: check wsrep_cluster_size. This one check replaces the how-to's checks after each node.
     galera.assert_synced(name="Galera: all nodes in one cluster", nodes=names)

@@ -51,7 +51,7 @@ if context.is_cluster_node():
 
     hosts.assert_node_entries(name="Gluster: node names resolve", nodes=nodes)
 
-    # §2.4.2: install GlusterFS.
+    # §2.4.2: install GlusterFS, from Debian instead of Gluster's own repository.
     machine.packages(name="Gluster: packages", names=get_packages_by_layer(data)["gluster"])
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)

@@ -1,6 +1,6 @@
 """Install the Debian packages of all steps at once, without starting any daemon.
 
-This saves running apt and dpkg once for each step.
+This saves running apt and dpkg once for each step. It runs apt-get update unless the package lists are recent.
 """
 
 from pyinfra.context import host
