@@ -20,20 +20,30 @@ def changed_since(commit: str) -> frozenset[Path]:
     return frozenset(map(Path, result.stdout.splitlines())) if result.returncode == 0 else frozenset()
 
 
+@cache
 def distance(test: Path, changed: frozenset[Path]) -> int:
     """Return the number of imports from the test, or a task that it runs, to the nearest changed file."""
-    starts = [test, *(ROOT / name for name in _TASK_PATTERN.findall(test.read_text()))]
-    return min(
-        (_count_imports(start, ROOT / path) for start in starts if start.is_file() for path in changed), default=FAR
-    )
+    if not changed:
+        return FAR
+    affected = _list_affected_files(changed)
+    starts = {test, *(ROOT / name for name in _TASK_PATTERN.findall(test.read_text()))}
+    nearest = FAR
+    for start in filter(Path.is_file, starts):
+        for path, steps in measure_import_distances(start).items():
+            if path in affected:
+                nearest = min(nearest, steps)
+    return nearest
 
 
-def _count_imports(start: Path, file: Path) -> int:
-    distances = measure_import_distances(start)
-    if file.is_relative_to(ROOT / "templates"):  # a template is as near as its layer
-        layer = ROOT / "src/webha" / file.relative_to(ROOT / "templates").parts[0]
-        return min((steps for path, steps in distances.items() if path.is_relative_to(layer)), default=FAR)
-    return distances.get(file, FAR)
+@cache
+def _list_affected_files(changed: frozenset[Path]) -> frozenset[Path]:
+    """Return the changed files as absolute paths. A changed template affects every module of its layer."""
+    files = {ROOT / path for path in changed}
+    templates = ROOT / "templates"
+    layers = {file.relative_to(templates).parts[0] for file in files if file.is_relative_to(templates)}
+    for layer in layers:
+        files.update((ROOT / "src/webha" / layer).rglob("*.py"))
+    return frozenset(files)
 
 
 @cache

@@ -57,7 +57,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(trylast=True)  # after the selection by -m and -k
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if any(item.path.is_relative_to(nodes.ROOT / "tests/unit") for item in items):  # see patching.py
+    has_unit_tests = any(item.path.is_relative_to(nodes.ROOT / "tests/unit") for item in items)
+    if has_unit_tests and not config.getoption("--collect-only"):  # see patching.py
         raise pytest.UsageError("tests/unit and tests/lab cannot run in one process. Name one, or run script/test")
     part = config.getoption("--part")
     selected = [item for item in items if part is None or (part == "core") == priority.is_core(item)]
@@ -65,9 +66,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         passed = rotation.read_passed_tests()
         due = {item.path for item in selected if priority.format_test_id(item) not in passed}
         selected = [item for item in selected if item.path in due]
-    if deselected := [item for item in items if item not in selected]:
+    selected_set = set(selected)
+    if deselected := [item for item in items if item not in selected_set]:
         config.hook.pytest_deselected(items=deselected)
-    items[:] = sorted(selected, key=priority.get_sort_key)
+    lab_folder = nodes.ROOT / "tests/lab"
+    lab_tests = [item for item in selected if item.path.is_relative_to(lab_folder)]
+    other_tests = [item for item in selected if not item.path.is_relative_to(lab_folder)]
+    items[:] = sorted(lab_tests, key=priority.get_sort_key) + other_tests
 
 
 @pytest.hookimpl(tryfirst=True)
