@@ -122,4 +122,8 @@ def get_sort_key(item: pytest.Item) -> tuple[bool, int, bool, int]:
 @cache
 def list_changed_files() -> frozenset[Path]:
     """Return the files that changed since the last green run, or none if that run is unknown."""
-    return change_distance.changed_since(GREEN.read_text().strip() or "none") if GREEN.exists() else frozenset()
+    try:
+        commit = GREEN.read_text().strip()
+    except (FileNotFoundError, PermissionError):  # only root can read the lab's state
+        return frozenset()
+    return change_distance.changed_since(commit or "none")

@@ -30,6 +30,16 @@ def _discard_final_notes():
     summary._rows.clear()
 
 
+@pytest.fixture
+def isolated_lab_state(tmp_path_factory, monkeypatch):
+    """Hide the state of a lab that is running on this machine, which only root can read."""
+    run_dir = tmp_path_factory.mktemp("lab-state")
+    monkeypatch.setattr("lab.access.CLOUDS_YAML", run_dir / "clouds.yaml")
+    monkeypatch.setattr("lab.bmc.DIRECTORY", run_dir / "bmc")
+    monkeypatch.setattr("lab.variant.VARIANT_FILE", run_dir / "variant")
+    monkeypatch.setattr("lab.layout.RUN_DIR", run_dir)
+
+
 @pytest.fixture(autouse=True)
 def _forget_deployed_secrets():
     yield

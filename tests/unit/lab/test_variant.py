@@ -5,17 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, layers, layout, variant, vm
+from lab import access, layers, variant, vm
 from lab.layout import NODES
 from lab.patience import scale_timeout
 from lab.variant import PLAIN, VARIANTS
 
 SCRIPTS = sorted(Path(layers.__file__).with_name("variants").glob("*.sh"))
 
-
-@pytest.fixture(autouse=True)
-def _without_this_machines_lab(tmp_path, monkeypatch):
-    monkeypatch.setattr(layout, "RUN_DIR", tmp_path)
+pytestmark = pytest.mark.usefixtures("isolated_lab_state")
 
 
 def test_every_image_build_script_is_used_by_some_kind_of_test_machine():

@@ -23,7 +23,7 @@ RELEASE_SOURCES = {"drupal_archive", "drupal_feed", "drupal_releases"}  # the si
 
 
 @pytest.fixture(autouse=True)
-def _lab_environment():
+def _lab_environment(isolated_lab_state):  # noqa: ARG001 (must be set up first)
     with patch.dict(os.environ, access.build_environment()):
         os.environ.pop("WEBHA_LAB_SETTINGS", None)
         yield

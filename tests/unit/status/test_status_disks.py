@@ -31,7 +31,8 @@ def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_tha
         monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
     script = facts.READ_ONLY_CHECK_SCRIPT.format(brick=tmp_path, scratch=scratch)
     result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
-    assert result.stdout.strip() == expected.format(scratch)
+    unwritable = [path for path in ("/", "/var") if not os.access(path, os.W_OK)]  # both, unless the user is root
+    assert result.stdout.splitlines() == unwritable + expected.format(scratch).splitlines()
     assert list(scratch.iterdir()) == []
 
 

@@ -49,6 +49,8 @@ def node(tmp_path, monkeypatch):
     fake_program(programs, "mariadb", MARIADB.format(notes=notes))
     monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
     monkeypatch.setattr(web_server, "SERVED_RELEASE_FILE", tmp_path / "run" / "site.release")
+    for module in (application, program):
+        monkeypatch.setattr(module, "RESTORE_PID_FILE", tmp_path / "run" / "site.restoring")
     monkeypatch.setattr("webha_node.sql.database.measure_tables", lambda _: TableSizes(0, 0))
     monkeypatch.setattr(apache, "APACHE_PID_FILE", tmp_path / "apache2.pid")
     monkeypatch.setattr(application.Application, "wait_for_front_page", lambda *_: None)

@@ -36,6 +36,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(debian.sources, "switch_sources", lambda *_: ({"file": "before"}, []))
     monkeypatch.setattr(debian.sources, "restore_sources", lambda before: steps.append(f"put back {before['file']}"))
     monkeypatch.setattr(debian.packages, "refresh_lists", lambda: None)
+    monkeypatch.setattr(debian.packages, "remove_unused_files", lambda: None)
     monkeypatch.setattr(debian.packages, "download_release_upgrade", record_step("prepare"))
     monkeypatch.setattr(debian.pacemaker, "query_status", lambda: state.pacemaker)
     monkeypatch.setattr(debian.node_standby, "take_out_of_service", record_step("leave"))

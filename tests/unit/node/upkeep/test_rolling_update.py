@@ -33,6 +33,7 @@ def node(tmp_path, monkeypatch):
     monkeypatch.setattr(outdated, "REBOOT_REQUIRED_FILE", tmp_path / "reboot-required")
     monkeypatch.setattr(outdated, "BOOT_DIR", tmp_path)
     monkeypatch.setattr(packages, "refresh_lists", lambda: None)
+    monkeypatch.setattr(packages, "remove_unused_files", lambda: None)
     monkeypatch.setattr(packages, "list_pending_upgrades", lambda: state.pending)
     monkeypatch.setattr(rolling_update.pacemaker, "read_out_of_service_note", lambda _: None)
     monkeypatch.setattr(rolling_update.node_standby, "take_out_of_service", lambda *_: os.system("systemctl leave"))  # noqa: S605 (the script above)
