@@ -23,18 +23,19 @@ control_group = "control"
 
 # --- Failover -----------------------------------------------------------------------------------------------------
 
-# The timer profile, which determines how soon an unresponsive node counts as lost. "document" uses the how-to's
-# timers and takes 8.0 s. "balanced", which `webha init` selects, takes 5.1 s. Both tolerate about the same pauses
-# of a machine, such as those caused by a live migration or a busy host. "fast" takes 2.2 s and is meant for your
-# own hardware. See docs/failover.md.
+# The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
+# timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, that takes 5.1 s. A
+# healthy machine can pause, for example during a live migration or on a busy host. These two profiles tolerate
+# pauses of about the same length without a failover. "fast" counts a node as lost after 2.2 s, and is meant for
+# your own hardware. See docs/failover.md.
 failover = "document"
 
 # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
 # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
 evict_slow_node = False
 
-# The timers of each failover profile. Some timers also exist as separate settings, such as corosync_token, which
-# override the profile unless they are None. Keys in gluster_options and wsrep_provider_options also override the
+# The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
+# set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
 # profile. All other timers can only be set here. A profile that you omit keeps its default timers.
 failovers = {
     "document": {
@@ -119,11 +120,12 @@ failovers = {
 # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
 cluster_name = "hacloud"
 
-# The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
+# The DNS domain. A node's fully qualified name is its host name followed by this domain (§2.1.2).
 domain = "gonzalonazareno.com"
 
 # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
-# IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
+# IP, and your load balancer sends visitors to the active node. Add the balancer's address to web_sources. See
+# docs/going-live.md.
 vip = "10.0.0.250"
 
 # The prefix length of the nodes' subnet.
@@ -144,12 +146,13 @@ vip6 = None
 # routes.
 vip6_gateway = None
 
-# The port of the health URL, which returns status 200 only on the active node. The port is open to the nodes and
-# web_sources. The URL exists only if `vip` is None or vip_interface is set.
+# The port of the health URL, which a load balancer requests to find the active node. The URL returns status 200
+# only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
+# is None, or if vip_interface is set.
 active_port = 8082
 
-# The number of seconds for which a node keeps serving after a planned switchover. The load balancer's health checks
-# must notice the change within this time. Used only if `vip` is None.
+# The number of seconds for which the previously active node keeps serving after a planned switchover. The load
+# balancer's health checks must notice the change within this time. Used only if `vip` is None.
 balancer_grace_seconds = 10
 
 # --- Machine requirements -----------------------------------------------------------------------------------------
@@ -174,8 +177,8 @@ alert_mail = None
 # A webhook that receives the same alerts as JSON. The URL may contain a secret.
 alert_url = None
 
-# A URL that the active node requests every minute. An external monitor can then alert you when the requests stop
-# because all nodes are down.
+# A URL that the active node requests every minute. If all nodes are down, the requests stop, and the monitoring
+# service behind the URL can alert you.
 alert_alive_url = None
 
 # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
@@ -184,19 +187,20 @@ status_page = False
 
 # --- Firewall -----------------------------------------------------------------------------------------------------
 
-# True: SSH and the site at the virtual IP are open to everyone, the cluster's ports are open to the nodes, and all
-# other ports are closed. False: all ports are open, as in the how-to, and every run prints a warning. Rules of
-# other software (fail2ban, Docker) are never changed.
+# True: everyone can use SSH, and everyone can reach the site at the virtual IP. Only the nodes can reach the
+# cluster's internal ports. All other ports are closed. False: all ports are open, as in the how-to, and every run
+# prints a warning. Rules of other software (fail2ban, Docker) are never changed.
 firewall = True
 
 # The Debian packages for the firewall.
 firewall_packages = ["nftables"]
 
-# The IPv4 and IPv6 addresses and networks that may use SSH. Rules that would lock you out are rolled back.
+# The IPv4 and IPv6 addresses and networks that may use SSH. If a new value would lock you out, the previous
+# firewall rules are restored.
 ssh_sources = ["0.0.0.0/0", "::/0"]
 
-# The addresses and networks, besides the nodes, that may request the site at a node's own address, such as a load
-# balancer or a monitor.
+# The addresses and networks that may request the site directly from a node, rather than through the virtual IP.
+# List your load balancer or monitoring server here. The nodes themselves are always allowed.
 web_sources = []
 
 # The addresses and networks that may reach MariaDB on port 3306. The site itself needs no entry here.
@@ -235,16 +239,18 @@ galera_cluster_name = "warner"
 # uses "0.0.0.0", which means all addresses.
 galera_bind_address = None
 
-# True: encrypt replication, state transfers and client connections over the network, with certificates from the
-# cluster's own CA. False: no encryption, as in the how-to.
+# True: encrypt the database's network traffic with certificates from the cluster's own CA. This covers client
+# connections, replication, and the copying of the database to a joining node. False: no encryption, as in the
+# how-to.
 galera_tls = True
 
 # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
 # node that sends the copy.
 wsrep_sst_method = "mariabackup"
 
-# True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). The
-# logs cost one more disk write per commit, and disk space for all writes within the period in galera_binlog_days.
+# True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
+# commit then needs one more disk write. The logs also take disk space, because they hold every change for the
+# number of days in galera_binlog_days.
 galera_binlog = False
 
 # The number of days for which binary logs are kept.
@@ -261,14 +267,15 @@ innodb_buffer_pool_size = None
 # "auto", and an existing database keeps its current limit.
 galera_max_connections = None
 
-# Galera options that add to or override the options in failovers. For example, gcache.size sets the amount of
-# writes that a node can miss and still catch up without a full copy of the database.
+# Galera options that add to or override the options in failovers. For example, gcache.size sets the size of the
+# cache of recent writes. A returning node needs a full copy of the database if it has missed more writes than this
+# cache holds.
 wsrep_provider_options = {}
 
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
-# The Debian packages for Apache, PHP with the extensions that Drupal needs, curl, openssl, and msmtp for mail. The
-# package for php_handler is added automatically.
+# The Debian packages for the web server. The default list includes the PHP extensions that Drupal needs. It also
+# includes msmtp, which sends mail. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
 apache_packages = [
     "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
     "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -295,12 +302,12 @@ apache_threads = None
 page_cache_seconds = None
 
 # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-# only pages that are marked as public. None: the same as False, but a deploy that upgrades a cluster from version
-# 0.4.0 tells you that unmarked pages are no longer cached.
+# only pages that are marked as public. None: the same as False, except that you get a notice when you upgrade from
+# pyinfra-webha 0.4.0. The notice says that unmarked pages are no longer cached.
 page_cache_public = None
 
-# True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. The site's code
-# needs Drupal's redis module, or the WordPress plugin Redis Object Cache.
+# True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
+# needs the redis module, and a WordPress site needs the plugin Redis Object Cache.
 object_cache = False
 
 # The size of the object cache, in MB. None: the sites share 1/32 of the node's memory, but each site gets at least
@@ -311,7 +318,8 @@ object_cache_mb = None
 # visitors. Requires galera_tls and PHP-FPM (see php_handler).
 render_on_all_nodes = False
 
-# The port on which the nodes pass pages to each other if render_on_all_nodes is True.
+# The port on which the passive nodes receive page requests from the active node. Used only if render_on_all_nodes
+# is True.
 render_port = 8083
 
 # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
@@ -322,28 +330,31 @@ client_limits = False
 client_limits_exempt = []
 
 # The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
-# headers and rewrite rules. "access": apply only access rules, and ignore the top-level .htaccess file. None: an
-# existing cluster keeps its current value. A new cluster uses "all", or "access" if site_code is "volume".
+# headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders, and ignore
+# the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if site_code is
+# "volume", and "all" otherwise.
 htaccess = None
 
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 
-# The site's other host names, such as ["example.org"]. They are added to the site's certificate and to its trusted
-# hosts.
+# The site's other host names, such as ["example.org"]. They are added to the site's certificate and to the host
+# names that the site accepts.
 server_aliases = []
 
 # True: redirect visitors from server_aliases to server_name.
 redirect_aliases = False
 
 # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-# unless a proxy in trusted_proxies holds the site's certificate.
+# with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and https is "self-signed" or
+# "off".
 resolve_site_locally = None
 
-# The source of the certificate for HTTPS, which is served on port 443 in addition to port 80. "self-signed": use a
-# certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a certificate from the
-# CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use your own
-# certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80 only.
+# The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
+# "self-signed": use a certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a
+# certificate from the CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use
+# your own certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80
+# only.
 https = "self-signed"
 
 # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
@@ -352,8 +363,8 @@ acme_directory = "https://acme-v02.api.letsencrypt.org/directory"
 # The site's certificate and its chain, as a PEM file on the control machine. Used if `https` is "files".
 https_certificate = None
 
-# The certificate's private key, as a PEM file without a passphrase on the control machine. Used if `https` is
-# "files".
+# The certificate's private key, as a PEM file on the control machine. The key must have no passphrase. Used if
+# `https` is "files".
 https_key = None
 
 # The number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). Used if `https` is
@@ -364,13 +375,13 @@ https_hsts = None
 # visitor's address from these proxies' X-Forwarded-For header.
 trusted_proxies = []
 
-# True: the proxies in trusted_proxies only forward TCP connections, and send the visitor's address with the PROXY
-# protocol. X-Forwarded headers from these proxies are then ignored. All other clients connect without the PROXY
-# protocol.
+# True: the proxies in trusted_proxies forward TCP connections without terminating TLS, and send the visitor's
+# address with the PROXY protocol. X-Forwarded headers from these proxies are then ignored. All other clients
+# connect without the PROXY protocol.
 proxy_protocol = False
 
-# True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL. Used only if
-# proxy_protocol is True.
+# True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL (see
+# active_port). Used only if proxy_protocol is True.
 proxy_protocol_checks = False
 
 # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
@@ -378,18 +389,19 @@ proxy_protocol_checks = False
 site_mail_relay = None
 
 # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
-# password is sent only over TLS with a valid certificate. None: the server accepts mail without a login.
+# password is sent only over TLS with a valid certificate. None: send mail without logging in.
 site_mail_user = None
 
 # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
 # drupal_admin_mail.
 site_mail_from = None
 
-# A file on the control machine with your own Apache directives for the site, such as redirects, a second
-# application or password protection. None: no extra directives.
+# A file on the control machine with your own Apache directives for the site. Use it, for example, to add redirects,
+# password protection or a second application. None: no extra directives.
 apache_rules = None
 
-# The port for server-status and the health page, on 127.0.0.1 only.
+# The port on which each node checks its own web server. Apache serves server-status and a health page there, on
+# 127.0.0.1 only.
 health_port = 8081
 
 # Settings for php.ini. Your entries add to or override the defaults. To remove a default entry, set it to None.
@@ -435,17 +447,18 @@ corosync_crypto_hash = "sha256"
 # Corosync's UDP port (mcastport in the how-to).
 corosync_port = 5405
 
-# The fence agent and its parameters for each node (docs/fencing.md). If this setting is empty, there is no fencing,
-# as in the how-to, and every run warns about the risk.
+# Each node's fence agent and the agent's parameters. A fence agent is the program that switches off an unresponsive
+# node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every run warns about
+# the risk.
 fencing = {}
 
-# The nodes that reset themselves through their watchdog when they are cut off from the cluster (diskless SBD), such
-# as ["web1", "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. SBD does not work
-# in containers.
+# The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
+# watchdog reboots it. A node that also has a fence device uses SBD if that device fails. SBD does not work in
+# containers.
 sbd_nodes = []
 
-# The number of seconds after which the watchdog resets a node in sbd_nodes that is cut off. The other nodes wait
-# twice as long before they take over.
+# The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
+# wait twice as long before they take over.
 sbd_timeout = 5
 
 # True: enable fencing with devices that you have configured in Pacemaker yourself. A deploy does not change these
@@ -462,17 +475,17 @@ vip_monitor_interval = None
 # other profiles.
 apache_monitor_interval = None
 
-# The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
-# resource agent's own timeout, so one slow download would make a planned stop fail. Without fencing, a failed stop
-# blocks the resource permanently.
+# The timeouts for starting, stopping and monitoring Apache. When Apache stops, its resource agent waits for running
+# requests. One slow download can make the agent wait longer than Pacemaker's default timeout of 20 s, and the stop
+# would then count as failed. Without fencing, a failed stop blocks the resource permanently.
 apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
 # The timeouts for starting, stopping and monitoring the virtual IP.
 vip_timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
 # Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
-# banned from a node after failing there three times. Failures expire after a minute, so a brief problem needs no
-# manual cleanup.
+# banned from a node after failing there three times. Pacemaker forgets failures after a minute, which lifts the ban
+# without a manual cleanup.
 resource_defaults = {
     "resource-stickiness": "100",
     "migration-threshold": "3",
@@ -495,7 +508,7 @@ gluster_packages = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
 # The name of the GlusterFS volume, which holds the files that the nodes share.
 gluster_volume = "fs_ha"
 
-# The directory on each node that holds its copy of the files (the brick).
+# The brick, which is the directory in which each node stores its copy of the shared files.
 gluster_brick = "/gluster"
 
 # The volume's options. They add to or override the Gluster timeouts in failovers.
@@ -551,27 +564,29 @@ drupal_insecure = False
 # The URL of drupal.org's list of releases. None: do not query it.
 drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 
-# The releases to use if the list at drupal_feed is unavailable. For each of Debian "13" and "12", give an archive,
-# its checksum, and the date on which it was the newest release, such as "2026-12-01". None: if the list is
-# unavailable, the deploy refuses to install a new site until you set drupal_archive.
+# The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12". An
+# entry has three parts: the release's archive, the archive's checksum, and a date on which that release was the
+# newest (such as "2026-12-01"). None: if the list is unavailable, the deploy refuses to install a new site until
+# you set drupal_archive.
 drupal_releases = None
 
 # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
 app = "drupal"
 
-# Your own site, to deploy instead of a plain release: a git URL, or a folder or an archive on the control machine.
-# A Drupal project must include vendor/, or create it in site_build.
+# Your site's own code, which is deployed instead of a stock release. Give a git URL, or the path of a folder or
+# archive on the control machine. A Drupal project must include vendor/, unless the site_build command creates that
+# folder.
 site_source = None
 
 # The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
 site_ref = None
 
-# The subfolder of the repository or folder in site_source that holds the site, such as "sites/shop". None: use the
-# whole repository or folder.
+# The site's subfolder within site_source, such as "sites/shop". It applies to a git repository or a folder. None:
+# use the whole repository or folder.
 site_folder = None
 
-# A shell command that builds the site in a clean checkout of the repository in site_source, such as "composer
-# install --no-dev".
+# A shell command that builds the site, such as "composer install --no-dev". It runs in a clean checkout of the git
+# repository in site_source.
 site_build = None
 
 # The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
@@ -581,13 +596,13 @@ site_database_commands = []
 # The commands that run after an update, such as ["wp cache flush"].
 site_after_commands = []
 
-# True: dump the database before each update that may change data, because plugins migrate their tables when they
-# load. False: dump the database only before database updates or site_database_commands run. False is quicker on a
-# large site.
+# True: dump the database before each update that may change data. This includes any change to PHP files, because a
+# plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update runs
+# site_database_commands or the application's own schema migrations. False is quicker on a large site.
 site_update_dump = True
 
 # The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
-# always checked too. If an update breaks any of these pages, it is rolled back.
+# always checked too. If an update breaks any of these pages, the update is rolled back.
 site_check_paths = []
 
 # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
@@ -595,8 +610,8 @@ site_check_paths = []
 # docs/updates.md.
 update_checks = False
 
-# The server from which the control machine downloads WordPress. The control machine also compares updates that it
-# receives from a node with the files on this server.
+# The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
+# updates that the active node has downloaded.
 wordpress_downloads = "https://downloads.wordpress.org"
 
 # WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
@@ -619,11 +634,11 @@ site_code = None
 # of well-known WordPress folders. To remove a folder from that list, set it to None.
 writable_folders = {}
 
-# The number of older releases to keep for a rollback.
+# The number of earlier versions of the site's code (releases) to keep for a rollback.
 site_keep = 2
 
-# False: skip the installation, so that you can install the site in the browser or import an existing site. Unless
-# site_source is set, the web installer is then open to everyone until this setting is True again.
+# False: skip the installation, so that you can install the site in the browser or import an existing site. If
+# site_source is not set, False leaves the web installer open to everyone until you change the value back to True.
 drupal_install = True
 
 # Drupal's installation profile.
@@ -657,9 +672,9 @@ drupal_cron_minutes = None
 
 # --- Several sites ------------------------------------------------------------------------------------------------
 
-# Additional sites and staging copies, as a dictionary from each site's name to its settings. The settings are like
-# those of the first site, which is named "main". If further_sites is set, each site runs under its own Unix
-# account. See docs/several-sites.md.
+# Additional sites and staging copies, as a dictionary from each site's name to its settings. Each entry uses
+# setting names like those for the first site. The first site is named "main". If further_sites is set, each site
+# runs under its own Unix account. See docs/several-sites.md.
 further_sites = None
 
 # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
@@ -668,16 +683,16 @@ site_uid = None
 
 # --- Restore points -----------------------------------------------------------------------------------------------
 
-# The location of the restore points (backups). It can be a directory that all nodes share at this path (NFS, for
-# example), another machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups
-# are made.
+# The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
+# bucket ("s3:https://host/bucket"). A directory must be a share, such as NFS, that every node mounts at the same
+# path. None: no backups are made.
 backup_target = None
 
 # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
 backup_host_key = None
 
-# True: the password in secrets/backup_second_password also opens the restore points, so that you can keep a second
-# password in another safe place.
+# True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
+# You can keep the two passwords in different safe places.
 backup_second_password = False
 
 # The time of the daily backup, which runs on a node other than the active one.
@@ -708,8 +723,8 @@ backup_packages = ["restic", "rsync"]
 # OpenStack step and says so.
 openstack_cloud = None
 
-# A floating IP of the OpenStack project. The default is the address that the how-to uses. None, which `webha init`
-# sets: allocate a floating IP.
+# A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating
+# IP. `webha init` sets this to None.
 floating_ip = "172.22.206.1"
 
 # True: take over the floating IP even if it is attached elsewhere.

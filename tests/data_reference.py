@@ -50,6 +50,7 @@ list. To set a value for one node, use `inventory.py`. `None` (`null` on the com
 setting's description says otherwise. For the effect on a running cluster, see [Change a setting](#change-a-setting).
 "The how-to" is [the guide that this package implements](deviations.md). Numbers such as §2.1 refer to its sections.
 The active node is the node that currently serves the site, and the other nodes are passive.
+The control machine is the machine that you deploy from. A run is one execution of `webha` or pyinfra.
 
 The tables are generated from `src/webha/settings` by `python -m tests.data_reference`. Do not edit them by hand.
 """

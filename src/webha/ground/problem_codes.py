@@ -58,7 +58,7 @@ KINDS_BY_AREA = {
         ),
         "node-new": Kind(
             Severity.ERROR,
-            "A node has a new machine that has not joined the cluster yet.",
+            "A node's machine was replaced, and the new machine has not joined the cluster yet.",
             "Run `webha nodes`.",
             alerts=("node-away",),
         ),
@@ -75,7 +75,7 @@ KINDS_BY_AREA = {
         ),
         "recovery-unfinished": Kind(
             Severity.ERROR,
-            "The cluster has no redundancy after a recovery.",
+            "The cluster was recovered from a single node, and has no redundancy yet.",
             "[Add new machines](recovery.md).",
             no_alert=_DELIBERATE,
         ),
@@ -122,7 +122,7 @@ KINDS_BY_AREA = {
         "upgrades-wait": Kind(
             Severity.WARNING,
             "Debian's automatic upgrades have been postponed for three days.",
-            "Fix the problems that `webha status` reports.",
+            "Fix the other problems that `webha status` reports.",
         ),
         "clock-skew": Kind(
             Severity.WARNING,
@@ -155,7 +155,7 @@ KINDS_BY_AREA = {
         ),
         "node-certificate-expired": Kind(
             Severity.ERROR,
-            "A certificate for traffic between the nodes has expired, so a node that restarts cannot rejoin.",
+            "A certificate for traffic between the nodes has expired. If a node restarts, it cannot rejoin.",
             "Switch all nodes on, and run `webha rotate --part ca`.",
             alerts=("node-certificate",),
         ),
@@ -201,12 +201,13 @@ KINDS_BY_AREA = {
         "database-unsafe": Kind(
             Severity.WARNING,
             "A MariaDB variable puts acknowledged writes at risk.",
-            "Reset the variable, and remove it from the files in `/etc/mysql`.",
+            "Run the command shown in the message, and remove the unsafe value from the files in `/etc/mysql`.",
         ),
         "database-busy": Kind(
             Severity.ERROR,
             "Writes are waiting for a schema change, or for a node that is catching up.",
-            "Wait until the change has finished or the node has caught up. Give each table a primary key.",
+            "Wait until the change has finished or the node has caught up. "
+            "If the message says that a table needs a primary key, add the key.",
             alerts=("overload",),
         ),
         "database-disk": Kind(
@@ -311,7 +312,7 @@ KINDS_BY_AREA = {
         ),
         "fence-failed": Kind(
             Severity.ERROR,
-            "A lost node could not be fenced, so Pacemaker does not move any resources.",
+            "Pacemaker could not fence (switch off) a lost node. It moves no resources until it knows the node is off.",
             "Make sure that the node is switched off, then run `stonith_admin --confirm NODE`.",
         ),
         "fence-device": Kind(
@@ -402,7 +403,7 @@ KINDS_BY_AREA = {
         ),
         "site-commands": Kind(
             Severity.WARNING,
-            "At least one of the commands that follow an update did not succeed in the last update.",
+            "A command in `site_after_commands` did not succeed after the last update.",
             "Run `webha update` again.",
             no_alert=_SHOWN_BY_COMMAND,
         ),
@@ -414,7 +415,8 @@ KINDS_BY_AREA = {
         "code-changed": Kind(
             Severity.WARNING,
             "A file in the site's code was changed on one node.",
-            "To keep the change, make it in `site_source`. `webha deploy` moves the changed file aside.",
+            "Run `webha deploy`, which moves the changed file aside. "
+            "If you want to keep the change, make it in the code that `site_source` points to.",
         ),
         "code-writable": Kind(
             Severity.WARNING,
@@ -424,7 +426,7 @@ KINDS_BY_AREA = {
         ),
         "uploads-local": Kind(
             Severity.WARNING,
-            "A folder of uploads is stored on each node's own disk.",
+            "A folder of uploads is stored on each node's own disk, where the other nodes cannot see its files.",
             "Move the folder onto the shared volume, as shown in the message.",
         ),
         "htaccess-ignored": Kind(
@@ -444,7 +446,7 @@ KINDS_BY_AREA = {
         ),
         "site-files": Kind(
             Severity.NOTE,
-            "The site's code contains an extra script that visitors can run, or PHP settings that have no effect.",
+            "Visitors can run a script that is not part of the application, or PHP ignores a `.user.ini` file.",
             "Remove the file from `site_source`, and run `webha update`. PHP settings belong in `php_settings`.",
         ),
         "version-insecure": Kind(
@@ -463,16 +465,20 @@ KINDS_BY_AREA = {
             "The check for updates has failed, or has not run yet.",
             "Make sure that the nodes can reach drupal.org or wordpress.org, then run `webha status --recheck`.",
         ),
-        "htaccess-rules": Kind(Severity.INFO, "The status lists how `.htaccess` files are applied.", "Nothing."),
+        "htaccess-rules": Kind(
+            Severity.INFO, "The message says how Apache applies the site's `.htaccess` files.", "Nothing."
+        ),
         "slow-checks": Kind(
-            Severity.INFO, "A slow check did not finish in time.", "Nothing. The nodes repeat the check automatically."
+            Severity.INFO,
+            "The search for `.htaccess` files or the comparison of the nodes' tables did not finish in time.",
+            "Nothing. The nodes repeat the check automatically.",
         ),
     },
     "Backups": {
         "backup-target": Kind(
             Severity.ERROR,
-            "The backup target is missing, read-only or nearly full.",
-            "Mount the target with write access, or free some space on it.",
+            "The storage in `backup_target` is missing, read-only or nearly full.",
+            "Mount the storage with write access, or free some space on it.",
         ),
         "backup-timer": Kind(Severity.WARNING, "A node has no systemd timer for backups.", "Run `webha deploy`."),
         "backup-failed": Kind(
@@ -511,7 +517,7 @@ KINDS_BY_AREA = {
         ),
         "other-databases": Kind(
             Severity.NOTE,
-            "A database belongs to no site, so the restore points do not include it.",
+            "A database is not backed up, because restore points include only the databases that belong to a site.",
             "Back up that database yourself.",
         ),
     },

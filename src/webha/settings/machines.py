@@ -26,18 +26,19 @@ class MachineSettings:
 
     # --- Failover -----------------------------------------------------------------------------------------------------
 
-    # The timer profile, which determines how soon an unresponsive node counts as lost. "document" uses the how-to's
-    # timers and takes 8.0 s. "balanced", which `webha init` selects, takes 5.1 s. Both tolerate about the same pauses
-    # of a machine, such as those caused by a live migration or a busy host. "fast" takes 2.2 s and is meant for your
-    # own hardware. See docs/failover.md.
+    # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
+    # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, that takes 5.1 s. A
+    # healthy machine can pause, for example during a live migration or on a busy host. These two profiles tolerate
+    # pauses of about the same length without a failover. "fast" counts a node as lost after 2.2 s, and is meant for
+    # your own hardware. See docs/failover.md.
     failover: types.Identifier = "document"
 
     # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
     # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
     evict_slow_node: bool = False
 
-    # The timers of each failover profile. Some timers also exist as separate settings, such as corosync_token, which
-    # override the profile unless they are None. Keys in gluster_options and wsrep_provider_options also override the
+    # The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
+    # set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
     # profile. All other timers can only be set here. A profile that you omit keeps its default timers.
     failovers: FailoverProfiles = {
         "document": {
@@ -122,11 +123,12 @@ class MachineSettings:
     # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
     cluster_name: types.Identifier = "hacloud"
 
-    # The DNS domain. A node's fully qualified name is NODE.domain (§2.1.2).
+    # The DNS domain. A node's fully qualified name is its host name followed by this domain (§2.1.2).
     domain: types.HostName = "gonzalonazareno.com"
 
     # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
-    # IP, and a load balancer in web_sources sends visitors to the active node. See docs/going-live.md.
+    # IP, and your load balancer sends visitors to the active node. Add the balancer's address to web_sources. See
+    # docs/going-live.md.
     vip: types.Address | None = "10.0.0.250"
 
     # The prefix length of the nodes' subnet.
@@ -147,12 +149,13 @@ class MachineSettings:
     # routes.
     vip6_gateway: types.Ipv6Address | None = None
 
-    # The port of the health URL, which returns status 200 only on the active node. The port is open to the nodes and
-    # web_sources. The URL exists only if `vip` is None or vip_interface is set.
+    # The port of the health URL, which a load balancer requests to find the active node. The URL returns status 200
+    # only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
+    # is None, or if vip_interface is set.
     active_port: types.Port = 8082
 
-    # The number of seconds for which a node keeps serving after a planned switchover. The load balancer's health checks
-    # must notice the change within this time. Used only if `vip` is None.
+    # The number of seconds for which the previously active node keeps serving after a planned switchover. The load
+    # balancer's health checks must notice the change within this time. Used only if `vip` is None.
     balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
@@ -177,8 +180,8 @@ class MachineSettings:
     # A webhook that receives the same alerts as JSON. The URL may contain a secret.
     alert_url: types.WebUrl | None = None
 
-    # A URL that the active node requests every minute. An external monitor can then alert you when the requests stop
-    # because all nodes are down.
+    # A URL that the active node requests every minute. If all nodes are down, the requests stop, and the monitoring
+    # service behind the URL can alert you.
     alert_alive_url: types.WebUrl | None = None
 
     # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
@@ -187,19 +190,20 @@ class MachineSettings:
 
     # --- Firewall -----------------------------------------------------------------------------------------------------
 
-    # True: SSH and the site at the virtual IP are open to everyone, the cluster's ports are open to the nodes, and all
-    # other ports are closed. False: all ports are open, as in the how-to, and every run prints a warning. Rules of
-    # other software (fail2ban, Docker) are never changed.
+    # True: everyone can use SSH, and everyone can reach the site at the virtual IP. Only the nodes can reach the
+    # cluster's internal ports. All other ports are closed. False: all ports are open, as in the how-to, and every run
+    # prints a warning. Rules of other software (fail2ban, Docker) are never changed.
     firewall: bool = True
 
     # The Debian packages for the firewall.
     firewall_packages: types.Packages = ["nftables"]
 
-    # The IPv4 and IPv6 addresses and networks that may use SSH. Rules that would lock you out are rolled back.
+    # The IPv4 and IPv6 addresses and networks that may use SSH. If a new value would lock you out, the previous
+    # firewall rules are restored.
     ssh_sources: types.Networks = ["0.0.0.0/0", "::/0"]
 
-    # The addresses and networks, besides the nodes, that may request the site at a node's own address, such as a load
-    # balancer or a monitor.
+    # The addresses and networks that may request the site directly from a node, rather than through the virtual IP.
+    # List your load balancer or monitoring server here. The nodes themselves are always allowed.
     web_sources: Sequence[types.Network] = []
 
     # The addresses and networks that may reach MariaDB on port 3306. The site itself needs no entry here.

@@ -35,16 +35,18 @@ class ServiceSettings:
     # uses "0.0.0.0", which means all addresses.
     galera_bind_address: types.BindAddress | None = None
 
-    # True: encrypt replication, state transfers and client connections over the network, with certificates from the
-    # cluster's own CA. False: no encryption, as in the how-to.
+    # True: encrypt the database's network traffic with certificates from the cluster's own CA. This covers client
+    # connections, replication, and the copying of the database to a joining node. False: no encryption, as in the
+    # how-to.
     galera_tls: bool = True
 
     # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
     # node that sends the copy.
     wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"
 
-    # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). The
-    # logs cost one more disk write per commit, and disk space for all writes within the period in galera_binlog_days.
+    # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
+    # commit then needs one more disk write. The logs also take disk space, because they hold every change for the
+    # number of days in galera_binlog_days.
     galera_binlog: bool = False
 
     # The number of days for which binary logs are kept.
@@ -61,14 +63,15 @@ class ServiceSettings:
     # "auto", and an existing database keeps its current limit.
     galera_max_connections: Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None = None
 
-    # Galera options that add to or override the options in failovers. For example, gcache.size sets the amount of
-    # writes that a node can miss and still catch up without a full copy of the database.
+    # Galera options that add to or override the options in failovers. For example, gcache.size sets the size of the
+    # cache of recent writes. A returning node needs a full copy of the database if it has missed more writes than this
+    # cache holds.
     wsrep_provider_options: types.ProviderOptions = {}
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
-    # The Debian packages for Apache, PHP with the extensions that Drupal needs, curl, openssl, and msmtp for mail. The
-    # package for php_handler is added automatically.
+    # The Debian packages for the web server. The default list includes the PHP extensions that Drupal needs. It also
+    # includes msmtp, which sends mail. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
     apache_packages: types.Packages = [
         "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -95,12 +98,12 @@ class ServiceSettings:
     page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
     # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-    # only pages that are marked as public. None: the same as False, but a deploy that upgrades a cluster from version
-    # 0.4.0 tells you that unmarked pages are no longer cached.
+    # only pages that are marked as public. None: the same as False, except that you get a notice when you upgrade from
+    # pyinfra-webha 0.4.0. The notice says that unmarked pages are no longer cached.
     page_cache_public: bool | None = None
 
-    # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. The site's code
-    # needs Drupal's redis module, or the WordPress plugin Redis Object Cache.
+    # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
+    # needs the redis module, and a WordPress site needs the plugin Redis Object Cache.
     object_cache: bool = False
 
     # The size of the object cache, in MB. None: the sites share 1/32 of the node's memory, but each site gets at least
@@ -111,7 +114,8 @@ class ServiceSettings:
     # visitors. Requires galera_tls and PHP-FPM (see php_handler).
     render_on_all_nodes: bool = False
 
-    # The port on which the nodes pass pages to each other if render_on_all_nodes is True.
+    # The port on which the passive nodes receive page requests from the active node. Used only if render_on_all_nodes
+    # is True.
     render_port: types.Port = 8083
 
     # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
@@ -122,28 +126,31 @@ class ServiceSettings:
     client_limits_exempt: Sequence[types.Network] = []
 
     # The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
-    # headers and rewrite rules. "access": apply only access rules, and ignore the top-level .htaccess file. None: an
-    # existing cluster keeps its current value. A new cluster uses "all", or "access" if site_code is "volume".
+    # headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders, and ignore
+    # the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if site_code is
+    # "volume", and "all" otherwise.
     htaccess: Literal["all", "access"] | None = None
 
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
 
-    # The site's other host names, such as ["example.org"]. They are added to the site's certificate and to its trusted
-    # hosts.
+    # The site's other host names, such as ["example.org"]. They are added to the site's certificate and to the host
+    # names that the site accepts.
     server_aliases: Sequence[types.HostName] = []
 
     # True: redirect visitors from server_aliases to server_name.
     redirect_aliases: bool = False
 
     # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-    # unless a proxy in trusted_proxies holds the site's certificate.
+    # with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and https is "self-signed" or
+    # "off".
     resolve_site_locally: bool | None = None
 
-    # The source of the certificate for HTTPS, which is served on port 443 in addition to port 80. "self-signed": use a
-    # certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a certificate from the
-    # CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use your own
-    # certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80 only.
+    # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
+    # "self-signed": use a certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a
+    # certificate from the CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use
+    # your own certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80
+    # only.
     https: Literal["off", "self-signed", "acme", "files"] = "self-signed"
 
     # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
@@ -152,8 +159,8 @@ class ServiceSettings:
     # The site's certificate and its chain, as a PEM file on the control machine. Used if `https` is "files".
     https_certificate: str | None = None
 
-    # The certificate's private key, as a PEM file without a passphrase on the control machine. Used if `https` is
-    # "files".
+    # The certificate's private key, as a PEM file on the control machine. The key must have no passphrase. Used if
+    # `https` is "files".
     https_key: str | None = None
 
     # The number of seconds for which browsers must use only HTTPS (Strict-Transport-Security). Used if `https` is
@@ -164,13 +171,13 @@ class ServiceSettings:
     # visitor's address from these proxies' X-Forwarded-For header.
     trusted_proxies: Sequence[types.Network] = []
 
-    # True: the proxies in trusted_proxies only forward TCP connections, and send the visitor's address with the PROXY
-    # protocol. X-Forwarded headers from these proxies are then ignored. All other clients connect without the PROXY
-    # protocol.
+    # True: the proxies in trusted_proxies forward TCP connections without terminating TLS, and send the visitor's
+    # address with the PROXY protocol. X-Forwarded headers from these proxies are then ignored. All other clients
+    # connect without the PROXY protocol.
     proxy_protocol: bool = False
 
-    # True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL. Used only if
-    # proxy_protocol is True.
+    # True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL (see
+    # active_port). Used only if proxy_protocol is True.
     proxy_protocol_checks: bool = False
 
     # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
@@ -178,18 +185,19 @@ class ServiceSettings:
     site_mail_relay: types.MailRelay | None = None
 
     # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
-    # password is sent only over TLS with a valid certificate. None: the server accepts mail without a login.
+    # password is sent only over TLS with a valid certificate. None: send mail without logging in.
     site_mail_user: str | None = None
 
     # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
     # drupal_admin_mail.
     site_mail_from: types.MailAddress | None = None
 
-    # A file on the control machine with your own Apache directives for the site, such as redirects, a second
-    # application or password protection. None: no extra directives.
+    # A file on the control machine with your own Apache directives for the site. Use it, for example, to add redirects,
+    # password protection or a second application. None: no extra directives.
     apache_rules: str | None = None
 
-    # The port for server-status and the health page, on 127.0.0.1 only.
+    # The port on which each node checks its own web server. Apache serves server-status and a health page there, on
+    # 127.0.0.1 only.
     health_port: types.Port = 8081
 
     # Settings for php.ini. Your entries add to or override the defaults. To remove a default entry, set it to None.
@@ -235,17 +243,18 @@ class ServiceSettings:
     # Corosync's UDP port (mcastport in the how-to).
     corosync_port: types.Port = 5405
 
-    # The fence agent and its parameters for each node (docs/fencing.md). If this setting is empty, there is no fencing,
-    # as in the how-to, and every run warns about the risk.
+    # Each node's fence agent and the agent's parameters. A fence agent is the program that switches off an unresponsive
+    # node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every run warns about
+    # the risk.
     fencing: types.FenceDevices = {}
 
-    # The nodes that reset themselves through their watchdog when they are cut off from the cluster (diskless SBD), such
-    # as ["web1", "web2", "web3"]. A node that also has a fence device uses SBD if that device fails. SBD does not work
-    # in containers.
+    # The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
+    # watchdog reboots it. A node that also has a fence device uses SBD if that device fails. SBD does not work in
+    # containers.
     sbd_nodes: Sequence[types.HostName] = []
 
-    # The number of seconds after which the watchdog resets a node in sbd_nodes that is cut off. The other nodes wait
-    # twice as long before they take over.
+    # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
+    # wait twice as long before they take over.
     sbd_timeout: Annotated[int, accept_number(5, 30)] = 5
 
     # True: enable fencing with devices that you have configured in Pacemaker yourself. A deploy does not change these
@@ -262,17 +271,17 @@ class ServiceSettings:
     # other profiles.
     apache_monitor_interval: types.Duration | None = None
 
-    # The timeouts for starting, stopping and monitoring Apache. Pacemaker's default of 20 s is shorter than the
-    # resource agent's own timeout, so one slow download would make a planned stop fail. Without fencing, a failed stop
-    # blocks the resource permanently.
+    # The timeouts for starting, stopping and monitoring Apache. When Apache stops, its resource agent waits for running
+    # requests. One slow download can make the agent wait longer than Pacemaker's default timeout of 20 s, and the stop
+    # would then count as failed. Without fencing, a failed stop blocks the resource permanently.
     apache_timeouts: types.Timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
     # The timeouts for starting, stopping and monitoring the virtual IP.
     vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
     # Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
-    # banned from a node after failing there three times. Failures expire after a minute, so a brief problem needs no
-    # manual cleanup.
+    # banned from a node after failing there three times. Pacemaker forgets failures after a minute, which lifts the ban
+    # without a manual cleanup.
     resource_defaults: types.Options = {
         "resource-stickiness": "100",
         "migration-threshold": "3",
@@ -295,7 +304,7 @@ class ServiceSettings:
     # The name of the GlusterFS volume, which holds the files that the nodes share.
     gluster_volume: types.Identifier = "fs_ha"
 
-    # The directory on each node that holds its copy of the files (the brick).
+    # The brick, which is the directory in which each node stores its copy of the shared files.
     gluster_brick: types.FolderPath = "/gluster"
 
     # The volume's options. They add to or override the Gluster timeouts in failovers.

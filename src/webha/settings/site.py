@@ -37,27 +37,29 @@ class SiteSettings:
     # The URL of drupal.org's list of releases. None: do not query it.
     drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
-    # The releases to use if the list at drupal_feed is unavailable. For each of Debian "13" and "12", give an archive,
-    # its checksum, and the date on which it was the newest release, such as "2026-12-01". None: if the list is
-    # unavailable, the deploy refuses to install a new site until you set drupal_archive.
+    # The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12". An
+    # entry has three parts: the release's archive, the archive's checksum, and a date on which that release was the
+    # newest (such as "2026-12-01"). None: if the list is unavailable, the deploy refuses to install a new site until
+    # you set drupal_archive.
     drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
     app: types.Application = "drupal"
 
-    # Your own site, to deploy instead of a plain release: a git URL, or a folder or an archive on the control machine.
-    # A Drupal project must include vendor/, or create it in site_build.
+    # Your site's own code, which is deployed instead of a stock release. Give a git URL, or the path of a folder or
+    # archive on the control machine. A Drupal project must include vendor/, unless the site_build command creates that
+    # folder.
     site_source: str | None = None
 
     # The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
     site_ref: types.GitReference | None = None
 
-    # The subfolder of the repository or folder in site_source that holds the site, such as "sites/shop". None: use the
-    # whole repository or folder.
+    # The site's subfolder within site_source, such as "sites/shop". It applies to a git repository or a folder. None:
+    # use the whole repository or folder.
     site_folder: types.Subfolder | None = None
 
-    # A shell command that builds the site in a clean checkout of the repository in site_source, such as "composer
-    # install --no-dev".
+    # A shell command that builds the site, such as "composer install --no-dev". It runs in a clean checkout of the git
+    # repository in site_source.
     site_build: str | None = None
 
     # The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
@@ -67,13 +69,13 @@ class SiteSettings:
     # The commands that run after an update, such as ["wp cache flush"].
     site_after_commands: Sequence[types.CommandLine] = []
 
-    # True: dump the database before each update that may change data, because plugins migrate their tables when they
-    # load. False: dump the database only before database updates or site_database_commands run. False is quicker on a
-    # large site.
+    # True: dump the database before each update that may change data. This includes any change to PHP files, because a
+    # plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update runs
+    # site_database_commands or the application's own schema migrations. False is quicker on a large site.
     site_update_dump: bool = True
 
     # The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
-    # always checked too. If an update breaks any of these pages, it is rolled back.
+    # always checked too. If an update breaks any of these pages, the update is rolled back.
     site_check_paths: Sequence[types.UrlPath] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
@@ -81,8 +83,8 @@ class SiteSettings:
     # docs/updates.md.
     update_checks: bool = False
 
-    # The server from which the control machine downloads WordPress. The control machine also compares updates that it
-    # receives from a node with the files on this server.
+    # The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
+    # updates that the active node has downloaded.
     wordpress_downloads: types.HttpsUrl = "https://downloads.wordpress.org"
 
     # WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
@@ -105,11 +107,11 @@ class SiteSettings:
     # of well-known WordPress folders. To remove a folder from that list, set it to None.
     writable_folders: types.WritableFolders = {}
 
-    # The number of older releases to keep for a rollback.
+    # The number of earlier versions of the site's code (releases) to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: skip the installation, so that you can install the site in the browser or import an existing site. Unless
-    # site_source is set, the web installer is then open to everyone until this setting is True again.
+    # False: skip the installation, so that you can install the site in the browser or import an existing site. If
+    # site_source is not set, False leaves the web installer open to everyone until you change the value back to True.
     drupal_install: bool = True
 
     # Drupal's installation profile.
@@ -143,9 +145,9 @@ class SiteSettings:
 
     # --- Several sites ------------------------------------------------------------------------------------------------
 
-    # Additional sites and staging copies, as a dictionary from each site's name to its settings. The settings are like
-    # those of the first site, which is named "main". If further_sites is set, each site runs under its own Unix
-    # account. See docs/several-sites.md.
+    # Additional sites and staging copies, as a dictionary from each site's name to its settings. Each entry uses
+    # setting names like those for the first site. The first site is named "main". If further_sites is set, each site
+    # runs under its own Unix account. See docs/several-sites.md.
     further_sites: types.FurtherSites | None = None
 
     # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
@@ -154,16 +156,16 @@ class SiteSettings:
 
     # --- Restore points -----------------------------------------------------------------------------------------------
 
-    # The location of the restore points (backups). It can be a directory that all nodes share at this path (NFS, for
-    # example), another machine over SSH ("sftp://user@host//path"), or S3 ("s3:https://host/bucket"). None: no backups
-    # are made.
+    # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
+    # bucket ("s3:https://host/bucket"). A directory must be a share, such as NFS, that every node mounts at the same
+    # path. None: no backups are made.
     backup_target: types.BackupTarget | None = None
 
     # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
     backup_host_key: types.HostKey | None = None
 
-    # True: the password in secrets/backup_second_password also opens the restore points, so that you can keep a second
-    # password in another safe place.
+    # True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
+    # You can keep the two passwords in different safe places.
     backup_second_password: bool = False
 
     # The time of the daily backup, which runs on a node other than the active one.
@@ -194,8 +196,8 @@ class SiteSettings:
     # OpenStack step and says so.
     openstack_cloud: str | None = None
 
-    # A floating IP of the OpenStack project. The default is the address that the how-to uses. None, which `webha init`
-    # sets: allocate a floating IP.
+    # A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating
+    # IP. `webha init` sets this to None.
     floating_ip: types.FloatingAddress = "172.22.206.1"
 
     # True: take over the floating IP even if it is attached elsewhere.
