@@ -11,7 +11,7 @@ from tests.lab.restorepoints import prepare_backup_target
 from tests.years import expiry, full_disks, slow_nodes
 from tests.years.cluster import Cluster, prepare_cluster
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long, pytest.mark.very_long]
 
 
 @pytest.fixture(scope="module")
