@@ -24,10 +24,10 @@ control_group = "control"
 # --- Failover -----------------------------------------------------------------------------------------------------
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
-# timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, that takes 5.1 s. A
-# healthy machine can pause, for example during a live migration or on a busy host. These two profiles tolerate
-# pauses of about the same length without a failover. "fast" counts a node as lost after 2.2 s, and is meant for
-# your own hardware. See docs/failover.md.
+# timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
+# after 5.1 s. A healthy machine can pause during a live migration or on a busy host. The longest pause that causes
+# no failover is about the same for "document" and "balanced". With "fast", a node counts as lost after 2.2 s. Use
+# "fast" on your own hardware, where machines do not pause. See docs/failover.md.
 failover = "document"
 
 # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
@@ -36,7 +36,8 @@ evict_slow_node = False
 
 # The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
 # set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
-# profile. All other timers can only be set here. A profile that you omit keeps its default timers.
+# profile. To change any other timer, edit its profile in failovers. A profile that you omit keeps its default
+# timers.
 failovers = {
     "document": {
         "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -142,11 +143,10 @@ vip_gateway = None
 # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
 vip6 = None
 
-# The router through which replies from the `vip6` address are sent, such as "fe80::1". None: use the node's own
-# routes.
+# The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
 vip6_gateway = None
 
-# The port of the health URL, which a load balancer requests to find the active node. The URL returns status 200
+# The port of the health URL. A load balancer requests this URL to find the active node. The URL returns status 200
 # only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
 # is None, or if vip_interface is set.
 active_port = 8082
@@ -259,8 +259,8 @@ galera_binlog_days = 3
 # The number of threads that apply the writes of other nodes.
 wsrep_slave_threads = 4
 
-# The memory for caching MariaDB's tables, such as "512M". "auto": calculate the size from the node's memory. None:
-# a new database uses "auto", and an existing database keeps its current value.
+# An amount of memory, such as "512M", that MariaDB uses to cache tables. "auto": calculate the size from the node's
+# memory. None: a new database uses "auto", and an existing database keeps its current value.
 innodb_buffer_pool_size = None
 
 # MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
@@ -302,8 +302,8 @@ apache_threads = None
 page_cache_seconds = None
 
 # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-# only pages that are marked as public. None: the same as False, except that you get a notice when you upgrade from
-# pyinfra-webha 0.4.0. The notice says that unmarked pages are no longer cached.
+# only pages that are marked as public. None: the same as False. With None, an upgrade from pyinfra-webha 0.4.0 also
+# prints a notice that unmarked pages are no longer cached.
 page_cache_public = None
 
 # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
@@ -329,10 +329,10 @@ client_limits = False
 # The addresses and networks to which client_limits does not apply.
 client_limits_exempt = []
 
-# The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
-# headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders, and ignore
-# the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if site_code is
-# "volume", and "all" otherwise.
+# This setting determines which rules in the site's .htaccess files take effect. "all": apply access rules,
+# redirects, headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders,
+# and ignore the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if
+# site_code is "volume", and "all" otherwise.
 htaccess = None
 
 # The site's host name.
@@ -346,8 +346,8 @@ server_aliases = []
 redirect_aliases = False
 
 # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-# with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and https is "self-signed" or
-# "off".
+# with one exception. If the `https` setting is "self-signed" or "off", and a proxy in trusted_proxies terminates
+# TLS, the nodes use DNS.
 resolve_site_locally = None
 
 # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
@@ -453,7 +453,7 @@ corosync_port = 5405
 fencing = {}
 
 # The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
-# watchdog reboots it. A node that also has a fence device uses SBD if that device fails. SBD does not work in
+# watchdog reboots it. If a node also has a fence device, SBD is the fallback for that device. SBD does not work in
 # containers.
 sbd_nodes = []
 
@@ -483,9 +483,9 @@ apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 # The timeouts for starting, stopping and monitoring the virtual IP.
 vip_timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-# Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
-# banned from a node after failing there three times. Pacemaker forgets failures after a minute, which lifts the ban
-# without a manual cleanup.
+# Pacemaker's defaults for all resources. By default, a resource stays on its current node. If the resource fails
+# there three times, Pacemaker bans it from that node. Pacemaker forgets failures after a minute, which lifts the
+# ban without a manual cleanup.
 resource_defaults = {
     "resource-stickiness": "100",
     "migration-threshold": "3",
@@ -564,10 +564,10 @@ drupal_insecure = False
 # The URL of drupal.org's list of releases. None: do not query it.
 drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 
-# The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12". An
-# entry has three parts: the release's archive, the archive's checksum, and a date on which that release was the
-# newest (such as "2026-12-01"). None: if the list is unavailable, the deploy refuses to install a new site until
-# you set drupal_archive.
+# The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
+# Each entry lists a release archive, its checksum, and a date such as "2026-12-01". Give a date on which no newer
+# release existed. None: if the list is unavailable, the deploy refuses to install a new site until you set
+# drupal_archive.
 drupal_releases = None
 
 # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -581,28 +581,28 @@ site_source = None
 # The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
 site_ref = None
 
-# The site's subfolder within site_source, such as "sites/shop". It applies to a git repository or a folder. None:
-# use the whole repository or folder.
+# The site's subfolder within site_source, such as "sites/shop". Used if site_source is a git repository or a
+# folder. None: use the whole repository or folder.
 site_folder = None
 
-# A shell command that builds the site, such as "composer install --no-dev". It runs in a clean checkout of the git
-# repository in site_source.
+# The site's build command, such as "composer install --no-dev". This shell command runs in a clean checkout of the
+# git repository in site_source.
 site_build = None
 
-# The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
-# closed to visitors. If the update is rolled back, their changes are rolled back too.
+# List the commands that change the database during an update. Example: ["drush config:import"]. These commands run
+# while the site is closed to visitors. If the update is rolled back, their changes are rolled back too.
 site_database_commands = []
 
-# The commands that run after an update, such as ["wp cache flush"].
+# List the commands to run after an update. Example: ["wp cache flush"].
 site_after_commands = []
 
-# True: dump the database before each update that may change data. This includes any change to PHP files, because a
-# plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update runs
-# site_database_commands or the application's own schema migrations. False is quicker on a large site.
+# True: dump the database before each update that may change data. Every update that changes a PHP file gets a dump,
+# because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update
+# runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
 site_update_dump = True
 
-# The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
-# always checked too. If an update breaks any of these pages, the update is rolled back.
+# List the pages that must still work after an update. Example: ["/checkout/"]. The front page and the login page
+# are always checked too. If an update breaks any of these pages, the update is rolled back.
 site_check_paths = []
 
 # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
@@ -614,10 +614,11 @@ update_checks = False
 # updates that the active node has downloaded.
 wordpress_downloads = "https://downloads.wordpress.org"
 
-# WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
+# The path of WordPress's zip file on the control machine. Used if site_source contains only the wp-content folder.
+# None: download WordPress.
 wordpress_archive = None
 
-# The wp-cli program to use if the site does not include wp-cli, as a URL or a file on the control machine.
+# The URL of wp-cli, or its path on the control machine. Used if the site does not include wp-cli.
 wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 
 # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
@@ -637,8 +638,9 @@ writable_folders = {}
 # The number of earlier versions of the site's code (releases) to keep for a rollback.
 site_keep = 2
 
-# False: skip the installation, so that you can install the site in the browser or import an existing site. If
-# site_source is not set, False leaves the web installer open to everyone until you change the value back to True.
+# False: skip the installation, so that you can install the site in the browser or import an existing site. If you
+# choose False and site_source is not set, anyone can use the web installer. Change this setting back to True to
+# close the installer.
 drupal_install = True
 
 # Drupal's installation profile.
@@ -672,9 +674,9 @@ drupal_cron_minutes = None
 
 # --- Several sites ------------------------------------------------------------------------------------------------
 
-# Additional sites and staging copies, as a dictionary from each site's name to its settings. Each entry uses
-# setting names like those for the first site. The first site is named "main". If further_sites is set, each site
-# runs under its own Unix account. See docs/several-sites.md.
+# Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains
+# settings such as server_name and site_source. The site that you configure outside further_sites is named "main".
+# If further_sites is set, each site runs under its own Unix account. See docs/several-sites.md.
 further_sites = None
 
 # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
@@ -684,8 +686,8 @@ site_uid = None
 # --- Restore points -----------------------------------------------------------------------------------------------
 
 # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
-# bucket ("s3:https://host/bucket"). A directory must be a share, such as NFS, that every node mounts at the same
-# path. None: no backups are made.
+# bucket ("s3:https://host/bucket"). If you give a directory, it must be a network share (such as NFS) that every
+# node mounts at the same path. None: no backups are made.
 backup_target = None
 
 # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".

@@ -12,7 +12,8 @@ _INTRODUCTION = """\
 
 Run `webha status`, and start with the advice in the line labelled `next`. \
 This page lists every problem that the status or an alert can report. \
-`webha status -v`, its [JSON report](monitoring.md#the-status-as-json) and the webhook give each problem's code. \
+Each problem has a code, which appears in `webha status -v`, \
+in the [JSON report](monitoring.md#the-status-as-json) and in webhook alerts. \
 For longer repairs, see [troubleshooting](troubleshooting.md). \
 In the tables, "the message" is the text that `webha status` prints for the problem. \
 The control machine is the machine that you deploy from. A restore point is a backup.
@@ -21,8 +22,8 @@ An *error* means that something does not work now. A *warning* means that someth
 unhealthy. A *note* is something that you may want to act on, but the cluster still counts as healthy. \
 An *info* needs no action, and appears only with `webha status -v`.
 
-The last column says whether the nodes send an [alert](monitoring.md). "Yes" means that the alert has the problem's \
-own code. If the column lists codes, look for alerts with those codes: they report the problem or its effect.
+The last column says whether the nodes send an [alert](monitoring.md). "Yes" means that the alert uses the code in \
+the first column. If the last column lists codes, the nodes report the problem or its effect under those codes.
 """
 
 

@@ -24,9 +24,9 @@ class Kind:
     no_alert: str = ""  # the reason why the nodes cannot alert on it
 
 
-_DELIBERATE = "An administrator made the change, and a node cannot tell whether the change is still intended."
+_DELIBERATE = "These problems result from an administrator's action, and a node cannot tell whether they are intended."
 _NEEDS_ALL_NODES = "The check compares the state of all nodes, and a node cannot log in to the other nodes."
-_NEEDS_FOLDER = "The check needs your inventory and settings on the control machine, which the nodes cannot read."
+_NEEDS_FOLDER = "The check needs your inventory and settings. The nodes cannot read these from the control machine."
 _SHOWN_BY_COMMAND = "The problem can arise only during a deploy or an update, never while the cluster runs unattended."
 _FREE_SPACE = "[Free some space](troubleshooting.md#a-disk-is-full-or-read-only), or enlarge the disk."
 
@@ -36,7 +36,8 @@ KINDS_BY_AREA = {
             Severity.ERROR,
             "A node did not report part of its state in time.",
             "Run `webha status` again. If the problem persists, check the node's load.",
-            no_alert="Only the control machine notices the missing answer. A hung daemon triggers a separate alert.",
+            no_alert="Only the control machine notices that a node did not answer in time. "
+            "A hung daemon triggers a separate alert.",
         ),
         "node-unreachable": Kind(
             Severity.ERROR,
@@ -183,7 +184,7 @@ KINDS_BY_AREA = {
         ),
         "database-no-primary": Kind(
             Severity.ERROR,
-            "The database has no quorum (Galera's primary component), and accepts no writes.",
+            "The database accepts no writes, because it has no quorum. In Galera's terms, it has no primary component.",
             "Follow the instructions in the message, which names the node with the newest data.",
             alerts=("database",),
         ),
@@ -200,7 +201,7 @@ KINDS_BY_AREA = {
         ),
         "database-unsafe": Kind(
             Severity.WARNING,
-            "A MariaDB variable puts acknowledged writes at risk.",
+            "A MariaDB variable has an unsafe value, so committed transactions could be lost.",
             "Run the command shown in the message, and remove the unsafe value from the files in `/etc/mysql`.",
         ),
         "database-busy": Kind(
@@ -312,7 +313,8 @@ KINDS_BY_AREA = {
         ),
         "fence-failed": Kind(
             Severity.ERROR,
-            "Pacemaker could not fence (switch off) a lost node. It moves no resources until it knows the node is off.",
+            "Pacemaker could not fence (switch off) a lost node. "
+            "No resources move until Pacemaker knows that the node is off.",
             "Make sure that the node is switched off, then run `stonith_admin --confirm NODE`.",
         ),
         "fence-device": Kind(
@@ -399,7 +401,9 @@ KINDS_BY_AREA = {
             "Restore or import the site, or run `webha deploy`.",
         ),
         "site-interrupted": Kind(
-            Severity.ERROR, "An import, an update, a restore or a copy has not finished.", "Run the same command again."
+            Severity.ERROR,
+            "A command that imports, updates, restores or copies a site has not finished.",
+            "Run the same command again.",
         ),
         "site-commands": Kind(
             Severity.WARNING,
@@ -441,7 +445,7 @@ KINDS_BY_AREA = {
         "table-differs": Kind(
             Severity.ERROR,
             "A table's rows differ between the nodes.",
-            "Dump the table on the node with the correct rows, and load the dump as shown in the message.",
+            "Find the node that has the correct rows. On that node, dump and reload the table as shown in the message.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "site-files": Kind(
@@ -470,7 +474,7 @@ KINDS_BY_AREA = {
         ),
         "slow-checks": Kind(
             Severity.INFO,
-            "The search for `.htaccess` files or the comparison of the nodes' tables did not finish in time.",
+            "A check timed out while searching for `.htaccess` files or comparing the nodes' tables.",
             "Nothing. The nodes repeat the check automatically.",
         ),
     },
@@ -484,13 +488,17 @@ KINDS_BY_AREA = {
         "backup-failed": Kind(
             Severity.ERROR, "The last backup failed.", "Fix the cause shown in the message, and run `webha backup`."
         ),
-        "backup-none": Kind(Severity.WARNING, "The first restore point is overdue.", "Run `webha backup`."),
+        "backup-none": Kind(
+            Severity.WARNING,
+            "No restore point exists yet, although a backup should have run by now.",
+            "Run `webha backup`.",
+        ),
         "backup-old": Kind(
             Severity.WARNING, "The last restore point is older than `backup_max_age`.", "Run `webha backup`."
         ),
         "backup-inconsistent": Kind(
             Severity.WARNING,
-            "The database and the files in the last restore point are from different moments.",
+            "The last restore point is inconsistent: its database and its files were saved at different times.",
             "Run `webha backup` again.",
         ),
         "restore-space": Kind(
@@ -512,7 +520,7 @@ KINDS_BY_AREA = {
         "drill-old": Kind(Severity.WARNING, "No restore point has been tested for eight days.", "Run `webha drill`."),
         "backup-pending": Kind(
             Severity.NOTE,
-            "The first backup or test restore is not due yet.",
+            "The cluster is still waiting for its first scheduled backup or test restore.",
             "Wait, or run `webha backup` and `webha drill`.",
         ),
         "other-databases": Kind(

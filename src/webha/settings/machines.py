@@ -27,10 +27,10 @@ class MachineSettings:
     # --- Failover -----------------------------------------------------------------------------------------------------
 
     # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
-    # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, that takes 5.1 s. A
-    # healthy machine can pause, for example during a live migration or on a busy host. These two profiles tolerate
-    # pauses of about the same length without a failover. "fast" counts a node as lost after 2.2 s, and is meant for
-    # your own hardware. See docs/failover.md.
+    # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
+    # after 5.1 s. A healthy machine can pause during a live migration or on a busy host. The longest pause that causes
+    # no failover is about the same for "document" and "balanced". With "fast", a node counts as lost after 2.2 s. Use
+    # "fast" on your own hardware, where machines do not pause. See docs/failover.md.
     failover: types.Identifier = "document"
 
     # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
@@ -39,7 +39,8 @@ class MachineSettings:
 
     # The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
     # set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
-    # profile. All other timers can only be set here. A profile that you omit keeps its default timers.
+    # profile. To change any other timer, edit its profile in failovers. A profile that you omit keeps its default
+    # timers.
     failovers: FailoverProfiles = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -145,11 +146,10 @@ class MachineSettings:
     # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
     vip6: types.Ipv6Address | None = None
 
-    # The router through which replies from the `vip6` address are sent, such as "fe80::1". None: use the node's own
-    # routes.
+    # The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
     vip6_gateway: types.Ipv6Address | None = None
 
-    # The port of the health URL, which a load balancer requests to find the active node. The URL returns status 200
+    # The port of the health URL. A load balancer requests this URL to find the active node. The URL returns status 200
     # only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
     # is None, or if vip_interface is set.
     active_port: types.Port = 8082

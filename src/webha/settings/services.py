@@ -55,8 +55,8 @@ class ServiceSettings:
     # The number of threads that apply the writes of other nodes.
     wsrep_slave_threads: Annotated[int, accept_number(1, 512)] = 4
 
-    # The memory for caching MariaDB's tables, such as "512M". "auto": calculate the size from the node's memory. None:
-    # a new database uses "auto", and an existing database keeps its current value.
+    # An amount of memory, such as "512M", that MariaDB uses to cache tables. "auto": calculate the size from the node's
+    # memory. None: a new database uses "auto", and an existing database keeps its current value.
     innodb_buffer_pool_size: types.Size | Literal["auto"] | None = None
 
     # MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
@@ -98,8 +98,8 @@ class ServiceSettings:
     page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
     # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-    # only pages that are marked as public. None: the same as False, except that you get a notice when you upgrade from
-    # pyinfra-webha 0.4.0. The notice says that unmarked pages are no longer cached.
+    # only pages that are marked as public. None: the same as False. With None, an upgrade from pyinfra-webha 0.4.0 also
+    # prints a notice that unmarked pages are no longer cached.
     page_cache_public: bool | None = None
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
@@ -125,10 +125,10 @@ class ServiceSettings:
     # The addresses and networks to which client_limits does not apply.
     client_limits_exempt: Sequence[types.Network] = []
 
-    # The rules that Apache applies from .htaccess files in the site's code. "all": apply access rules, redirects,
-    # headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders, and ignore
-    # the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if site_code is
-    # "volume", and "all" otherwise.
+    # This setting determines which rules in the site's .htaccess files take effect. "all": apply access rules,
+    # redirects, headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders,
+    # and ignore the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if
+    # site_code is "volume", and "all" otherwise.
     htaccess: Literal["all", "access"] | None = None
 
     # The site's host name.
@@ -142,8 +142,8 @@ class ServiceSettings:
     redirect_aliases: bool = False
 
     # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-    # with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and https is "self-signed" or
-    # "off".
+    # with one exception. If the `https` setting is "self-signed" or "off", and a proxy in trusted_proxies terminates
+    # TLS, the nodes use DNS.
     resolve_site_locally: bool | None = None
 
     # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
@@ -249,7 +249,7 @@ class ServiceSettings:
     fencing: types.FenceDevices = {}
 
     # The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
-    # watchdog reboots it. A node that also has a fence device uses SBD if that device fails. SBD does not work in
+    # watchdog reboots it. If a node also has a fence device, SBD is the fallback for that device. SBD does not work in
     # containers.
     sbd_nodes: Sequence[types.HostName] = []
 
@@ -279,9 +279,9 @@ class ServiceSettings:
     # The timeouts for starting, stopping and monitoring the virtual IP.
     vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-    # Pacemaker's defaults for all resources. With the default values, a resource stays on its current node, and is
-    # banned from a node after failing there three times. Pacemaker forgets failures after a minute, which lifts the ban
-    # without a manual cleanup.
+    # Pacemaker's defaults for all resources. By default, a resource stays on its current node. If the resource fails
+    # there three times, Pacemaker bans it from that node. Pacemaker forgets failures after a minute, which lifts the
+    # ban without a manual cleanup.
     resource_defaults: types.Options = {
         "resource-stickiness": "100",
         "migration-threshold": "3",

@@ -37,10 +37,10 @@ class SiteSettings:
     # The URL of drupal.org's list of releases. None: do not query it.
     drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
-    # The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12". An
-    # entry has three parts: the release's archive, the archive's checksum, and a date on which that release was the
-    # newest (such as "2026-12-01"). None: if the list is unavailable, the deploy refuses to install a new site until
-    # you set drupal_archive.
+    # The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
+    # Each entry lists a release archive, its checksum, and a date such as "2026-12-01". Give a date on which no newer
+    # release existed. None: if the list is unavailable, the deploy refuses to install a new site until you set
+    # drupal_archive.
     drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -54,28 +54,28 @@ class SiteSettings:
     # The branch, tag or commit of the git repository in site_source. None: use the repository's default branch.
     site_ref: types.GitReference | None = None
 
-    # The site's subfolder within site_source, such as "sites/shop". It applies to a git repository or a folder. None:
-    # use the whole repository or folder.
+    # The site's subfolder within site_source, such as "sites/shop". Used if site_source is a git repository or a
+    # folder. None: use the whole repository or folder.
     site_folder: types.Subfolder | None = None
 
-    # A shell command that builds the site, such as "composer install --no-dev". It runs in a clean checkout of the git
-    # repository in site_source.
+    # The site's build command, such as "composer install --no-dev". This shell command runs in a clean checkout of the
+    # git repository in site_source.
     site_build: str | None = None
 
-    # The commands that change the database in an update, such as ["drush config:import"]. They run while the site is
-    # closed to visitors. If the update is rolled back, their changes are rolled back too.
+    # List the commands that change the database during an update. Example: ["drush config:import"]. These commands run
+    # while the site is closed to visitors. If the update is rolled back, their changes are rolled back too.
     site_database_commands: Sequence[types.CommandLine] = []
 
-    # The commands that run after an update, such as ["wp cache flush"].
+    # List the commands to run after an update. Example: ["wp cache flush"].
     site_after_commands: Sequence[types.CommandLine] = []
 
-    # True: dump the database before each update that may change data. This includes any change to PHP files, because a
-    # plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update runs
-    # site_database_commands or the application's own schema migrations. False is quicker on a large site.
+    # True: dump the database before each update that may change data. Every update that changes a PHP file gets a dump,
+    # because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update
+    # runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
     site_update_dump: bool = True
 
-    # The pages that must still work after an update, such as ["/checkout/"]. The front page and the login page are
-    # always checked too. If an update breaks any of these pages, the update is rolled back.
+    # List the pages that must still work after an update. Example: ["/checkout/"]. The front page and the login page
+    # are always checked too. If an update breaks any of these pages, the update is rolled back.
     site_check_paths: Sequence[types.UrlPath] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
@@ -87,10 +87,11 @@ class SiteSettings:
     # updates that the active node has downloaded.
     wordpress_downloads: types.HttpsUrl = "https://downloads.wordpress.org"
 
-    # WordPress's zip file on the control machine, for a site_source that has only wp-content. None: download WordPress.
+    # The path of WordPress's zip file on the control machine. Used if site_source contains only the wp-content folder.
+    # None: download WordPress.
     wordpress_archive: str | None = None
 
-    # The wp-cli program to use if the site does not include wp-cli, as a URL or a file on the control machine.
+    # The URL of wp-cli, or its path on the control machine. Used if the site does not include wp-cli.
     wp_cli_phar: str = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli-2.12.0.phar"
 
     # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
@@ -110,8 +111,9 @@ class SiteSettings:
     # The number of earlier versions of the site's code (releases) to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: skip the installation, so that you can install the site in the browser or import an existing site. If
-    # site_source is not set, False leaves the web installer open to everyone until you change the value back to True.
+    # False: skip the installation, so that you can install the site in the browser or import an existing site. If you
+    # choose False and site_source is not set, anyone can use the web installer. Change this setting back to True to
+    # close the installer.
     drupal_install: bool = True
 
     # Drupal's installation profile.
@@ -145,9 +147,9 @@ class SiteSettings:
 
     # --- Several sites ------------------------------------------------------------------------------------------------
 
-    # Additional sites and staging copies, as a dictionary from each site's name to its settings. Each entry uses
-    # setting names like those for the first site. The first site is named "main". If further_sites is set, each site
-    # runs under its own Unix account. See docs/several-sites.md.
+    # Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains
+    # settings such as server_name and site_source. The site that you configure outside further_sites is named "main".
+    # If further_sites is set, each site runs under its own Unix account. See docs/several-sites.md.
     further_sites: types.FurtherSites | None = None
 
     # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
@@ -157,8 +159,8 @@ class SiteSettings:
     # --- Restore points -----------------------------------------------------------------------------------------------
 
     # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
-    # bucket ("s3:https://host/bucket"). A directory must be a share, such as NFS, that every node mounts at the same
-    # path. None: no backups are made.
+    # bucket ("s3:https://host/bucket"). If you give a directory, it must be a network share (such as NFS) that every
+    # node mounts at the same path. None: no backups are made.
     backup_target: types.BackupTarget | None = None
 
     # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
