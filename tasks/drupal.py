@@ -4,7 +4,7 @@ Sets up the database, the release, the settings files and the site. Cron runs on
 further_sites goes through the same steps.
 """
 
-from webha.apache.tier import list_deployed_caches
+from webha.apache.tier import list_deployed_caches, require_site_services
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -26,6 +26,7 @@ if context.is_cluster_node():
         site, app, step = data.site, data.site.app, data.site.name_step(data.site.app.title)
         password = context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_db_password"))
 
+        require_site_services(data)
         preflight.require_no_conflicting_data(data)
         first_release = deploy_plan.plan_first_release(data)
 

@@ -1,6 +1,7 @@
 """Determine the cluster's PHP handler and page cache settings while a task is prepared."""
 
 from pyinfra import logger
+from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.apache.facts import WebConfiguration
@@ -8,6 +9,7 @@ from webha.apache.handler import WebTier, choose_web_tier
 from webha.apache.site_services import SiteServices
 from webha.apache.state import read_owner_rules
 from webha.apache.upgrade_notes import describe_upgrade
+from webha.ground.problem import DEPLOY_HINT
 from webha.run import context, survey
 from webha.settings.schema import Settings
 from webha.site.served_files import SiteFiles, list_served_writable_folders
@@ -43,3 +45,20 @@ def list_site_accounts() -> list[str]:
         return []
     states = survey.query_all_nodes(SiteServices()).values()
     return sorted({name for state in states if state is not None for name in state.site_accounts})
+
+
+def require_site_services(data: Settings) -> None:
+    """Stop a run that skips the Apache step if the site's settings need a service that this step has yet to start."""
+    if context.get_run_plan().includes_apache_step:
+        return
+    problems = []
+    site, advice = data.site_name, f"run {DEPLOY_HINT}, which includes the step apache"
+    for name, node in survey.query_all_nodes(WebConfiguration()).items():
+        if node is None or node.handler is None:  # without Apache, the node serves nothing that could break
+            continue
+        if data.has_site_accounts and site not in node.sites:
+            problems.append(f"{name}: the site {site} has no account and PHP-FPM yet: {advice}")
+        elif data.object_cache and site not in node.cached_sites:
+            problems.append(f"{name}: the site {site} has no object cache yet: {advice}")
+    if problems:
+        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *problems]))

@@ -219,6 +219,7 @@ class RunPlan:
     restores_site: bool = False  # tasks/restore.py brings the site and its code
     restored_site: object = None  # the option site of that task
     restore_points: dict[tuple[str, object], str] = field(default_factory=dict)  # announced, by site and request
+    includes_apache_step: bool = False
     includes_cluster_step: bool = False
     includes_vip_step: bool = False
     absent_nodes: tuple[str, ...] = ()  # the nodes that are down, in a task that works without them
