@@ -137,4 +137,4 @@ def get_public_value(values: Values, path: str) -> Any:
 
 
 def format_value(values: Values, path: str) -> str:
-    return repr(get_public_value(values, path)) if path in values else "not set"
+    return repr(get_public_value(values, path)) if path in values else "the default"

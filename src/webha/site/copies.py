@@ -92,7 +92,9 @@ def copy_site(
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
         for line in list_final_messages(output):
             add_final_note(line)
-        add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {commands.url}")
+        # A staging site asks for a password, so even a self-signed certificate is better than plain HTTP.
+        url = commands.url if context.get_settings().https == "off" else commands.url.replace("http:", "https:", 1)
+        add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {url}")
         add_final_note(f"Keys that are stored in the database, such as payment keys, are now those of {origin.name}.")
         staging_notes.report_identical_settings(target, origin.name, all_nodes)
         if not point and not is_empty:
