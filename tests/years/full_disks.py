@@ -16,6 +16,7 @@ from tests.years.cluster import (
     read_status_cause,
     require_healthy_status,
 )
+from webha.site.manifest import CRON_SERVICE
 
 FILLER = "/var/tmp/filler"  # noqa: S108 (a folder on the lab's nodes)
 FULL_SECONDS = 45  # includes a health check of each brick
@@ -58,5 +59,7 @@ def fill_and_free_disks(cluster: Cluster, fill: str) -> dict[str, Any]:
         assert large_rows <= set(rows.split())
     result = {"healthy_after_s": round(seconds), "kept_writes": cluster.require_all_writes() + len(large_rows)}
     log_progress(result)
+    # A cron run that fell into the outage counts as failed until the next one, which may be 15 minutes away.
+    everywhere(f"systemctl start {CRON_SERVICE}")
     require_healthy_status()
     return result
