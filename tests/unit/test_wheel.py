@@ -81,7 +81,7 @@ def test_sdist_contains_the_tests_and_no_secrets(source: Path) -> None:
 
 def test_webha_init_works_from_the_wheel_and_uses_its_bundled_tasks(wheel: Path, tmp_path: Path) -> None:
     run_python("-m", "webha", "init", "own", folder=tmp_path, PYTHONPATH=str(wheel))
-    assert len(list_files(tmp_path / "own/tasks")) == len(list_files(ROOT / "tasks"))
+    assert list_files(tmp_path / "own/tasks") == list_files(ROOT / "tasks") - {"README.md"}
     tasks_dir = run_python(
         "-c",
         "from webha.ground import package_data; print(package_data.TASKS_DIR)",

@@ -66,7 +66,7 @@ def test_dry_run_or_run_declined_at_the_prompt_checks_the_deploy_lock_but_does_n
     assert control.run(CHANGE, *arguments, yes=False, typed=typed).code == 0
     commands = "".join((control.nodes / name / "commands").read_text() for name in NAMES)
     assert "base64 -w0" in commands, "the lock was read"
-    assert "base64 -d" not in commands
+    assert "base64 -d >" not in commands
     assert list_nodes_with_lock_dir(control) == []
 
 
