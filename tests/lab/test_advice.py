@@ -208,3 +208,8 @@ def test_running_the_commands_that_status_suggests_clears_all_problems_of_an_emp
         follow_advice(diagnosis["step"], "nodoha", finished_tasks, *TARGET_OPTIONS)
         assert len(finished_tasks) > before, f"the advice did not help: {diagnosis}"
     assert "tasks/backup.py" in finished_tasks
+    (note,) = read_report(file, *TARGET_OPTIONS)["layers"]["backup"]["notes"]  # the first drill is not due yet
+    follow_advice(note, "nodoha", finished_tasks, *TARGET_OPTIONS)
+    assert "tasks/drill.py" in finished_tasks
+    report = read_report(file, *TARGET_OPTIONS)
+    assert (report["diagnosis"], report["layers"]["backup"]["notes"]) == (None, [])
