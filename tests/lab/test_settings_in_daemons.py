@@ -28,6 +28,7 @@ EXCLUDED_SETTINGS = {
     *("drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
     *("site_keep", "site_source", "site_ref", "site_build", "site_code", "site_mail_relay", "site_mail_user"),
     *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
+    *("site_folder", "wordpress_archive"),
 }
 # prepare() has its own values for these, with which it does not ask drupal.org.
 RELEASE_SETTINGS = {"drupal_archive", "drupal_feed", "drupal_releases"}

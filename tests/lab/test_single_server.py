@@ -185,7 +185,7 @@ class TestWordPress:
         run_sql("CREATE DATABASE civicrm")
         on("nodoha", f"cd {WEBROOT}/wp-content; echo old > wflogs/kept; echo old > cache/unkept")
         assert "not civicrm" in converge("tasks/backup.py", *WORDPRESS, *target).text
-        assert "not civicrm" in read_layer(tmp_path, "backup", *target)["notes"][0]
+        assert "not civicrm" in read_layer(tmp_path, "backup", *target)["notes"][-1]
         on("nodoha", f"cd {WEBROOT}/wp-content; echo new > wflogs/kept; echo new > cache/unkept")
         converge("tasks/restore.py", *WORDPRESS, *target, "--data", "part=files", "--data", "confirm=hacloud")
         assert on(find_active_node(), f"cat {WEBROOT}/wp-content/wflogs/kept") == "old"

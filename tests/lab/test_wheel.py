@@ -22,7 +22,8 @@ def project_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run_command(str(directory / "venv/bin/pip"), "install", "-q", *map(str, directory.glob("*.whl")))
     run_command(str(directory / "venv/bin/webha"), "init", str(directory / "own"))
     with (directory / "own/group_data/all.py").open("a") as settings:  # replace the placeholders with the lab's values
-        settings.writelines(f"{key} = {DEFAULTS[key]!r}\n" for key in ("domain", "server_name", "floating_ip"))
+        keys = ("domain", "server_name", "floating_ip", "update_checks")
+        settings.writelines(f"{key} = {DEFAULTS[key]!r}\n" for key in keys)
     (directory / "own/secrets").symlink_to(ROOT / "secrets")
     return directory / "own"
 
