@@ -1,6 +1,7 @@
 """The .htaccess files in a site's code and in its writable folders, as a real Apache applies them."""
 
 import shutil
+from types import SimpleNamespace
 
 import pytest
 
@@ -271,7 +272,7 @@ def test_php_sees_the_same_redirect_url_with_and_without_the_page_cache(php_serv
 )
 def test_conditional_grant_in_a_htaccess_does_not_lift_the_staging_password(tmp_path, htaccess):
     rules = tmp_path / "staging.conf"
-    rules.write_text(render("apache/staging.part", staging_users=STATUS_HTPASSWD_PATH))
+    rules.write_text(render("apache/staging.part", site=SimpleNamespace(staging_users=STATUS_HTPASSWD_PATH)))
     with run_apache(app="php", apache_rules=str(rules)) as server:
         server.publish(".htaccess", htaccess)
         assert server.ask("/")[0] == 401
