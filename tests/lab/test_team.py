@@ -44,7 +44,7 @@ def run_webha(folder: Path, *arguments: str, exit_code: int = 0) -> str:
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def folder(tmp_path_factory: pytest.TempPathFactory, machines: Machines) -> Iterator[Path]:
     """Deploy a second site and backups from files that are then lost, and return the place for a new folder."""
     lost = tmp_path_factory.mktemp("lost")
     (shutil.copytree(PAGES, lost / "shop") / "version.txt").write_text("1")
@@ -62,6 +62,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     read_site("shop", write="kept")
     shutil.rmtree(lost)
     yield tmp_path_factory.mktemp("laptop") / "cluster"
+    machines.state = None  # no other module expects a second site
     on("nodoha", f"rm -rf {TARGET}")
 
 
