@@ -151,7 +151,7 @@ def test_run_started_with_pyinfra_suggests_task_files(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("line", ["settings site_code", "update --help"])
 def test_setting_descriptions_and_help_suggest_webha_commands_instead_of_task_files(line: str) -> None:
-    assert "run webha update to" in " ".join(CliRunner().invoke(cli, line.split()).output.split())
+    assert "run `webha update` to" in " ".join(CliRunner().invoke(cli, line.split()).output.split())
 
 
 @pytest.mark.parametrize(
