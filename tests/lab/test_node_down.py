@@ -42,4 +42,6 @@ def test_backup_restore_of_a_file_and_rollback_work_while_a_node_is_down_and_tha
         nodes.lab("boot", "nodoha")
     nodes.wait_for_healthy_cluster(240)
     assert set(nodes.everywhere(f"cat {nodes.DOCROOT}/{UPLOAD}").values()) == {"before"}
+    # After a boot, a timer writes this file within 10 s of the mount.
+    nodes.wait_until(lambda: nodes.on("nodoha", "cat /run/webha/site.release || :") != "", 30, "the served release")
     assert_serves_version(version)
