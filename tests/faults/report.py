@@ -39,7 +39,7 @@ Each table is for one value of the `failover` setting and one test site. Times a
 column does not apply or was not measured.
 
 - **Fault:** the [name of the fault](#what-the-fault-names-mean), with a link to a chart of its worst run.
-- **Runs:** how often the fault was tested. Lost writes are added up over all runs. The other measurements show the
+- **Runs:** how often the fault was tested. The column "lost writes" is the total of all runs. The others show the
   worst value of any run.
 - **Reads, writes:** the longest time without a successful read, and the longest time without a successful write.
 - **Target:** the longest acceptable time without a successful read. Targets exist only for `failover = "fast"`.
@@ -49,7 +49,7 @@ column does not apply or was not measured.
   a row in Galera and a file on GlusterFS. The site acknowledges the write once the row and the file are synced.
 - **Two owners:** how long two running nodes had the virtual IP at the same time, sampled every 20 ms.
 - **Two served:** how long the client's requests were answered alternately by two nodes.
-- **Healthy after:** the time until every layer of the cluster is healthy and Gluster has synchronized all files. This
+- **Healthy after:** the time until the whole cluster is healthy and Gluster has synchronized all files. This
   time is counted from the moment when the test undoes the fault, for example by restoring power or by taking the
   manual step. If the test has nothing to undo, the time is counted from the start of the fault.
 - **Manual step:** what an administrator has to do if the cluster cannot recover by itself.
@@ -58,7 +58,7 @@ column does not apply or was not measured.
 _FAULT_NAMES = """\
 ## What the fault names mean
 
-In a name, `active` means that the fault hits the node that serves the site, and `passive` that it hits another node.
+A fault with `active` in its name hits the node that serves the site. A fault with `passive` hits another node.
 With `two` or `all`, the fault hits two nodes or all three.
 
 | part of the name | what happens |
