@@ -25,19 +25,17 @@ control_group = "control"
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
 # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-# after 5.1 s. A healthy machine can pause during a live migration or on a busy host. The longest pause that causes
-# no failover is about the same for "document" and "balanced". With "fast", a node counts as lost after 2.2 s. Use
-# "fast" on your own hardware, where machines do not pause. See docs/failover.md.
+# after 5.1 s. With "fast", a node counts as lost after 2.2 s. Use "fast" on your own hardware, because a VM can
+# pause long enough to cause a needless failover. See docs/failover.md.
 failover = "document"
 
 # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
 # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
 evict_slow_node = False
 
-# The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
-# set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
-# profile. To change any other timer, edit its profile in failovers. A profile that you omit keeps its default
-# timers.
+# The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
+# gluster_options and wsrep_provider_options. To change any other timer, edit its profile in failovers. A profile
+# that you omit keeps its default timers.
 failovers = {
     "document": {
         "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -132,8 +130,8 @@ vip = "10.0.0.250"
 # The prefix length of the nodes' subnet.
 vip_netmask = 24
 
-# The network interface for the virtual IP, such as "eth1" on a public network. The interface must have this name on
-# every node. None: use the interface that has the node's own address.
+# The network interface (such as a public "eth1") that carries the virtual IP. The interface must
+# have this name on every node. None: use the interface that has the node's own address.
 vip_interface = None
 
 # The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
@@ -146,9 +144,9 @@ vip6 = None
 # The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
 vip6_gateway = None
 
-# The port of the health URL. A load balancer requests this URL to find the active node. The URL returns status 200
-# only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
-# is None, or if vip_interface is set.
+# The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
+# open to the nodes and to the addresses in web_sources. The URL exists only if vip is None, or if vip_interface is
+# set.
 active_port = 8082
 
 # The number of seconds for which the previously active node keeps serving after a planned switchover. The load
@@ -223,7 +221,7 @@ metrics_sources = []
 # The Debian packages for MariaDB and Galera.
 galera_packages = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]
 
-# An apt repository for MariaDB, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
+# The URL of a MariaDB apt repository, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
 mariadb_repository = None
 
 # The repository's signing key, as a file on the control machine.
@@ -274,8 +272,8 @@ wsrep_provider_options = {}
 
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
-# The Debian packages for the web server. The default list includes the PHP extensions that Drupal needs. It also
-# includes msmtp, which sends mail. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
+# The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
+# Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
 apache_packages = [
     "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
     "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -302,8 +300,8 @@ apache_threads = None
 page_cache_seconds = None
 
 # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-# only pages that are marked as public. None: the same as False. With None, an upgrade from pyinfra-webha 0.4.0 also
-# prints a notice that unmarked pages are no longer cached.
+# only pages that are marked as public. None: the same as False, but when you upgrade from pyinfra-webha 0.4.0, a
+# notice tells you that unmarked pages are no longer cached.
 page_cache_public = None
 
 # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
@@ -338,16 +336,16 @@ htaccess = None
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
 
-# The site's other host names, such as ["example.org"]. They are added to the site's certificate and to the host
-# names that the site accepts.
+# The site's other host names, such as ["example.org"]. The site accepts requests for these names, and the names are
+# added to its certificate.
 server_aliases = []
 
 # True: redirect visitors from server_aliases to server_name.
 redirect_aliases = False
 
 # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-# with one exception. If the `https` setting is "self-signed" or "off", and a proxy in trusted_proxies terminates
-# TLS, the nodes use DNS.
+# with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and the `https` setting is
+# "self-signed" or "off".
 resolve_site_locally = None
 
 # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
@@ -371,8 +369,8 @@ https_key = None
 # "acme" or "files". None: the header is not sent.
 https_hsts = None
 
-# The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
-# visitor's address from these proxies' X-Forwarded-For header.
+# The addresses and networks of proxies that terminate TLS in front of the site. These proxies send the visitor's
+# address in the X-Forwarded-For header. Access rules, logs and PHP then use that address.
 trusted_proxies = []
 
 # True: the proxies in trusted_proxies forward TCP connections without terminating TLS, and send the visitor's
@@ -384,8 +382,8 @@ proxy_protocol = False
 # active_port). Used only if proxy_protocol is True.
 proxy_protocol_checks = False
 
-# The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
-# 465 and 587 require TLS with a valid certificate. None: no mail is sent.
+# The server that relays the site's mail and the alerts. Example: "mail.example.org" or "mail.example.org:587".
+# Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
 site_mail_relay = None
 
 # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
@@ -447,14 +445,14 @@ corosync_crypto_hash = "sha256"
 # Corosync's UDP port (mcastport in the how-to).
 corosync_port = 5405
 
-# Each node's fence agent and the agent's parameters. A fence agent is the program that switches off an unresponsive
-# node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every run warns about
-# the risk.
+# The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
+# unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every
+# run warns about the risk.
 fencing = {}
 
-# The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
-# watchdog reboots it. If a node also has a fence device, SBD is the fallback for that device. SBD does not work in
-# containers.
+# The nodes that fence themselves with a watchdog (diskless SBD). Example: ["web1", "web2", "web3"]. If such a node
+# is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is the fallback for
+# that device. SBD does not work in containers.
 sbd_nodes = []
 
 # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
@@ -475,9 +473,9 @@ vip_monitor_interval = None
 # other profiles.
 apache_monitor_interval = None
 
-# The timeouts for starting, stopping and monitoring Apache. When Apache stops, its resource agent waits for running
-# requests. One slow download can make the agent wait longer than Pacemaker's default timeout of 20 s, and the stop
-# would then count as failed. Without fencing, a failed stop blocks the resource permanently.
+# The timeouts for starting, stopping and monitoring Apache. Stopping Apache includes waiting for running requests.
+# With Pacemaker's default timeout of 20 s, one slow download could make the stop fail. Without fencing, a failed
+# stop blocks the resource permanently.
 apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
 # The timeouts for starting, stopping and monitoring the virtual IP.
@@ -544,7 +542,7 @@ gluster_mount_options = "defaults,_netdev"
 
 # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
-# The mount point of the shared volume. The default is the path that the how-to uses.
+# The mount point of the shared volume.
 drupal_root = "/var/www/html/drupal"
 
 # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
@@ -555,7 +553,7 @@ drupal_archive = _environ.get("WEBHA_DRUPAL_ARCHIVE")
 # drupal_archive is a URL.
 drupal_checksum = None
 
-# A specific release to install instead of the newest, such as "11.4.7".
+# A specific Drupal release (such as "11.4.7") to install instead of the newest.
 drupal_version = None
 
 # True: install drupal_version even if drupal.org marks it as insecure.
@@ -564,10 +562,10 @@ drupal_insecure = False
 # The URL of drupal.org's list of releases. None: do not query it.
 drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 
-# The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
-# Each entry lists a release archive, its checksum, and a date such as "2026-12-01". Give a date on which no newer
-# release existed. None: if the list is unavailable, the deploy refuses to install a new site until you set
-# drupal_archive.
+# The Drupal releases to install if drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
+# Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The date is a day on which this
+# release was still the newest. None: if drupal_feed is unavailable, the deploy refuses to install a new site until
+# you set drupal_archive.
 drupal_releases = None
 
 # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -596,9 +594,9 @@ site_database_commands = []
 # List the commands to run after an update. Example: ["wp cache flush"].
 site_after_commands = []
 
-# True: dump the database before each update that may change data. Every update that changes a PHP file gets a dump,
-# because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update
-# runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
+# True: dump the database before each update that may change data. This includes every update that changes a PHP
+# file, because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the
+# update runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
 site_update_dump = True
 
 # List the pages that must still work after an update. Example: ["/checkout/"]. The front page and the login page
@@ -635,12 +633,12 @@ site_code = None
 # of well-known WordPress folders. To remove a folder from that list, set it to None.
 writable_folders = {}
 
-# The number of earlier versions of the site's code (releases) to keep for a rollback.
+# The number of earlier releases of the site's code to keep for a rollback.
 site_keep = 2
 
-# False: skip the installation, so that you can install the site in the browser or import an existing site. If you
-# choose False and site_source is not set, anyone can use the web installer. Change this setting back to True to
-# close the installer.
+# False: the deploy does not run the application's installer, so that you can install the site in the browser or
+# import an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change
+# this setting back to True to close the installer.
 drupal_install = True
 
 # Drupal's installation profile.
@@ -690,11 +688,10 @@ site_uid = None
 # node mounts at the same path. None: no backups are made.
 backup_target = None
 
-# The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
+# The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
 backup_host_key = None
 
 # True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
-# You can keep the two passwords in different safe places.
 backup_second_password = False
 
 # The time of the daily backup, which runs on a node other than the active one.
@@ -721,8 +718,8 @@ backup_packages = ["restic", "rsync"]
 
 # --- §2.3.3 OpenStack ---------------------------------------------------------------------------------------------
 
-# The name of a cloud in clouds.yaml, or "envvars" to use the OS_* environment variables. None: the run skips the
-# OpenStack step and says so.
+# The name of a cloud in clouds.yaml, or "envvars" to use the OS_* environment variables. None: skip the OpenStack
+# step.
 openstack_cloud = None
 
 # A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating

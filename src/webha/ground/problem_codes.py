@@ -26,7 +26,7 @@ class Kind:
 
 _DELIBERATE = "These problems result from an administrator's action, and a node cannot tell whether they are intended."
 _NEEDS_ALL_NODES = "The check compares the state of all nodes, and a node cannot log in to the other nodes."
-_NEEDS_FOLDER = "The check needs your inventory and settings. The nodes cannot read these from the control machine."
+_NEEDS_FOLDER = "The check needs the inventory and settings on the control machine, which the nodes cannot access."
 _SHOWN_BY_COMMAND = "The problem can arise only during a deploy or an update, never while the cluster runs unattended."
 _FREE_SPACE = "[Free some space](troubleshooting.md#a-disk-is-full-or-read-only), or enlarge the disk."
 
@@ -184,14 +184,14 @@ KINDS_BY_AREA = {
         ),
         "database-no-primary": Kind(
             Severity.ERROR,
-            "The database accepts no writes, because it has no quorum. In Galera's terms, it has no primary component.",
+            "The database accepts no writes, because Galera has no quorum (no primary component).",
             "Follow the instructions in the message, which names the node with the newest data.",
             alerts=("database",),
         ),
         "database-split": Kind(
             Severity.ERROR,
             "The database has split into parts that each accept writes.",
-            "Follow the instructions in the message, which says which part to discard.",
+            "The message names the part to discard. Follow its instructions.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "database-login": Kind(
@@ -252,7 +252,7 @@ KINDS_BY_AREA = {
         ),
         "certificate-chain": Kind(
             Severity.WARNING,
-            "The site's certificate is served without the certificate of the CA that issued it.",
+            "The site's certificate chain lacks the issuing CA's certificate.",
             "Set `https_certificate` to a file that contains the full chain, and deploy.",
             no_alert=_SHOWN_BY_COMMAND,
         ),
@@ -430,7 +430,7 @@ KINDS_BY_AREA = {
         ),
         "uploads-local": Kind(
             Severity.WARNING,
-            "A folder of uploads is stored on each node's own disk, where the other nodes cannot see its files.",
+            "An upload folder is on the local disk, so a file uploaded to one node is missing on the others.",
             "Move the folder onto the shared volume, as shown in the message.",
         ),
         "htaccess-ignored": Kind(
@@ -503,7 +503,7 @@ KINDS_BY_AREA = {
         ),
         "restore-space": Kind(
             Severity.WARNING,
-            "A node has too little free disk space to restore the last restore point.",
+            "A node has too little free disk space to restore the newest backup.",
             "Free some space, or [enlarge the disk](large-sites.md#how-much-disk).",
         ),
         "binlog-old": Kind(
@@ -514,7 +514,7 @@ KINDS_BY_AREA = {
         ),
         "drill-failed": Kind(
             Severity.ERROR,
-            "The test restore (drill) of the last restore point failed.",
+            "The test restore (drill) of the newest backup failed.",
             "Run `webha backup`, then `webha drill`.",
         ),
         "drill-old": Kind(Severity.WARNING, "No restore point has been tested for eight days.", "Run `webha drill`."),

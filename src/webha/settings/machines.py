@@ -28,19 +28,17 @@ class MachineSettings:
 
     # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
     # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-    # after 5.1 s. A healthy machine can pause during a live migration or on a busy host. The longest pause that causes
-    # no failover is about the same for "document" and "balanced". With "fast", a node counts as lost after 2.2 s. Use
-    # "fast" on your own hardware, where machines do not pause. See docs/failover.md.
+    # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Use "fast" on your own hardware, because a VM can
+    # pause long enough to cause a needless failover. See docs/failover.md.
     failover: types.Identifier = "document"
 
     # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
     # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
     evict_slow_node: bool = False
 
-    # The timers of each failover profile. Some timers also have a setting of their own, such as corosync_token. If you
-    # set such a setting, it overrides the profile. Keys in gluster_options and wsrep_provider_options also override the
-    # profile. To change any other timer, edit its profile in failovers. A profile that you omit keeps its default
-    # timers.
+    # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
+    # gluster_options and wsrep_provider_options. To change any other timer, edit its profile in failovers. A profile
+    # that you omit keeps its default timers.
     failovers: FailoverProfiles = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -135,8 +133,8 @@ class MachineSettings:
     # The prefix length of the nodes' subnet.
     vip_netmask: types.PrefixLength = 24
 
-    # The network interface for the virtual IP, such as "eth1" on a public network. The interface must have this name on
-    # every node. None: use the interface that has the node's own address.
+    # The network interface (such as a public "eth1") that carries the virtual IP. The interface must
+    # have this name on every node. None: use the interface that has the node's own address.
     vip_interface: types.InterfaceName | None = None
 
     # The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
@@ -149,9 +147,9 @@ class MachineSettings:
     # The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
     vip6_gateway: types.Ipv6Address | None = None
 
-    # The port of the health URL. A load balancer requests this URL to find the active node. The URL returns status 200
-    # only on that node. The port is open to the nodes and to the addresses in web_sources. The URL exists only if vip
-    # is None, or if vip_interface is set.
+    # The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
+    # open to the nodes and to the addresses in web_sources. The URL exists only if vip is None, or if vip_interface is
+    # set.
     active_port: types.Port = 8082
 
     # The number of seconds for which the previously active node keeps serving after a planned switchover. The load

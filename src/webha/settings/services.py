@@ -19,7 +19,7 @@ class ServiceSettings:
     # The Debian packages for MariaDB and Galera.
     galera_packages: types.Packages = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]
 
-    # An apt repository for MariaDB, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
+    # The URL of a MariaDB apt repository, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
     mariadb_repository: types.PackageSource = None
 
     # The repository's signing key, as a file on the control machine.
@@ -70,8 +70,8 @@ class ServiceSettings:
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
-    # The Debian packages for the web server. The default list includes the PHP extensions that Drupal needs. It also
-    # includes msmtp, which sends mail. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
+    # The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
+    # Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
     apache_packages: types.Packages = [
         "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -98,8 +98,8 @@ class ServiceSettings:
     page_cache_seconds: Annotated[int, accept_number(0, 50)] | None = None
 
     # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-    # only pages that are marked as public. None: the same as False. With None, an upgrade from pyinfra-webha 0.4.0 also
-    # prints a notice that unmarked pages are no longer cached.
+    # only pages that are marked as public. None: the same as False, but when you upgrade from pyinfra-webha 0.4.0, a
+    # notice tells you that unmarked pages are no longer cached.
     page_cache_public: bool | None = None
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
@@ -134,16 +134,16 @@ class ServiceSettings:
     # The site's host name.
     server_name: types.HostName = "www.gonzalonazareno.com"
 
-    # The site's other host names, such as ["example.org"]. They are added to the site's certificate and to the host
-    # names that the site accepts.
+    # The site's other host names, such as ["example.org"]. The site accepts requests for these names, and the names are
+    # added to its certificate.
     server_aliases: Sequence[types.HostName] = []
 
     # True: redirect visitors from server_aliases to server_name.
     redirect_aliases: bool = False
 
     # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-    # with one exception. If the `https` setting is "self-signed" or "off", and a proxy in trusted_proxies terminates
-    # TLS, the nodes use DNS.
+    # with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and the `https` setting is
+    # "self-signed" or "off".
     resolve_site_locally: bool | None = None
 
     # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
@@ -167,8 +167,8 @@ class ServiceSettings:
     # "acme" or "files". None: the header is not sent.
     https_hsts: Annotated[int, accept_number(0, 10**9)] | None = None
 
-    # The addresses and networks of proxies that terminate TLS in front of the site. Access rules, logs and PHP use the
-    # visitor's address from these proxies' X-Forwarded-For header.
+    # The addresses and networks of proxies that terminate TLS in front of the site. These proxies send the visitor's
+    # address in the X-Forwarded-For header. Access rules, logs and PHP then use that address.
     trusted_proxies: Sequence[types.Network] = []
 
     # True: the proxies in trusted_proxies forward TCP connections without terminating TLS, and send the visitor's
@@ -180,8 +180,8 @@ class ServiceSettings:
     # active_port). Used only if proxy_protocol is True.
     proxy_protocol_checks: bool = False
 
-    # The mail server for the site's mail and for alerts, such as "mail.example.org" or "mail.example.org:587". Ports
-    # 465 and 587 require TLS with a valid certificate. None: no mail is sent.
+    # The server that relays the site's mail and the alerts. Example: "mail.example.org" or "mail.example.org:587".
+    # Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
     site_mail_relay: types.MailRelay | None = None
 
     # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
@@ -243,14 +243,14 @@ class ServiceSettings:
     # Corosync's UDP port (mcastport in the how-to).
     corosync_port: types.Port = 5405
 
-    # Each node's fence agent and the agent's parameters. A fence agent is the program that switches off an unresponsive
-    # node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every run warns about
-    # the risk.
+    # The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
+    # unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every
+    # run warns about the risk.
     fencing: types.FenceDevices = {}
 
-    # The nodes that use diskless SBD, such as ["web1", "web2", "web3"]. If such a node is cut off from the cluster, its
-    # watchdog reboots it. If a node also has a fence device, SBD is the fallback for that device. SBD does not work in
-    # containers.
+    # The nodes that fence themselves with a watchdog (diskless SBD). Example: ["web1", "web2", "web3"]. If such a node
+    # is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is the fallback for
+    # that device. SBD does not work in containers.
     sbd_nodes: Sequence[types.HostName] = []
 
     # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
@@ -271,9 +271,9 @@ class ServiceSettings:
     # other profiles.
     apache_monitor_interval: types.Duration | None = None
 
-    # The timeouts for starting, stopping and monitoring Apache. When Apache stops, its resource agent waits for running
-    # requests. One slow download can make the agent wait longer than Pacemaker's default timeout of 20 s, and the stop
-    # would then count as failed. Without fencing, a failed stop blocks the resource permanently.
+    # The timeouts for starting, stopping and monitoring Apache. Stopping Apache includes waiting for running requests.
+    # With Pacemaker's default timeout of 20 s, one slow download could make the stop fail. Without fencing, a failed
+    # stop blocks the resource permanently.
     apache_timeouts: types.Timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
     # The timeouts for starting, stopping and monitoring the virtual IP.

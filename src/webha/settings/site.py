@@ -17,7 +17,7 @@ class SiteSettings:
     # fmt: off
     # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
-    # The mount point of the shared volume. The default is the path that the how-to uses.
+    # The mount point of the shared volume.
     drupal_root: types.FolderPath = "/var/www/html/drupal"
 
     # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
@@ -28,7 +28,7 @@ class SiteSettings:
     # drupal_archive is a URL.
     drupal_checksum: types.Checksum | None = None
 
-    # A specific release to install instead of the newest, such as "11.4.7".
+    # A specific Drupal release (such as "11.4.7") to install instead of the newest.
     drupal_version: types.Version | None = None
 
     # True: install drupal_version even if drupal.org marks it as insecure.
@@ -37,10 +37,10 @@ class SiteSettings:
     # The URL of drupal.org's list of releases. None: do not query it.
     drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
-    # The releases to use if the list at drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
-    # Each entry lists a release archive, its checksum, and a date such as "2026-12-01". Give a date on which no newer
-    # release existed. None: if the list is unavailable, the deploy refuses to install a new site until you set
-    # drupal_archive.
+    # The Drupal releases to install if drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
+    # Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The date is a day on which this
+    # release was still the newest. None: if drupal_feed is unavailable, the deploy refuses to install a new site until
+    # you set drupal_archive.
     drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -69,9 +69,9 @@ class SiteSettings:
     # List the commands to run after an update. Example: ["wp cache flush"].
     site_after_commands: Sequence[types.CommandLine] = []
 
-    # True: dump the database before each update that may change data. Every update that changes a PHP file gets a dump,
-    # because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the update
-    # runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
+    # True: dump the database before each update that may change data. This includes every update that changes a PHP
+    # file, because a plugin may migrate its tables as soon as its new code loads. False: dump the database only if the
+    # update runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
     site_update_dump: bool = True
 
     # List the pages that must still work after an update. Example: ["/checkout/"]. The front page and the login page
@@ -108,12 +108,12 @@ class SiteSettings:
     # of well-known WordPress folders. To remove a folder from that list, set it to None.
     writable_folders: types.WritableFolders = {}
 
-    # The number of earlier versions of the site's code (releases) to keep for a rollback.
+    # The number of earlier releases of the site's code to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: skip the installation, so that you can install the site in the browser or import an existing site. If you
-    # choose False and site_source is not set, anyone can use the web installer. Change this setting back to True to
-    # close the installer.
+    # False: the deploy does not run the application's installer, so that you can install the site in the browser or
+    # import an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change
+    # this setting back to True to close the installer.
     drupal_install: bool = True
 
     # Drupal's installation profile.
@@ -163,11 +163,10 @@ class SiteSettings:
     # node mounts at the same path. None: no backups are made.
     backup_target: types.BackupTarget | None = None
 
-    # The public SSH host key of an SFTP target, such as "ssh-ed25519 AAAA…".
+    # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
     backup_host_key: types.HostKey | None = None
 
     # True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
-    # You can keep the two passwords in different safe places.
     backup_second_password: bool = False
 
     # The time of the daily backup, which runs on a node other than the active one.
@@ -194,8 +193,8 @@ class SiteSettings:
 
     # --- §2.3.3 OpenStack ---------------------------------------------------------------------------------------------
 
-    # The name of a cloud in clouds.yaml, or "envvars" to use the OS_* environment variables. None: the run skips the
-    # OpenStack step and says so.
+    # The name of a cloud in clouds.yaml, or "envvars" to use the OS_* environment variables. None: skip the OpenStack
+    # step.
     openstack_cloud: str | None = None
 
     # A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating
