@@ -3,12 +3,10 @@
 This task does not create a restore point itself.
 """
 
-from webha.backup import files, manifest, operations
-from webha.backup.validation import RESTIC
+from webha.backup import files, manifest, operations, validation
 from webha.deployment import run as deployment
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.machine import validation
 from webha.programs.rights import get_program_rights
 from webha.programs.values import build_program_files
 from webha.run import context
@@ -27,16 +25,23 @@ if context.is_cluster_node():
     else:
         machine.packages(name="Backup: restic", names=get_packages_by_layer(data)["backup"])
 
-        credentials = files.build_credentials_file(data.backup_target)
+        names = [node.name for node in context.get_run_hosts()]
+        credentials = files.build_credential_files(data.backup_target, data.backup_host_key)
 
-        validation.validate_config(name="Backup: new credentials open the repository", file=credentials, trial=RESTIC)
+        validation.validate_target(
+            name="Backup: new credentials open the repository",
+            target=data.backup_target,
+            credentials=credentials,
+            nodes=names,
+            where=data.site,
+            _if=context.is_first_node,
+        )
 
         machine.managed_files(
             name="Backup: credentials, page gate and timers",
             files=[
                 *build_program_files(nodes),
-                credentials,
-                *files.build_ssh_files(data.backup_target, data.backup_host_key),
+                *credentials,
                 *files.build_gate_files(),
                 *(
                     file
@@ -72,7 +77,7 @@ if context.is_cluster_node():
         operations.restic_repository(
             name="Backup: repository exists",
             target=data.backup_target,
-            nodes=[node.name for node in context.get_run_hosts()],
+            nodes=names,
             where=data.site,
             password=describe_password_location("backup_password").removeprefix("with "),
             second=context.call_or_abort(get_or_create_secret, "backup_second_password")

@@ -156,7 +156,7 @@ def test_backup_reports_a_missing_repository_and_a_wrong_repository_password() -
     on("nodoha", f"rmdir {TARGET}; mv {TARGET}.away {TARGET}")
     output = expect_refusal("tasks/backups.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")
     assert "wrong password" in output
-    assert "correct secrets/backup_password" in output
+    assert "into secrets/backup_password" in output
     assert "another" not in on("nodoha", "cat /etc/webha/backup.env")
     converge("tasks/backup.py", *TARGET_OPTIONS, WEBHA_BACKUP_PASSWORD="another")  # it uses the nodes' password
 

@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, converge, expect_refusal, lab, on
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
+from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, converge, everywhere, expect_refusal, lab, on
 from tests.lab.restorepoints import CONFIRM, parse_restore_point_id, provide_backup_target, status
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 GATEWAY = "10.0.0.1"
+HASH_CREDENTIALS = "sha256sum /etc/webha/backup.*"
 
 
 _backup_target = pytest.fixture(scope="module", autouse=True)(provide_backup_target)
@@ -65,6 +67,34 @@ def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_repository_also_opens_wit
         "rm -rf /root/.cache/restic",
     )
     assert "1 snapshots" in output
+    check_that_mistakes_keep_the_target(data, wrong_host_key[-1])
+
+
+def check_that_mistakes_keep_the_target(options: tuple[str, ...], wrong_host_key: str) -> None:
+    everywhere("mkdir -p /srv/each")
+    installed = everywhere(HASH_CREDENTIALS)
+    server = f"keeper@{ADDRESSES['nodoha3']}"
+    for mistake, phrase in (
+        (wrong_host_key, "host key differs"),
+        (f"backup_target=sftp://{server}//srv/forbidden", "cannot write to"),
+        (f"backup_target=sftp://{server}:2222//srv/keeper/points", "cannot be reached"),
+        ("backup_target=/srv/each", "is not the same folder on all nodes"),
+    ):
+        assert phrase in expect_refusal("tasks/backups.py", *options, "--data", mistake)
+        assert everywhere(HASH_CREDENTIALS) == installed
+
+
+def test_status_names_the_last_restore_point_only_if_the_new_target_has_it() -> None:
+    on("nodoha", f"rm -rf {TARGET}.copy {TARGET}.new; mkdir {TARGET}.new")
+    converge("tasks/backups.py", *TARGET_OPTIONS)
+    point = parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS))
+    on("nodoha", f"cp -a {TARGET} {TARGET}.copy")
+    for suffix, has_point in ((".copy", True), (".new", False)):
+        options = ("--data", f"backup_target={TARGET}{suffix}")
+        converge("tasks/backups.py", *options)
+        assert (point in str(status(options))) is has_point
+        assert converge("tasks/backups.py", *options).converged
+    on("nodoha", f"rm -r {TARGET}.copy {TARGET}.new")
 
 
 @pytest.fixture
@@ -95,5 +125,5 @@ def test_backup_trial_restore_and_table_restore_work_with_an_s3_bucket(s3_option
     assert "restored the table users from the point" in restore.text
     unreachable_target = ("--data", f"backup_target=s3:http://{GATEWAY}:9001/points")
     output = expect_refusal("tasks/backup.py", *unreachable_target)
-    # Debian 12's restic gives up immediately. Newer versions retry until they are stopped.
-    assert "can it be reached?" in output or ":9001/points cannot be reached: " in output, output[-2000:]
+    assert ":9001/points cannot be reached: " in output, output[-2000:]
+    assert ":9000/points" in on("nodoha", "grep REPOSITORY /etc/webha/backup.env")

@@ -3,9 +3,10 @@
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from webha.backup.manifest import KNOWN_HOSTS_PATH, SSH_KEY_PATH
+from webha.backup.manifest import ENVIRONMENT_PATH, KNOWN_HOSTS_PATH, SSH_KEY_PATH
 from webha.backup.target import is_s3_target, parse_sftp_target
 from webha.ground.manifest import MANAGED_HEADER
+from webha.ground.render import render
 from webha.secrets.certificates import encode_private_key
 from webha.secrets.credentials import (
     DEPLOYED,
@@ -17,6 +18,14 @@ from webha_node.backup.repository import SFTP_COMMAND_VARIABLE
 
 SSH_KEY_SECRET_NAME = "backup_ssh_key"
 S3_SECRET_NAMES = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_secret"}
+
+
+def build_credentials(target: str, password: str, host_key: str | None) -> dict[str, str]:
+    """Return the files with which restic opens ``target``, as a map of path to content. Raises ValueError."""
+    environment = render(
+        "backup/backup.env.j2", target=target, password=password, more=build_target_environment(target)
+    )
+    return {ENVIRONMENT_PATH: environment, **build_ssh_files(target, host_key)}
 
 
 def build_target_environment(target: str) -> dict[str, str]:

@@ -24,9 +24,11 @@ def decide_repository_init(states: Mapping[str, BackupState | None], target: str
     objection = next(_find_repository_init_problems(states, target), None)
     if objection is not None:
         return refuse(objection)
-    if all(state is not None and state.target == "repository" for state in states.values()):
+    known = [state for state in states.values() if state is not None]
+    has_moved = any(state.begun not in ("", target) for state in known)
+    if not has_moved and all(state.target == "repository" for state in known):
         return Verdict(Action.NOTHING, f"a repository is in {target}")
-    if any(state is not None and state.target == "remote" and state.begun == target for state in states.values()):
+    if any(state.target == "remote" and state.begun == target for state in known):
         return Verdict(Action.NOTHING, f"restore points are kept in {target}")
     if site is None:
         return refuse(f"cannot tell whether there is a site to back up: run {TaskHint('status')}")

@@ -12,20 +12,10 @@ from webha_node import protocol
 _GATE_CONTENT = f"# {MANAGED_HEADER}: pages go through here"
 
 
-def build_credentials_file(target: str) -> File:
-    """Return restic's environment: the repository, its password and the target's own credentials."""
-    text = render(
-        "backup/backup.env.j2",
-        target=target,
-        password=context.call_or_abort(get_or_create_secret, "backup_password"),
-        more=context.call_or_abort(access.build_target_environment, target),
-    )
-    return File(manifest.ENVIRONMENT_PATH, text, mode="600")
-
-
-def build_ssh_files(target: str, host_key: str | None) -> list[File]:
-    """Return the key and the known host for an SFTP target; nothing for other targets."""
-    texts = context.call_or_abort(access.build_ssh_files, target, host_key)
+def build_credential_files(target: str, host_key: str | None) -> list[File]:
+    """Return restic's environment file, and for an SFTP target also the key and the known host."""
+    password = context.call_or_abort(get_or_create_secret, "backup_password")
+    texts = context.call_or_abort(access.build_credentials, target, password, host_key)
     return [File(path, text, mode="600") for path, text in texts.items()]
 
 

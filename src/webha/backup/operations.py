@@ -126,25 +126,29 @@ def restic_repository(target: str, nodes: Iterable[str], where: Site, password: 
 
     def initialize_and_verify() -> None:
         created = "made" in all_nodes.call_program(host.name, protocol.InitializeRepository(second=second)).split()
-        if nodes_without_access := _find_nodes_without_repository(target, others, all_nodes):
-            if created and not is_remote_target(target):  # never remove a repository that existed before
-                all_nodes.run(host.name, shell.build_script(_REMOVE_REPOSITORY_SCRIPT, target), 60)
-            raise PyinfraError(
-                f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what "
-                f"{host.name} writes there. All nodes must mount the same disk or share"
-            )
+        require_shared_repository(all_nodes, host.name, others, target, is_new=created)
         add_final_note(PASSWORD_NOTICE.format(where=password))
 
     yield from run_or_refuse(initialize_and_verify)
 
 
-def _find_nodes_without_repository(target: str, others: Iterable[str], all_nodes: NodeRunner) -> list[str]:
-    """Return the nodes that cannot see the repository. Raises PyinfraError if a check cannot run."""
+def require_shared_repository(
+    all_nodes: NodeRunner, creator: str, others: Iterable[str], target: str, *, is_new: bool
+) -> None:
+    """Raise PyinfraError unless ``others`` see the repository. A new one in a folder is then removed again."""
     if is_remote_target(target):
         outputs = all_nodes.call_program_on_all(others, protocol.CheckRepository())
     else:
         outputs = all_nodes.run_on_all(others, shell.build_script(_WAIT_FOR_REPOSITORY_SCRIPT, target))
-    return [name for name, output in outputs.items() if "no" in output.split()]
+    nodes_without_access = [name for name, output in outputs.items() if "no" in output.split()]
+    if not nodes_without_access:
+        return
+    if is_new and not is_remote_target(target):
+        all_nodes.run(creator, shell.build_script(_REMOVE_REPOSITORY_SCRIPT, target), 60)
+    raise PyinfraError(
+        f"{target} is not the same folder on all nodes: {', '.join(nodes_without_access)} do not see what "
+        f"{creator} writes there. All nodes must mount the same disk or share"
+    )
 
 
 @operation()

@@ -12,8 +12,10 @@ from typing import Any
 
 from webha_node import protocol
 from webha_node.backup import binlog, coordinator, drill, gate, locks, record, repository, restore
+from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.coordinator import Values
 from webha_node.site.layout import LayoutError
+from webha_node.site.model import list_further_sites
 from webha_node.site.program import lock_releases
 from webha_node.system import files
 from webha_node.system.refusal import ChangeError, exit_with_error
@@ -64,11 +66,21 @@ def initialize_repository(values: Values, second: str = "") -> None:
         print("made")
     if second:
         repository.add_password(second)
+    target = repository.read_environment()["RESTIC_REPOSITORY"]
+    if record.read_backup_state(values.control_dir).get("begun", target) != target:
+        _forget_former_target(values)
     locks.update_backup_state(
-        Path(values.root),
-        begun=repository.read_environment()["RESTIC_REPOSITORY"],
-        second=record.fingerprint_password(second) if second else None,
+        Path(values.root), begun=target, second=record.fingerprint_password(second) if second else None
     )
+
+
+def _forget_former_target(values: Values) -> None:
+    """Clear each site's record of backups and drills, unless its last restore point has moved along."""
+    points = {point.id for point in repository.list_all_restore_points()}
+    for site in (values.site, *list_further_sites()):
+        last = record.read_backup_state(Path(site.root, CONTROL_DIR_NAME)).get("last")
+        if last and last["point"] not in points:
+            locks.update_backup_state(Path(site.root), last=None, drill=None)
 
 
 def print_repository_exists(_: Values) -> None:

@@ -1,4 +1,4 @@
-"""New backup credentials are tried with the real restic before they replace working ones."""
+"""A new backup target and new credentials are tried with the real restic before they replace working ones."""
 
 import os
 import shutil
@@ -6,47 +6,64 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from pyinfra.api.exceptions import PyinfraError
 
-from webha.backup.validation import RESTIC
-from webha.ground.render import render
+from webha.backup.access import build_credentials
+from webha.backup.validation import try_target
+from webha.run.remote import CommandError, NodeRunner
 
 pytestmark = pytest.mark.skipif(shutil.which("restic") is None, reason="needs restic")
 
 
+class LocalRunner(NodeRunner):
+    """Runs every node's commands on this machine."""
+
+    def __init__(self) -> None:
+        self.command_lines: list[str] = []
+
+    def run(self, name, command, seconds=120):
+        line, stdin = command.get_raw_value(), command.connector_arguments.get("_stdin", "")
+        self.command_lines.append(line)
+        result = subprocess.run(
+            ["sh", "-c", line], input=stdin, capture_output=True, text=True, timeout=seconds, check=False
+        )
+        if result.returncode:
+            raise CommandError(name, result.stdout)
+        return result.stdout
+
+
 @pytest.fixture(scope="module")
-def repository(tmp_path_factory: pytest.TempPathFactory) -> str:
-    path = str(tmp_path_factory.mktemp("the repository"))
-    subprocess.run(["restic", "-q", "-r", path, "init"], env=os.environ | {"RESTIC_PASSWORD": "right"}, check=True)
+def repository(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("the repository")
+    subprocess.run(["restic", "-q", "-r", path, "init"], env=os.environ | {"RESTIC_PASSWORD": "it's right"}, check=True)
     return path
 
 
-@pytest.mark.parametrize(
-    ("installed", "new", "suffix", "is_accepted"),
-    [
-        ("right", "typo", "", False),
-        ("typo", "right", "", True),
-        ("typo", "other", "", True),
-        (None, "first", "", True),
-        ("right", "other", "/locks", True),
-    ],
-    ids=["typo", "correction", "neither works", "first deploy", "new target"],
-)
-def test_changed_backup_password_is_refused_only_if_it_cannot_open_the_repository_but_the_old_one_can(
-    repository: str, tmp_path: Path, *, installed: str | None, new: str, suffix: str, is_accepted: bool
-) -> None:
-    for name, target, password in (("new", repository + suffix, new), ("installed", repository, installed)):
-        if password:
-            (tmp_path / name).write_text(render("backup/backup.env.j2", target=target, password=password, more={}))
-    command = ["sh", "-euc", RESTIC.script, "restic", tmp_path / "new", tmp_path / "installed"]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert (result.returncode == 0) is is_accepted, result.stderr
-    assert ("correct secrets/backup_password" in result.stdout) is not is_accepted
+def try_folder(folder: Path, password: str, *, may_create: bool = False) -> list[str]:
+    runner, credentials = LocalRunner(), build_credentials(str(folder), password, None)
+    try_target(runner, ["web1", "web2"], str(folder), credentials, may_create=may_create)
+    return runner.command_lines
 
 
-@pytest.mark.parametrize(("suffix", "phrase"), [("-typo", "does not exist"), ("/", "Write the password")])
-def test_unusable_folder_does_not_replace_the_deployed_target(repository: str, tmp_path: Path, suffix, phrase) -> None:
-    for name, target, password in (("new", repository + suffix, "other"), ("installed", repository, "right")):
-        (tmp_path / name).write_text(render("backup/backup.env.j2", target=target, password=password, more={}))
-    command = ["sh", "-euc", RESTIC.script, "restic", tmp_path / "new", tmp_path / "installed"]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert (result.returncode, phrase in result.stdout) == (1, True)
+def test_right_password_is_tried_on_every_node_and_appears_in_no_command_line(repository: Path) -> None:
+    command_lines = try_folder(repository, "it's right")
+    assert len(command_lines) == 2
+    assert "right" not in "".join(command_lines)
+
+
+@pytest.mark.parametrize("may_create", [False, True])
+def test_wrong_password_is_refused(repository: Path, *, may_create: bool) -> None:
+    with pytest.raises(PyinfraError, match=r"web1: .* wrong password .* secrets/backup_password"):
+        try_folder(repository, "typo", may_create=may_create)
+
+
+@pytest.mark.parametrize("may_create", [False, True])
+def test_empty_target_gets_a_repository_only_if_it_is_to_replace_one(tmp_path: Path, *, may_create: bool) -> None:
+    try_folder(tmp_path, "new", may_create=may_create)
+    assert (tmp_path / "config").exists() is may_create
+
+
+def test_target_in_which_no_repository_can_be_created_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "data").touch()
+    with pytest.raises(PyinfraError, match="not a directory"):
+        try_folder(tmp_path, "new", may_create=True)

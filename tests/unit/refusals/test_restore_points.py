@@ -4,9 +4,11 @@ import json
 
 import pytest
 
+from webha.backup import validation
 from webha_node.backup.repository import BackupError, RestorePoint
 from webha_node.backup.selection import select_restore_point
 
+from ..prepared import frame_answers
 from ..stubs import NAMES
 from .nodes import CONVERGED, answer, on_all_nodes, refused
 
@@ -36,6 +38,38 @@ def test_backup_is_refused_if_the_target_directory_is_not_shared_by_all_nodes():
     assert (
         "/srv/each is not the same folder on all nodes: nodoha2, nodoha3 do not see what nodoha writes there" in output
     )
+
+
+@pytest.fixture
+def _changed_credentials(monkeypatch):
+    monkeypatch.setattr(validation, "_has_other_credentials", lambda *_: True)
+
+
+@pytest.mark.usefixtures("_changed_credentials")
+@pytest.mark.parametrize(
+    ("folder", "phrase"),
+    [
+        ({"target": "absent"}, "does not exist"),
+        ({"target": "filled"}, "has files, but no repository"),
+        ({"target": "empty", "writable": ("", 1)}, "cannot write"),
+    ],
+)
+def test_unusable_folder_does_not_replace_the_deployed_target(folder, phrase):
+    answers = on_all_nodes(answer("points", CONVERGED, state=json.dumps({"begun": TARGET}), **folder))
+    assert phrase in get_refusal("backups", answers, at="new credentials", target="/srv/other")
+
+
+def refuse_failing_credentials(installed_listing):
+    points = answer("points", CONVERGED, state=json.dumps({"begun": TARGET}))
+    answers = on_all_nodes(points, frame_answers({"snapshots": installed_listing, "until": ("", 1)}))
+    return get_refusal("backups", answers, at="new credentials", programs={"cat config": "!"})
+
+
+@pytest.mark.usefixtures("_changed_credentials")
+def test_failing_credentials_are_refused_only_if_the_installed_ones_open_the_repository():
+    assert "keep their current backup target" in refuse_failing_credentials(f"{TARGET}\n[]")
+    with pytest.raises(pytest.fail.Exception, match="DID NOT RAISE"):
+        refuse_failing_credentials(("", 1))
 
 
 def test_restoring_a_table_over_a_live_site_requires_confirmation():
