@@ -297,3 +297,11 @@ def wait_for_healthy_cluster(seconds: float = 120) -> float:
         )
         time.sleep(scale_timeout(1))  # each check takes CPU time from the nodes
     return time.monotonic() - start_time
+
+
+def disable_update_checks(folder: Path) -> None:
+    """Keep the cluster of a new project folder from contacting drupal.org and wordpress.org."""
+    settings = folder / "group_data/all.py"
+    text = settings.read_text()
+    assert "update_checks = True" in text
+    settings.write_text(text.replace("update_checks = True", "update_checks = False"))

@@ -39,6 +39,7 @@ def test_deploy_from_a_new_project_folder_allocates_a_floating_ip_that_serves_th
     nodes.lab("up", "--cloud", timeout=900)
     tenant.query_neutron("[n.delete_ip(ip.id) for ip in n.ips()]")
     create_project_folder(tmp_path)
+    nodes.disable_update_checks(tmp_path)
     try:
         output = run_pyinfra(tmp_path, "deploy.py")
         assert output.endswith("exit code 0"), output[-3000:]

@@ -12,7 +12,7 @@ from lab import access, network
 from lab.patience import scale_timeout
 from tests.faults.restore_points import TARGET
 from tests.lab import standin
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, lab, on, page
+from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, disable_update_checks, lab, on, page
 from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.any_release, pytest.mark.long]
@@ -60,6 +60,7 @@ def create_project(source: str, directory: Path) -> Installation:
     webha = install_package(source, directory)
     nodes = [word for name, address in ADDRESSES.items() for word in ("--node", f"{name}={address}")]
     webha.run("init", ".", *nodes, "--vip", VIP, "--server-name", "www.example.org")
+    disable_update_checks(webha.folder)
     return webha
 
 

@@ -15,7 +15,7 @@ from lab.layout import HUB_NAMESPACE
 from lab.patience import scale_timeout
 from lab.saves import SECRETS_DIR
 from tests import manual
-from tests.lab.nodes import DOCROOT, everywhere, on, wait_for_healthy_cluster
+from tests.lab.nodes import DOCROOT, disable_update_checks, everywhere, on, wait_for_healthy_cluster
 from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.spoils, pytest.mark.any_release, pytest.mark.long, pytest.mark.very_long]
@@ -37,6 +37,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> manual.Reader:
         tmp_path_factory.mktemp("manual"), SHELL, access.build_environment, scale_timeout(BLOCK_TIMEOUT)
     )
     manual.follow_readme(new_reader)
+    disable_update_checks(new_reader.folder)
     SECRETS_DIR.mkdir(mode=0o700, exist_ok=True)
     (new_reader.folder / "secrets").symlink_to(SECRETS_DIR)  # the test cluster's secrets
     return new_reader

@@ -16,7 +16,7 @@ from lab import access, lifecycle, network
 from lab.layout import NODES, RUN_DIR, has_kvm
 from lab.variant import PACKAGED, PLAIN
 from tests.lab import patching, standin
-from tests.lab.nodes import ROOT, lab, on
+from tests.lab.nodes import ROOT, disable_update_checks, lab, on
 
 patching.prevent()
 
@@ -73,6 +73,7 @@ def cluster(request: pytest.FixtureRequest, _package: None) -> Cluster:
                 on(container.name, "systemctl stop mariadb")  # Debian starts it at boot, and the deploy refuses that
         shutil.rmtree(FOLDER, ignore_errors=True)
         subprocess.run([VENV / "bin/webha", "init", FOLDER], check=True, capture_output=True)
+        disable_update_checks(FOLDER)
         if not has_kvm():  # an emulated VM stalls for longer than the timers of a new folder allow
             with (FOLDER / "group_data/all.py").open("a") as settings:
                 settings.write('failover = "document"\n')
