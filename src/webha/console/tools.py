@@ -12,7 +12,7 @@ from webha.console.cluster import Cluster
 from webha.formats.errors import ReleaseError
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha_node.protocol import RunTool
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import TaskHint, build_style_assignment
 
 
 def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = None) -> int:
@@ -42,7 +42,8 @@ def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = Non
         except ReleaseError as error:
             raise ssh.ConsoleError(str(error)) from error
         _send_wp_cli(node, wp_cli.build_install_script(settings.wp_cli_checksum), phar)
-    return ssh.run_attached(node, f"{RunTool.VARIABLE}={path} exec {build_program_command(RunTool.program)}")
+    variables = f"{build_style_assignment()} {RunTool.VARIABLE}={path}"
+    return ssh.run_attached(node, f"{variables} exec {build_program_command(RunTool.program)}")
 
 
 def _send_wp_cli(node: ssh.Login, script: str, phar: Path) -> None:
