@@ -25,17 +25,17 @@ control_group = "control"
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
 # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-# after 5.1 s. With "fast", a node counts as lost after 2.2 s. Use "fast" on your own hardware, because a VM can
+# after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
 # pause long enough to cause a needless failover. See docs/failover.md.
 failover = "document"
 
-# True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
-# you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
+# True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
+# excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
 evict_slow_node = False
 
 # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
-# gluster_options and wsrep_provider_options. To change any other timer, edit its profile in failovers. A profile
-# that you omit keeps its default timers.
+# gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that
+# you use. A profile that you omit keeps its default timers.
 failovers = {
     "document": {
         "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -123,25 +123,24 @@ cluster_name = "hacloud"
 domain = "gonzalonazareno.com"
 
 # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
-# IP, and your load balancer sends visitors to the active node. Add the balancer's address to web_sources. See
-# docs/going-live.md.
+# IP, and your load balancer sends visitors to the active node. If you use a load balancer, add its address to
+# web_sources. See docs/going-live.md.
 vip = "10.0.0.250"
 
 # The prefix length of the nodes' subnet.
 vip_netmask = 24
 
-# The network interface (such as a public "eth1") that carries the virtual IP. The interface must
-# have this name on every node. None: use the interface that has the node's own address.
+# The name of the network interface that carries the virtual IP. Example: "eth1". The interface must have this name
+# on every node. None: use the interface that has the node's own address.
 vip_interface = None
 
-# The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
-# routes.
+# The gateway for outgoing traffic from the virtual IP. Requires vip_interface. None: use the node's own routes.
 vip_gateway = None
 
 # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
 vip6 = None
 
-# The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
+# The gateway for outgoing traffic from the `vip6` address. Example: "fe80::1". None: use the node's own routes.
 vip6_gateway = None
 
 # The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
@@ -154,9 +153,10 @@ active_port = 8082
 balancer_grace_seconds = 10
 
 # --- Machine requirements -----------------------------------------------------------------------------------------
-# A deploy refuses machines that do not meet these limits.
+# A deploy refuses machines that do not meet the following requirements.
 
-# The minimum memory of a machine, in MB. None: 1200 for a new cluster, or 900 for an existing cluster.
+# The amount of memory that each node must have, in MB. None: 1200 for a new cluster, or 900 for an existing
+# cluster.
 minimum_ram_mb = None
 
 # The minimum free disk space, in MB.
@@ -172,7 +172,7 @@ maximum_clock_skew = 1.0
 # The address that receives alerts by mail, through the server in site_mail_relay.
 alert_mail = None
 
-# A webhook that receives the same alerts as JSON. The URL may contain a secret.
+# The URL of a webhook that receives the alerts in JSON format. The URL may contain a secret.
 alert_url = None
 
 # A URL that the active node requests every minute. If all nodes are down, the requests stop, and the monitoring
@@ -185,9 +185,9 @@ status_page = False
 
 # --- Firewall -----------------------------------------------------------------------------------------------------
 
-# True: everyone can use SSH, and everyone can reach the site at the virtual IP. Only the nodes can reach the
-# cluster's internal ports. All other ports are closed. False: all ports are open, as in the how-to, and every run
-# prints a warning. Rules of other software (fail2ban, Docker) are never changed.
+# True: enable the firewall. By default, the SSH port is open to everyone, and so is the site at the virtual IP.
+# Only the nodes can reach the cluster's internal ports. All other ports are closed. False: all ports are open, as
+# in the how-to. Every deploy then prints a warning. Rules of other software (fail2ban, Docker) are never changed.
 firewall = True
 
 # The Debian packages for the firewall.
@@ -242,8 +242,8 @@ galera_bind_address = None
 # how-to.
 galera_tls = True
 
-# The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
-# node that sends the copy.
+# The method for a state snapshot transfer (SST), which copies the whole database to a node. The how-to uses rsync,
+# which blocks the node that sends the copy.
 wsrep_sst_method = "mariabackup"
 
 # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
@@ -257,17 +257,17 @@ galera_binlog_days = 3
 # The number of threads that apply the writes of other nodes.
 wsrep_slave_threads = 4
 
-# An amount of memory, such as "512M", that MariaDB uses to cache tables. "auto": calculate the size from the node's
+# The size of MariaDB's cache for table data, such as "512M". With "auto", the size is calculated from the node's
 # memory. None: a new database uses "auto", and an existing database keeps its current value.
 innodb_buffer_pool_size = None
 
-# MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
-# "auto", and an existing database keeps its current limit.
+# The maximum number of connections to MariaDB (max_connections). With "auto", MariaDB allows enough connections for
+# the node's PHP workers. None: a new database uses "auto", and an existing database keeps its current limit.
 galera_max_connections = None
 
-# Galera options that add to or override the options in failovers. For example, gcache.size sets the size of the
-# cache of recent writes. A returning node needs a full copy of the database if it has missed more writes than this
-# cache holds.
+# Additional Galera options, which take precedence over those of the failover profile. For example, gcache.size sets
+# the size of the cache of recent writes. A returning node needs a full copy of the database if it has missed more
+# writes than this cache holds.
 wsrep_provider_options = {}
 
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
@@ -282,8 +282,9 @@ apache_packages = [
 # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
 apache_modules = ["rewrite", "headers", "expires", "status"]
 
-# The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": Apache's PHP module, as in the
-# how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current handler.
+# The way Apache runs PHP. With "fpm", Apache uses PHP-FPM, the event MPM and HTTP/2. With "mod_php", Apache uses
+# its own PHP module, as in the how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current
+# handler.
 php_handler = None
 
 # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
@@ -343,16 +344,16 @@ server_aliases = []
 # True: redirect visitors from server_aliases to server_name.
 redirect_aliases = False
 
-# True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-# with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and the `https` setting is
-# "self-signed" or "off".
+# True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the nodes use DNS
+# if a proxy in trusted_proxies terminates TLS and the `https` setting is "self-signed" or "off". In all other
+# cases, None means True.
 resolve_site_locally = None
 
-# The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
-# "self-signed": use a certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a
-# certificate from the CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use
-# your own certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80
-# only.
+# The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80. With
+# "self-signed", the cluster's own CA (secrets/ca.crt) issues the certificate. With "acme", the nodes order and
+# renew a certificate from an ACME CA (see acme_directory). By choosing "acme", you accept that CA's terms of
+# service. With "files", you supply your own certificate. With "acme" and "files", visitors are redirected from port
+# 80 to HTTPS. With "off", the nodes serve only plain HTTP.
 https = "self-signed"
 
 # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
@@ -386,8 +387,9 @@ proxy_protocol_checks = False
 # Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
 site_mail_relay = None
 
-# The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
-# password is sent only over TLS with a valid certificate. None: send mail without logging in.
+# The user name for logging in to the mail server (site_mail_relay). Write the password into
+# secrets/site_mail_password. The password is sent only over TLS with a valid certificate. None: send mail without
+# logging in.
 site_mail_user = None
 
 # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
@@ -451,8 +453,8 @@ corosync_port = 5405
 fencing = {}
 
 # The nodes that fence themselves with a watchdog (diskless SBD). Example: ["web1", "web2", "web3"]. If such a node
-# is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is the fallback for
-# that device. SBD does not work in containers.
+# is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is used when that
+# device fails. SBD does not work in containers.
 sbd_nodes = []
 
 # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
@@ -473,17 +475,17 @@ vip_monitor_interval = None
 # other profiles.
 apache_monitor_interval = None
 
-# The timeouts for starting, stopping and monitoring Apache. Stopping Apache includes waiting for running requests.
-# With Pacemaker's default timeout of 20 s, one slow download could make the stop fail. Without fencing, a failed
-# stop blocks the resource permanently.
+# The timeouts for starting, stopping and monitoring Apache. The stop timeout is long because Apache lets requests
+# finish before it stops. One slow download could exceed Pacemaker's default of 20 s, and Pacemaker would then treat
+# the stop as failed. Without fencing, a failed stop blocks the resource permanently.
 apache_timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
 # The timeouts for starting, stopping and monitoring the virtual IP.
 vip_timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-# Pacemaker's defaults for all resources. By default, a resource stays on its current node. If the resource fails
-# there three times, Pacemaker bans it from that node. Pacemaker forgets failures after a minute, which lifts the
-# ban without a manual cleanup.
+# Pacemaker's defaults for all resources. By default, a resource stays on its current node. After three failures on
+# one node, the resource is banned from that node. Pacemaker forgets failures after a minute, which lifts the ban
+# without a manual cleanup.
 resource_defaults = {
     "resource-stickiness": "100",
     "migration-threshold": "3",
@@ -549,8 +551,8 @@ drupal_root = "/var/www/html/drupal"
 # that runs on the node's PHP.
 drupal_archive = _environ.get("WEBHA_DRUPAL_ARCHIVE")
 
-# The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required if
-# drupal_archive is a URL.
+# The checksum of the release that you select with drupal_archive or drupal_version. The format is "sha512:…" or
+# "sha256:…". Required if drupal_archive is a URL.
 drupal_checksum = None
 
 # A specific Drupal release (such as "11.4.7") to install instead of the newest.
@@ -562,10 +564,10 @@ drupal_insecure = False
 # The URL of drupal.org's list of releases. None: do not query it.
 drupal_feed = "https://updates.drupal.org/release-history/drupal/current"
 
-# The Drupal releases to install if drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
-# Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The date is a day on which this
-# release was still the newest. None: if drupal_feed is unavailable, the deploy refuses to install a new site until
-# you set drupal_archive.
+# The Drupal releases to install if drupal_feed is unavailable. Give a dictionary with one entry for each Debian
+# version ("12" and "13"). Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The
+# date records when the release was known to be up to date. None: if drupal_feed is unavailable, the deploy refuses
+# to install a new site until you set drupal_archive.
 drupal_releases = None
 
 # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -604,8 +606,8 @@ site_update_dump = True
 site_check_paths = []
 
 # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
-# updates, and the nodes send an alert if an installed version is insecure. `webha init` sets this to True. See
-# docs/updates.md.
+# updates, and the nodes send an alert if an installed version is insecure. `webha init` sets update_checks to True.
+# See docs/updates.md.
 update_checks = False
 
 # The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
@@ -622,23 +624,24 @@ wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli
 # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
 wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
-# The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-# None: a new site uses "local", and an existing site keeps its current location. After changing this setting, run
-# `webha update` to move the code.
+# The location of the site's code. With "local", the code is on each node's disk. With "volume", the code is on the
+# shared volume, as in the how-to. None: a new site uses "local", and an existing site keeps its current location.
+# After changing this setting, run `webha update` to move the code.
 site_code = None
 
-# Additional folders that the site may write to, such as {"wp-content/exports": "private"}. A "public" folder is
-# served to visitors and backed up. A "private" folder is backed up but not served. A "cache" folder is served but
-# not backed up. A "backups" folder is neither served nor backed up. Your entries add to or override a built-in list
-# of well-known WordPress folders. To remove a folder from that list, set it to None.
+# Additional folders that the site may write to, each with its type. Example: {"wp-content/exports": "private"}. A
+# folder of type "public" is served to visitors and backed up. A folder of type "private" is backed up but not
+# served. A folder of type "cache" is served but not backed up. A folder of type "backups" is neither served nor
+# backed up. Your entries add to or override a built-in list of well-known WordPress folders. To remove a folder
+# from that list, set it to None.
 writable_folders = {}
 
 # The number of earlier releases of the site's code to keep for a rollback.
 site_keep = 2
 
-# False: the deploy does not run the application's installer, so that you can install the site in the browser or
-# import an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change
-# this setting back to True to close the installer.
+# False: the deploy does not run the application's installer. You can then install the site in the browser or import
+# an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change this
+# setting back to True to close the installer.
 drupal_install = True
 
 # Drupal's installation profile.
@@ -722,8 +725,8 @@ backup_packages = ["restic", "rsync"]
 # step.
 openstack_cloud = None
 
-# A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating
-# IP. `webha init` sets this to None.
+# The OpenStack floating IP to associate with the virtual IP. The default is the address that the how-to uses. None:
+# allocate a floating IP. `webha init` sets this to None.
 floating_ip = "172.22.206.1"
 
 # True: take over the floating IP even if it is attached elsewhere.

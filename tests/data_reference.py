@@ -48,7 +48,7 @@ pyinfra inventory.py deploy.py          # shows the changes and asks for confirm
 To set a value for one run, use `--data key=value`. Never pass a secret that way, because it would show in the process
 list. To set a value for one node, use `inventory.py`. `None` (`null` on the command line) means "not set", unless the
 setting's description says otherwise.
-[Change a setting](#change-a-setting) says how changes affect a running cluster.
+The last section explains [how changes affect a running cluster](#change-a-setting).
 "The how-to" is [the guide that this package implements](deviations.md). Numbers such as §2.1 refer to its sections.
 The active node is the node that currently serves the site, and the other nodes are passive.
 The control machine is the machine that you deploy from. A run is one execution of `webha` or pyinfra.

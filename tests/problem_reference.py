@@ -22,7 +22,7 @@ unhealthy. A *note* is something that you may want to act on, but the cluster st
 An *info* needs no action, and appears only with `webha status -v`.
 
 The last column says whether the nodes send an [alert](monitoring.md). "Yes" means that the alert uses the code in \
-the first column. If codes are listed instead, the alert uses one of those codes.
+the first column. If the last column lists codes, the alert uses one of them.
 """
 
 

@@ -24,9 +24,9 @@ class Kind:
     no_alert: str = ""  # the reason why the nodes cannot alert on it
 
 
-_DELIBERATE = "These problems result from an administrator's action, and a node cannot tell whether they are intended."
-_NEEDS_ALL_NODES = "The check compares the state of all nodes, and a node cannot log in to the other nodes."
-_NEEDS_FOLDER = "The check needs the inventory and settings on the control machine, which the nodes cannot access."
+_DELIBERATE = "A node cannot tell whether an administrator caused these conditions on purpose."
+_NEEDS_ALL_NODES = "To detect these problems, a node would have to log in to the other nodes, which it cannot do."
+_NEEDS_FOLDER = "To detect these problems, a node would need the inventory and settings from the control machine."
 _SHOWN_BY_COMMAND = "The problem can arise only during a deploy or an update, never while the cluster runs unattended."
 _FREE_SPACE = "[Free some space](troubleshooting.md#a-disk-is-full-or-read-only), or enlarge the disk."
 
@@ -36,13 +36,13 @@ KINDS_BY_AREA = {
             Severity.ERROR,
             "A node did not report part of its state in time.",
             "Run `webha status` again. If the problem persists, check the node's load.",
-            no_alert="Only the control machine notices that a node did not answer in time. "
-            "A hung daemon triggers a separate alert.",
+            no_alert="This timeout occurs in `webha status`, so the nodes do not know about it. "
+            "If the cause is a hung daemon, the nodes send an alert about that daemon.",
         ),
         "node-unreachable": Kind(
             Severity.ERROR,
             "The control machine cannot log in to a node.",
-            "Switch the machine on, or [replace it](troubleshooting.md#a-node-is-dead).",
+            "Switch the node on, or [replace it](troubleshooting.md#a-node-is-dead).",
             alerts=("node-away",),
         ),
         "login-failed": Kind(
@@ -70,7 +70,7 @@ KINDS_BY_AREA = {
         ),
         "node-evicted": Kind(
             Severity.ERROR,
-            "A node was excluded from the cluster by `webha evict` or `evict_slow_node`.",
+            "A slow node was excluded from the cluster, by hand (`webha evict`) or automatically (`evict_slow_node`).",
             "When the node runs at normal speed again, run `webha back NODE`.",
             alerts=("node-away",),
         ),
@@ -122,7 +122,7 @@ KINDS_BY_AREA = {
         ),
         "upgrades-wait": Kind(
             Severity.WARNING,
-            "Debian's automatic upgrades have been postponed for three days.",
+            "A node has skipped Debian's automatic upgrades for the last three days or longer.",
             "Fix the other problems that `webha status` reports.",
         ),
         "clock-skew": Kind(
@@ -166,7 +166,7 @@ KINDS_BY_AREA = {
         "firewall-rules": Kind(
             Severity.WARNING,
             "Someone changed the firewall's rules, or the rules block a program.",
-            "Add any port or protocol that you need to `firewall_open`, and run `webha deploy`.",
+            "If you need another port or protocol, list it in `firewall_open`. Then run `webha deploy`.",
             no_alert=_DELIBERATE,
         ),
     },
@@ -190,8 +190,8 @@ KINDS_BY_AREA = {
         ),
         "database-split": Kind(
             Severity.ERROR,
-            "The database has split into parts that each accept writes.",
-            "The message names the part to discard. Follow its instructions.",
+            "The nodes have split into separate Galera clusters, and each cluster accepts writes.",
+            "Follow the instructions from `webha status`, which say which cluster's data to discard.",
             no_alert=_NEEDS_ALL_NODES,
         ),
         "database-login": Kind(
@@ -242,7 +242,7 @@ KINDS_BY_AREA = {
         "certificate": Kind(
             Severity.WARNING,
             "The site's certificate expires soon, or has expired.",
-            "Run `webha deploy`. If you supply your own certificate, renew it first.",
+            "If you supply your own certificate, renew it. In any case, run `webha deploy`.",
         ),
         "certificate-copies": Kind(
             Severity.WARNING,
@@ -304,8 +304,8 @@ KINDS_BY_AREA = {
         ),
         "resource-override": Kind(
             Severity.ERROR,
-            "A manual change keeps Pacemaker from managing a node or a resource.",
-            "Undo the change with the command shown in the message.",
+            "An administrator has stopped Pacemaker from managing a node or a resource.",
+            "To return control to Pacemaker, run the command that `webha status` prints.",
             no_alert=_DELIBERATE,
         ),
         "maintenance": Kind(
@@ -420,7 +420,7 @@ KINDS_BY_AREA = {
             Severity.WARNING,
             "A file in the site's code was changed on one node.",
             "Run `webha deploy`, which moves the changed file aside. "
-            "If you want to keep the change, make it in the code that `site_source` points to.",
+            "To keep the change, edit the same file in your source code (`site_source`).",
         ),
         "code-writable": Kind(
             Severity.WARNING,
@@ -450,12 +450,13 @@ KINDS_BY_AREA = {
         ),
         "site-files": Kind(
             Severity.NOTE,
-            "Visitors can run a script that is not part of the application, or PHP ignores a `.user.ini` file.",
+            "The site's code contains a stray file: either a script that visitors can run, "
+            "or a `.user.ini` file that PHP ignores.",
             "Remove the file from `site_source`, and run `webha update`. PHP settings belong in `php_settings`.",
         ),
         "version-insecure": Kind(
             Severity.NOTE,
-            "The installed version of the application or an extension is marked as insecure by its publisher.",
+            "The site runs a version of Drupal, WordPress or an extension that is known to be insecure.",
             "[Install the update](updates.md) now.",
             alerts=("version-insecure",),
         ),
@@ -470,11 +471,11 @@ KINDS_BY_AREA = {
             "Make sure that the nodes can reach drupal.org or wordpress.org, then run `webha status --recheck`.",
         ),
         "htaccess-rules": Kind(
-            Severity.INFO, "The message says how Apache applies the site's `.htaccess` files.", "Nothing."
+            Severity.INFO, "`webha status -v` reports which `.htaccess` rules Apache applies or ignores.", "Nothing."
         ),
         "slow-checks": Kind(
             Severity.INFO,
-            "A check timed out while searching for `.htaccess` files or comparing the nodes' tables.",
+            "One of two checks timed out: the search for `.htaccess` files, or the comparison of tables between nodes.",
             "Nothing. The nodes repeat the check automatically.",
         ),
     },
@@ -520,7 +521,7 @@ KINDS_BY_AREA = {
         "drill-old": Kind(Severity.WARNING, "No restore point has been tested for eight days.", "Run `webha drill`."),
         "backup-pending": Kind(
             Severity.NOTE,
-            "The cluster is still waiting for its first scheduled backup or test restore.",
+            "The first backup has not run yet, or no backup has been tested yet.",
             "Wait, or run `webha backup` and `webha drill`.",
         ),
         "other-databases": Kind(

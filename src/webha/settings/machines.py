@@ -28,17 +28,17 @@ class MachineSettings:
 
     # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
     # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-    # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Use "fast" on your own hardware, because a VM can
+    # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
     # pause long enough to cause a needless failover. See docs/failover.md.
     failover: types.Identifier = "document"
 
-    # True: if a slow passive node has held up writes for a minute, the other nodes exclude it from the cluster until
-    # you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
+    # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
+    # excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
     evict_slow_node: bool = False
 
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
-    # gluster_options and wsrep_provider_options. To change any other timer, edit its profile in failovers. A profile
-    # that you omit keeps its default timers.
+    # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that
+    # you use. A profile that you omit keeps its default timers.
     failovers: FailoverProfiles = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
@@ -126,25 +126,24 @@ class MachineSettings:
     domain: types.HostName = "gonzalonazareno.com"
 
     # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
-    # IP, and your load balancer sends visitors to the active node. Add the balancer's address to web_sources. See
-    # docs/going-live.md.
+    # IP, and your load balancer sends visitors to the active node. If you use a load balancer, add its address to
+    # web_sources. See docs/going-live.md.
     vip: types.Address | None = "10.0.0.250"
 
     # The prefix length of the nodes' subnet.
     vip_netmask: types.PrefixLength = 24
 
-    # The network interface (such as a public "eth1") that carries the virtual IP. The interface must
-    # have this name on every node. None: use the interface that has the node's own address.
+    # The name of the network interface that carries the virtual IP. Example: "eth1". The interface must have this name
+    # on every node. None: use the interface that has the node's own address.
     vip_interface: types.InterfaceName | None = None
 
-    # The router through which replies from the virtual IP are sent. Requires vip_interface. None: use the node's own
-    # routes.
+    # The gateway for outgoing traffic from the virtual IP. Requires vip_interface. None: use the node's own routes.
     vip_gateway: types.Address | None = None
 
     # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
     vip6: types.Ipv6Address | None = None
 
-    # The router (such as "fe80::1") that forwards replies from the `vip6` address. None: use the node's own routes.
+    # The gateway for outgoing traffic from the `vip6` address. Example: "fe80::1". None: use the node's own routes.
     vip6_gateway: types.Ipv6Address | None = None
 
     # The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
@@ -157,9 +156,10 @@ class MachineSettings:
     balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
-    # A deploy refuses machines that do not meet these limits.
+    # A deploy refuses machines that do not meet the following requirements.
 
-    # The minimum memory of a machine, in MB. None: 1200 for a new cluster, or 900 for an existing cluster.
+    # The amount of memory that each node must have, in MB. None: 1200 for a new cluster, or 900 for an existing
+    # cluster.
     minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
 
     # The minimum free disk space, in MB.
@@ -175,7 +175,7 @@ class MachineSettings:
     # The address that receives alerts by mail, through the server in site_mail_relay.
     alert_mail: types.MailAddress | None = None
 
-    # A webhook that receives the same alerts as JSON. The URL may contain a secret.
+    # The URL of a webhook that receives the alerts in JSON format. The URL may contain a secret.
     alert_url: types.WebUrl | None = None
 
     # A URL that the active node requests every minute. If all nodes are down, the requests stop, and the monitoring
@@ -188,9 +188,9 @@ class MachineSettings:
 
     # --- Firewall -----------------------------------------------------------------------------------------------------
 
-    # True: everyone can use SSH, and everyone can reach the site at the virtual IP. Only the nodes can reach the
-    # cluster's internal ports. All other ports are closed. False: all ports are open, as in the how-to, and every run
-    # prints a warning. Rules of other software (fail2ban, Docker) are never changed.
+    # True: enable the firewall. By default, the SSH port is open to everyone, and so is the site at the virtual IP.
+    # Only the nodes can reach the cluster's internal ports. All other ports are closed. False: all ports are open, as
+    # in the how-to. Every deploy then prints a warning. Rules of other software (fail2ban, Docker) are never changed.
     firewall: bool = True
 
     # The Debian packages for the firewall.

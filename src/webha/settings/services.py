@@ -40,8 +40,8 @@ class ServiceSettings:
     # how-to.
     galera_tls: bool = True
 
-    # The method by which a node receives a full copy of the database (SST). The how-to uses rsync, which blocks the
-    # node that sends the copy.
+    # The method for a state snapshot transfer (SST), which copies the whole database to a node. The how-to uses rsync,
+    # which blocks the node that sends the copy.
     wsrep_sst_method: Literal["mariabackup", "rsync"] = "mariabackup"
 
     # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
@@ -55,17 +55,17 @@ class ServiceSettings:
     # The number of threads that apply the writes of other nodes.
     wsrep_slave_threads: Annotated[int, accept_number(1, 512)] = 4
 
-    # An amount of memory, such as "512M", that MariaDB uses to cache tables. "auto": calculate the size from the node's
+    # The size of MariaDB's cache for table data, such as "512M". With "auto", the size is calculated from the node's
     # memory. None: a new database uses "auto", and an existing database keeps its current value.
     innodb_buffer_pool_size: types.Size | Literal["auto"] | None = None
 
-    # MariaDB's max_connections. "auto": allow enough connections for the node's PHP workers. None: a new database uses
-    # "auto", and an existing database keeps its current limit.
+    # The maximum number of connections to MariaDB (max_connections). With "auto", MariaDB allows enough connections for
+    # the node's PHP workers. None: a new database uses "auto", and an existing database keeps its current limit.
     galera_max_connections: Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None = None
 
-    # Galera options that add to or override the options in failovers. For example, gcache.size sets the size of the
-    # cache of recent writes. A returning node needs a full copy of the database if it has missed more writes than this
-    # cache holds.
+    # Additional Galera options, which take precedence over those of the failover profile. For example, gcache.size sets
+    # the size of the cache of recent writes. A returning node needs a full copy of the database if it has missed more
+    # writes than this cache holds.
     wsrep_provider_options: types.ProviderOptions = {}
 
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
@@ -80,8 +80,9 @@ class ServiceSettings:
     # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
     apache_modules: Sequence[types.ModuleName] = ["rewrite", "headers", "expires", "status"]
 
-    # The way Apache runs PHP. "fpm": PHP-FPM, with the event MPM and HTTP/2. "mod_php": Apache's PHP module, as in the
-    # how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current handler.
+    # The way Apache runs PHP. With "fpm", Apache uses PHP-FPM, the event MPM and HTTP/2. With "mod_php", Apache uses
+    # its own PHP module, as in the how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current
+    # handler.
     php_handler: Literal["fpm", "mod_php"] | None = None
 
     # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
@@ -141,16 +142,16 @@ class ServiceSettings:
     # True: redirect visitors from server_aliases to server_name.
     redirect_aliases: bool = False
 
-    # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the same as True,
-    # with one exception. The nodes use DNS if a proxy in trusted_proxies terminates TLS and the `https` setting is
-    # "self-signed" or "off".
+    # True: the nodes resolve server_name and server_aliases to this cluster, regardless of DNS. None: the nodes use DNS
+    # if a proxy in trusted_proxies terminates TLS and the `https` setting is "self-signed" or "off". In all other
+    # cases, None means True.
     resolve_site_locally: bool | None = None
 
-    # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80.
-    # "self-signed": use a certificate from the cluster's own CA (secrets/ca.crt). "acme": the nodes order and renew a
-    # certificate from the CA in acme_directory. By choosing "acme", you accept that CA's terms of service. "files": use
-    # your own certificate. With "acme" and "files", visitors are redirected from port 80 to HTTPS. "off": serve port 80
-    # only.
+    # The source of the site's TLS certificate. The nodes serve HTTPS on port 443, and plain HTTP on port 80. With
+    # "self-signed", the cluster's own CA (secrets/ca.crt) issues the certificate. With "acme", the nodes order and
+    # renew a certificate from an ACME CA (see acme_directory). By choosing "acme", you accept that CA's terms of
+    # service. With "files", you supply your own certificate. With "acme" and "files", visitors are redirected from port
+    # 80 to HTTPS. With "off", the nodes serve only plain HTTP.
     https: Literal["off", "self-signed", "acme", "files"] = "self-signed"
 
     # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
@@ -184,8 +185,9 @@ class ServiceSettings:
     # Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
     site_mail_relay: types.MailRelay | None = None
 
-    # The account on the mail server in site_mail_relay. Write its password into secrets/site_mail_password. The
-    # password is sent only over TLS with a valid certificate. None: send mail without logging in.
+    # The user name for logging in to the mail server (site_mail_relay). Write the password into
+    # secrets/site_mail_password. The password is sent only over TLS with a valid certificate. None: send mail without
+    # logging in.
     site_mail_user: str | None = None
 
     # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
@@ -249,8 +251,8 @@ class ServiceSettings:
     fencing: types.FenceDevices = {}
 
     # The nodes that fence themselves with a watchdog (diskless SBD). Example: ["web1", "web2", "web3"]. If such a node
-    # is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is the fallback for
-    # that device. SBD does not work in containers.
+    # is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is used when that
+    # device fails. SBD does not work in containers.
     sbd_nodes: Sequence[types.HostName] = []
 
     # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
@@ -271,17 +273,17 @@ class ServiceSettings:
     # other profiles.
     apache_monitor_interval: types.Duration | None = None
 
-    # The timeouts for starting, stopping and monitoring Apache. Stopping Apache includes waiting for running requests.
-    # With Pacemaker's default timeout of 20 s, one slow download could make the stop fail. Without fencing, a failed
-    # stop blocks the resource permanently.
+    # The timeouts for starting, stopping and monitoring Apache. The stop timeout is long because Apache lets requests
+    # finish before it stops. One slow download could exceed Pacemaker's default of 20 s, and Pacemaker would then treat
+    # the stop as failed. Without fencing, a failed stop blocks the resource permanently.
     apache_timeouts: types.Timeouts = {"start": "60s", "stop": "90s", "monitor": "20s"}
 
     # The timeouts for starting, stopping and monitoring the virtual IP.
     vip_timeouts: types.Timeouts = {"start": "20s", "stop": "90s", "monitor": "20s"}
 
-    # Pacemaker's defaults for all resources. By default, a resource stays on its current node. If the resource fails
-    # there three times, Pacemaker bans it from that node. Pacemaker forgets failures after a minute, which lifts the
-    # ban without a manual cleanup.
+    # Pacemaker's defaults for all resources. By default, a resource stays on its current node. After three failures on
+    # one node, the resource is banned from that node. Pacemaker forgets failures after a minute, which lifts the ban
+    # without a manual cleanup.
     resource_defaults: types.Options = {
         "resource-stickiness": "100",
         "migration-threshold": "3",

@@ -24,8 +24,8 @@ class SiteSettings:
     # that runs on the node's PHP.
     drupal_archive: str | None = environ.get("WEBHA_DRUPAL_ARCHIVE")
 
-    # The checksum of the release in drupal_archive or drupal_version, as "sha512:…" or "sha256:…". Required if
-    # drupal_archive is a URL.
+    # The checksum of the release that you select with drupal_archive or drupal_version. The format is "sha512:…" or
+    # "sha256:…". Required if drupal_archive is a URL.
     drupal_checksum: types.Checksum | None = None
 
     # A specific Drupal release (such as "11.4.7") to install instead of the newest.
@@ -37,10 +37,10 @@ class SiteSettings:
     # The URL of drupal.org's list of releases. None: do not query it.
     drupal_feed: types.HttpsUrl | None = "https://updates.drupal.org/release-history/drupal/current"
 
-    # The Drupal releases to install if drupal_feed is unavailable. Give one entry for Debian "13" and one for "12".
-    # Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The date is a day on which this
-    # release was still the newest. None: if drupal_feed is unavailable, the deploy refuses to install a new site until
-    # you set drupal_archive.
+    # The Drupal releases to install if drupal_feed is unavailable. Give a dictionary with one entry for each Debian
+    # version ("12" and "13"). Each entry lists a release archive, its checksum, and a date such as "2026-12-01". The
+    # date records when the release was known to be up to date. None: if drupal_feed is unavailable, the deploy refuses
+    # to install a new site until you set drupal_archive.
     drupal_releases: types.FallbackReleases | None = None
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
@@ -79,8 +79,8 @@ class SiteSettings:
     site_check_paths: Sequence[types.UrlPath] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
-    # updates, and the nodes send an alert if an installed version is insecure. `webha init` sets this to True. See
-    # docs/updates.md.
+    # updates, and the nodes send an alert if an installed version is insecure. `webha init` sets update_checks to True.
+    # See docs/updates.md.
     update_checks: bool = False
 
     # The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
@@ -97,23 +97,24 @@ class SiteSettings:
     # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
     wp_cli_checksum: types.Checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
-    # The location of the site's code. "local": on each node's disk. "volume": on the shared volume, as in the how-to.
-    # None: a new site uses "local", and an existing site keeps its current location. After changing this setting, run
-    # `webha update` to move the code.
+    # The location of the site's code. With "local", the code is on each node's disk. With "volume", the code is on the
+    # shared volume, as in the how-to. None: a new site uses "local", and an existing site keeps its current location.
+    # After changing this setting, run `webha update` to move the code.
     site_code: Literal["volume", "local"] | None = None
 
-    # Additional folders that the site may write to, such as {"wp-content/exports": "private"}. A "public" folder is
-    # served to visitors and backed up. A "private" folder is backed up but not served. A "cache" folder is served but
-    # not backed up. A "backups" folder is neither served nor backed up. Your entries add to or override a built-in list
-    # of well-known WordPress folders. To remove a folder from that list, set it to None.
+    # Additional folders that the site may write to, each with its type. Example: {"wp-content/exports": "private"}. A
+    # folder of type "public" is served to visitors and backed up. A folder of type "private" is backed up but not
+    # served. A folder of type "cache" is served but not backed up. A folder of type "backups" is neither served nor
+    # backed up. Your entries add to or override a built-in list of well-known WordPress folders. To remove a folder
+    # from that list, set it to None.
     writable_folders: types.WritableFolders = {}
 
     # The number of earlier releases of the site's code to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100)] = 2
 
-    # False: the deploy does not run the application's installer, so that you can install the site in the browser or
-    # import an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change
-    # this setting back to True to close the installer.
+    # False: the deploy does not run the application's installer. You can then install the site in the browser or import
+    # an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change this
+    # setting back to True to close the installer.
     drupal_install: bool = True
 
     # Drupal's installation profile.
@@ -197,8 +198,8 @@ class SiteSettings:
     # step.
     openstack_cloud: str | None = None
 
-    # A floating IP of the OpenStack project. The default is the address that the how-to uses. None: allocate a floating
-    # IP. `webha init` sets this to None.
+    # The OpenStack floating IP to associate with the virtual IP. The default is the address that the how-to uses. None:
+    # allocate a floating IP. `webha init` sets this to None.
     floating_ip: types.FloatingAddress = "172.22.206.1"
 
     # True: take over the floating IP even if it is attached elsewhere.
