@@ -72,12 +72,14 @@ def test_sftp_backup_fails_with_wrong_ssh_keys_and_its_repository_also_opens_wit
 
 def check_that_mistakes_keep_the_target(options: tuple[str, ...], wrong_host_key: str) -> None:
     everywhere("mkdir -p /srv/each")
+    on("nodoha3", "cd /srv/keeper; cp -a points read-only; chmod -R a-w read-only")
     installed = everywhere(HASH_CREDENTIALS)
     server = f"keeper@{ADDRESSES['nodoha3']}"
     for mistake, phrase in (
         (wrong_host_key, "host key differs"),
         (f"backup_target=sftp://{server}//srv/forbidden", "cannot write to"),
         (f"backup_target=sftp://{server}:2222//srv/keeper/points", "cannot be reached"),
+        (f"backup_target=sftp://{server}//srv/keeper/read-only", "cannot write to"),
         ("backup_target=/srv/each", "is not the same folder on all nodes"),
     ):
         assert phrase in expect_refusal("tasks/backups.py", *options, "--data", mistake)

@@ -7,15 +7,17 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.backup import decisions
-from webha.backup.facts import RepositoryListing, RestorePoints
+from webha.backup.facts import RestorePoints
 from webha.backup.manifest import ENVIRONMENT_PATH
 from webha.backup.operations import require_shared_repository
 from webha.backup.restic_script import build_restic_script
 from webha.backup.target import is_remote_target
 from webha.ground import shell
+from webha.ground.scripts import load_script
 from webha.ground.verdict import Action
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File
+from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.remote import (
     CommandError,
@@ -30,6 +32,8 @@ from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, explain_restic_e
 from webha_node.site.model import Site
 
 _TIMEOUT_SECONDS = 60
+_LOCK_AND_READ_CONFIG = ("cat", "config")  # restic's lock is a file in the repository
+_READ_CONFIG = (*_LOCK_AND_READ_CONFIG, "--no-lock")
 
 
 @operation()
@@ -63,17 +67,18 @@ def validate_target(target: str, credentials: Sequence[File], nodes: Iterable[st
     if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
     current_target = states[host.name].begun
-    may_create = verdict.action == Action.BEGIN and bool(current_target)
+    is_move = current_target not in ("", target)
     all_nodes = NodeRunner()
     texts = {file.path: file.raw.decode() for file in credentials}
-    yield shell.build_command("true")  # keeps the query below out of the change detection phase
-    if target == current_target and not host.get_fact(RepositoryListing).target:
-        return  # the installed credentials do not work either, as during an outage of the target
 
     def try_credentials() -> None:
         try:
-            try_target(all_nodes, names, target, texts, may_create=may_create)
+            try_target(all_nodes, names, target, texts, may_write=is_move and not context.is_restore_run())
         except PyinfraError as error:
+            if target == current_target and not _can_open_installed_target(all_nodes):
+                return  # nothing that works is replaced, as during an outage of the target
+            if not current_target and NO_REPOSITORY_TEXT in str(error):
+                return  # the first repository is created once there is a site
             raise NodeRefusedError(f"{error}\nThe nodes keep their current backup target and credentials.") from error
 
     yield from run_or_refuse(try_credentials)
@@ -87,10 +92,22 @@ def _has_other_credentials(names: Iterable[str], credentials: Sequence[File]) ->
     return False
 
 
+def _can_open_installed_target(all_nodes: NodeRunner) -> bool:
+    script = 'cd "${1%/*}"\n' + load_script("backup/run_restic")
+    try:
+        all_nodes.run(host.name, shell.build_script(script, ENVIRONMENT_PATH, str(_TIMEOUT_SECONDS), *_READ_CONFIG))
+    except CommandError:
+        return False
+    return True
+
+
 def try_target(
-    all_nodes: NodeRunner, names: Sequence[str], target: str, credentials: Mapping[str, str], *, may_create: bool
+    all_nodes: NodeRunner, names: Sequence[str], target: str, credentials: Mapping[str, str], *, may_write: bool
 ) -> None:
-    """Raise PyinfraError if a node cannot open ``target``. A missing repository is created if ``may_create``."""
+    """Raise PyinfraError if a node cannot open ``target``.
+
+    With ``may_write``, the repository must also be writable, and a missing one is created.
+    """
 
     def run_restic(name: str, *arguments: str) -> str:
         script = build_restic_script(credentials, _TIMEOUT_SECONDS, *arguments)
@@ -101,13 +118,11 @@ def try_target(
 
     first, *others = names
     try:
-        run_restic(first, "cat", "config")
+        run_restic(first, *(_LOCK_AND_READ_CONFIG if may_write else _READ_CONFIG))
     except PyinfraError as error:
-        if NO_REPOSITORY_TEXT not in str(error):
+        if not may_write or NO_REPOSITORY_TEXT not in str(error):
             raise
-        if not may_create:
-            return
         run_restic(first, "init")
         if not is_remote_target(target):
             require_shared_repository(all_nodes, first, others, target, is_new=True)
-    run_in_parallel({name: partial(run_restic, name, "cat", "config") for name in others})
+    run_in_parallel({name: partial(run_restic, name, *_READ_CONFIG) for name in others})

@@ -43,7 +43,7 @@ class RepositoryReader:
         return self._run_restic("dump", point.id, f"{stage}/{path}")
 
     def _run_restic(self, *arguments: str) -> str:
-        script = build_restic_script(self._credentials, _TIMEOUT_SECONDS, *arguments)
+        script = build_restic_script(self._credentials, _TIMEOUT_SECONDS, "--no-lock", *arguments)
         try:
             return ssh.run_private_script(self.login, script)
         except ssh.ScriptError as error:

@@ -24,6 +24,19 @@ _ERROR_EXPLANATIONS = (
         ("host key verification failed", "host key is known"),
         "{target}: that machine's host key differs from backup_host_key: is it the right machine?",
     ),
+    # restic 0.18 retries these errors of S3 until it is stopped, so they come before the timeouts.
+    (
+        (
+            "invalidaccesskeyid",
+            "signaturedoesnotmatch",
+            "signature we calculated",
+            "access key id you provided",
+            "access denied",
+            "accessdenied",
+        ),
+        "{target}: access denied with secrets/backup_s3_id and backup_s3_secret: {words}",
+    ),
+    (("bucket does not exist",), "{target}: the bucket does not exist: create it, or correct backup_target"),
     (
         (
             "connection refused",
@@ -34,10 +47,6 @@ _ERROR_EXPLANATIONS = (
             "i/o timeout",
         ),
         "{target} cannot be reached: {words}",
-    ),
-    (
-        ("invalidaccesskeyid", "signaturedoesnotmatch", "access key id you provided", "access denied", "accessdenied"),
-        "{target}: access denied with secrets/backup_s3_id and backup_s3_secret: {words}",
     ),
     (("no space left",), "{target} is full: make room there, or keep fewer points (backup_keep)"),
     (("read-only file system",), "{target} is mounted read-only"),

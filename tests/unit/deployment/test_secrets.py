@@ -11,7 +11,7 @@ from webha.apache import manifest
 from webha.apache.files import load_site_certificate, render_status_password
 from webha.apache.mail import render_mail_files
 from webha.apache.staging import render_staging_files
-from webha.backup.files import build_credentials_file, build_ssh_files
+from webha.backup.files import build_credential_files
 from webha.deployment import fetched_secrets, live_secrets, secret_check, secret_guard
 from webha.deployment.record import Record
 from webha.deployment.secret_check import State
@@ -60,8 +60,7 @@ def _work_in_new_folder(tmp_path, monkeypatch):
 def render_files(settings):
     """Return each node's files that hold a secret. The staging site has a settings.php of its own."""
     files = [
-        build_credentials_file(settings.backup_target),
-        *build_ssh_files(settings.backup_target, settings.backup_host_key),
+        *build_credential_files(settings.backup_target, settings.backup_host_key),
         *render_mail_files(read_mail_settings(settings), settings.site.account),
         *render_staging_files(settings.by_site["test"].site),
         *map(render_password_script, read_devices(settings.fencing, list(ADDRESSES))),

@@ -8,7 +8,6 @@ from webha.backup import validation
 from webha_node.backup.repository import BackupError, RestorePoint
 from webha_node.backup.selection import select_restore_point
 
-from ..prepared import frame_answers
 from ..stubs import NAMES
 from .nodes import CONVERGED, answer, on_all_nodes, refused
 
@@ -59,17 +58,17 @@ def test_unusable_folder_does_not_replace_the_deployed_target(folder, phrase):
     assert phrase in get_refusal("backups", answers, at="new credentials", target="/srv/other")
 
 
-def refuse_failing_credentials(installed_listing):
-    points = answer("points", CONVERGED, state=json.dumps({"begun": TARGET}))
-    answers = on_all_nodes(points, frame_answers({"snapshots": installed_listing, "until": ("", 1)}))
-    return get_refusal("backups", answers, at="new credentials", programs={"cat config": "!"})
+def refuse_failing_credentials(*, installed_work):
+    answers = on_all_nodes(answer("points", CONVERGED, state=json.dumps({"begun": TARGET})))
+    programs = {"mktemp": "!", "cat config": "" if installed_work else "!"}
+    return get_refusal("backups", answers, at="new credentials", programs=programs)
 
 
 @pytest.mark.usefixtures("_changed_credentials")
 def test_failing_credentials_are_refused_only_if_the_installed_ones_open_the_repository():
-    assert "keep their current backup target" in refuse_failing_credentials(f"{TARGET}\n[]")
+    assert "keep their current backup target" in refuse_failing_credentials(installed_work=True)
     with pytest.raises(pytest.fail.Exception, match="DID NOT RAISE"):
-        refuse_failing_credentials(("", 1))
+        refuse_failing_credentials(installed_work=False)
 
 
 def test_restoring_a_table_over_a_live_site_requires_confirmation():

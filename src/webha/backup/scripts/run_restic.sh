@@ -9,7 +9,7 @@ set -a
 . "./${environment##*/}"
 sftp=$(printf %s "${WEBHA_SFTP_COMMAND-}" | sed "s,${environment%/*}/,./,g")
 status=0
-timeout "$seconds" restic --no-lock --no-cache ${sftp:+-o "sftp.command=$sftp"} "$@" < /dev/null || status=$?
+timeout "$seconds" restic --no-cache ${sftp:+-o "sftp.command=$sftp"} "$@" < /dev/null || status=$?
 if [ "$status" = 124 ]; then
   echo "connection timed out after $seconds s" >&2
 elif [ "$status" != 0 ] && [ -n "$sftp" ]; then
