@@ -471,7 +471,7 @@ KINDS_BY_AREA = {
             "Make sure that the nodes can reach drupal.org or wordpress.org, then run `webha status --recheck`.",
         ),
         "htaccess-rules": Kind(
-            Severity.INFO, "`webha status -v` reports which `.htaccess` rules Apache applies or ignores.", "Nothing."
+            Severity.INFO, "This note lists which `.htaccess` rules Apache applies, and which it ignores.", "Nothing."
         ),
         "slow-checks": Kind(
             Severity.INFO,
