@@ -249,7 +249,7 @@ def restore_backup(
         host.get_fact(RestorePoints, root=where.root, target=target),
     )
     if verdict.action == Action.REFUSE:
-        restore_plan.report_restore_points(where, cluster)
+        restore_plan.report_restore_points(where, cluster, target)
         raise shell.RefusedError(verdict.reason)
     all_nodes = NodeRunner(root=where.root)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)

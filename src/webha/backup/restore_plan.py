@@ -35,16 +35,22 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
     sites = [settings.site for settings in context.iterate_sites(requested_site)]
     try:
         restore.validate_request(request)
-        if not all(announce_restore(site, request, data.backup_target, data.cluster_name) for site in sites):
-            return
+        is_announced = all(announce_restore(site, request, data.backup_target, data.cluster_name) for site in sites)
     except BackupRefusedError as error:
         raise PyinfraError(f"nothing was changed: {error}") from error
     if data.confirm == data.cluster_name or request.part == "settings" or get_cli_parameter("dry"):
         return
+    if not is_announced and context.is_command_run():
+        return  # a partial restore deploys nothing before its operation refuses
     states = [host.get_fact(SiteInstallation, **site.storage) for site in sites]
     if any(state is not None and state.mounted and state.tables for state in states):
         for site in sites:
-            report_restore_points(site, data.cluster_name, request.until)
+            report_restore_points(site, data.cluster_name, data.backup_target, request.until)
+        if not is_announced:
+            add_final_note(
+                f"The nodes cannot list the restore points in {data.backup_target} yet. To see them first, make it "
+                f"the nodes' backup target with {TaskHint('backups')}"
+            )
         warning = f"this replaces {restore.describe_selection(request)}"
         raise PyinfraError(decisions.request_confirmation(warning, data.cluster_name, saves_first=data.before))
 
@@ -97,8 +103,10 @@ def describe_plan(
     return lines
 
 
-def report_restore_points(site: Site, cluster: str, until: str = "") -> None:
-    """List a site's restore points at the end of the run."""
+def report_restore_points(site: Site, cluster: str, target: str | None, until: str = "") -> None:
+    """List a site's restore points at the end of the run, if this node can read ``target``."""
     repository = host.get_fact(RepositoryListing, until=until)
-    for line in listing.describe_site_points(repository.points if repository else (), site.name, cluster, time.time()):
+    if repository is None or repository.target != target:
+        return
+    for line in listing.describe_site_points(repository.points, site.name, cluster, time.time()):
         add_final_note(site.message_prefix + line)

@@ -253,6 +253,15 @@ def test_unconfirmed_restore_shows_its_point_and_stops_before_it_deploys_anythin
     assert not outcome.has_changed
 
 
+def test_unconfirmed_restore_from_another_target_neither_deploys_it_nor_lists_the_old_points(folder: Path) -> None:
+    restore = replace(COMMAND_BY_NAME["restore"], example="")
+    outcome = run_command(folder, Fault(), "webha", restore, "-y --data backup_target=/srv/other")
+    assert_ending(outcome, 3, "To go on, repeat with")
+    assert "cannot list the restore points in /srv/other yet" in outcome.output
+    assert "0a1b2c3d" not in outcome.output
+    assert not outcome.has_changed
+
+
 def test_partial_restore_is_refused_if_the_nodes_would_read_another_repository_than_the_named_one(folder: Path) -> None:
     outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME["restore"], "-y --data backup_target=/srv/other")
     assert_ending(outcome, 3, "the nodes back up to /srv/share/points, but backup_target is /srv/other")
