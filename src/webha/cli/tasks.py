@@ -86,7 +86,8 @@ def build_pyinfra_arguments(task: TaskCommand, values: dict[str, Any]) -> list[s
 def require_inventory(inventory: str) -> None:
     if not Path(inventory).is_file():
         raise FolderError(
-            f"{Path(inventory).absolute()} does not exist. Go to your cluster's folder, or run 'webha init'."
+            f"{Path(inventory).absolute()} does not exist. Go to your cluster's folder, check --inventory, or run "
+            "'webha init'."
         )
 
 

@@ -171,6 +171,8 @@ class _Run:
         if any(map(self.comparison.find_replacement, differing)):
             review.use_deployed_values(self.comparison, differing)
             logger.info("%s", f"{review.describe_ignored(differing)} The status expects the deployed values.")
+        elif self.record and differing:
+            logger.info("%s", f"{review.describe_ignored(differing)} The status expects the folder's values.")
         if self.version_problem:
             logger.info("The status may be incomplete, because %s.", self.version_problem)
 

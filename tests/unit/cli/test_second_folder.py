@@ -113,6 +113,17 @@ def test_deploy_from_a_copy_of_the_folder_changes_nothing(run_from_current_folde
     assert "that change" not in outcome.output
 
 
+def test_status_names_a_setting_that_the_folder_has_not_deployed_yet(parent, run_from_current_folder):
+    status = COMMAND_BY_NAME["status"]
+    run_in_second_folder(parent, "current", "webha", status, "")
+    with (parent / "second/group_data/all.py").open("a") as settings:
+        settings.write('backup_target = "/srv/typo"\n')
+    outcome = run_command(parent / "second", Fault(state=str(parent / "nodes.pickle")), "webha", status, "")
+    assert "This folder differs from the cluster in backup_target;" in outcome.output
+    assert "The status expects the folder's values." in outcome.output
+    assert "This folder differs" not in run_from_current_folder(status).output
+
+
 def test_deploy_begins_with_the_settings_that_change_and_hides_their_secrets(parent):
     options = "--dry --data alert_url=https://chat.example.org/hooks/s3cret --data backup_at=02:00"
     outcome = run_in_second_folder(parent, "current", "webha", DEPLOY, options)
