@@ -16,7 +16,6 @@ from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.problem import list_messages
 from webha.ground.verdict import Action, Verdict
 from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
-from webha.run import context
 from webha.run.context import get_debian_release
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
@@ -411,8 +410,7 @@ def apply_release_change(
                 outcome = "the site again runs the release"
             raise PyinfraError(f"the update failed, so {outcome} {result['running']}: {result['why']}")
         if result:
-            place = ", ".join(volumes) if context.get_run_plan().absent_nodes else "all nodes"
-            note = f"the release {result['running']} runs on {place}; before: {result['before'] or '-'}"
+            note = f"the release {result['running']} runs on {', '.join(volumes)}; before: {result['before'] or '-'}"
             add_final_note(where.message_prefix + note)
             _add_rollback_note(request, result, where)
             staging_notes.report_identical_settings(where, staging_notes.get_original(where), all_nodes)

@@ -281,3 +281,11 @@ def test_deprecated_drupal_release_operation_still_installs_the_initial_site_cod
         execute_operation(former_release, None, facts={SiteInstallation: drupal()}, by_links=True, **kwargs).commands
         == []
     )
+
+
+def test_site_update_reports_the_nodes_that_it_reached(monkeypatch: pytest.MonkeyPatch):
+    FakeCluster(monkeypatch, {"running": NEW, "before": OLD, "why": ""})
+    notes = []
+    monkeypatch.setattr(site, "add_final_note", notes.append)
+    run_operation(site.activate_release, build_node_states(FLAT), REQUESTED, NAMES, LOCATION)
+    assert notes == [f"the release {NEW} runs on nodoha, nodoha2, nodoha3; before: {OLD}"]
