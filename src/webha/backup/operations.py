@@ -383,7 +383,7 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
 
 
 def _get_site_fact(where: Site) -> Any:
-    return host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
+    return host.get_fact(SiteInstallation, **where.storage)
 
 
 def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:

@@ -62,7 +62,7 @@ def validate_target(target: str, credentials: Sequence[File], nodes: Iterable[st
         host.noop("no installed credentials are replaced")
         return
     states = get_fact_from_hosts(RestorePoints, names, root=where.root, target=target)
-    site = host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
+    site = host.get_fact(SiteInstallation, **where.storage)
     verdict = decisions.decide_repository_init(states, target, site)
     if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
