@@ -126,9 +126,13 @@ def test_failover_waits_for_manual_confirmation_if_a_node_and_its_fence_device_b
     assert find_node_with_vip(others) is None
     nodes.on(others[0], f"stonith_admin --confirm {active}")
     nodes.wait_until(lambda: find_node_with_vip(others) is not None, 120, "another node has the address")
+    device_problem = f"the fence device webha-fence-{active} does not work"
+    nodes.wait_until(lambda: device_problem in nodes.on(others[0], WATCH_STATE), 180, "the device is reported")
     (bmc.DIRECTORY / f"{active}.dead").unlink()
+    nodes.on(others[0], "crm resource cleanup")  # as docs/fencing.md says; Pacemaker keeps the failure for minutes
     nodes.lab("boot", active)
     nodes.wait_for_healthy_cluster(240)
+    nodes.wait_until(lambda: nodes.pyinfra("tasks/status.py").code == 0, 120, "the status is healthy")
 
 
 def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() -> None:
@@ -136,7 +140,8 @@ def test_wrong_fence_device_password_is_refused_and_the_working_one_is_kept() ->
     before = nodes.everywhere(read_scripts)
     assert "cannot be used from this node" in nodes.expect_refusal("tasks/fencing.py", WEBHA_FENCE_PASSWORD="wrong")
     assert nodes.everywhere(read_scripts) == before
-    assert nodes.converge("tasks/fencing.py").converged
+    run = nodes.converge("tasks/fencing.py")
+    assert run.converged, run.changed
 
 
 def test_fencing_can_be_turned_off_and_turning_it_on_with_a_wrong_fence_password_is_refused() -> None:
