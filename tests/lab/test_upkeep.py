@@ -84,7 +84,7 @@ def test_active_node_enters_and_leaves_maintenance_without_a_failed_request() ->
         assert pyinfra("tasks/maintenance.py", "-y", "--data", f"node={node}").converged
         report = pyinfra("tasks/status.py").text
         assert f"{node} is out of service for planned work since " in report
-        assert "a new disk" in report
+        assert " (a new disk)" in report
         assert f"{node} is out of service: bring it back first" in expect_refusal(
             "tasks/maintenance.py", "--data", f"node={other}"
         )

@@ -23,7 +23,8 @@ def take_out_of_service(values: Values, reason: str = "") -> str:
         )
     if pacemaker.read_out_of_service_note(values.name) is None:
         timestamp = time.strftime("%Y-%m-%d %H:%M")
-        pacemaker.set_node_attribute(values.name, MAINTENANCE_ATTRIBUTE, f"{timestamp} {reason}".strip())
+        note = f"{timestamp} ({reason})" if reason else timestamp
+        pacemaker.set_node_attribute(values.name, MAINTENANCE_ATTRIBUTE, note)
     try:
         drain.drain_virtual_ip(values)
     except UpkeepError:
