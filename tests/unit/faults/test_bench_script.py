@@ -48,3 +48,10 @@ def test_every_benchmark_in_the_header_starts_its_own_module(run_bench):
     assert set(ALIASES.values()) <= set(names)
     assert len(modules) == len(names)
     assert [module for module in modules if find_spec(module) is None] == []
+
+
+@pytest.mark.parametrize("arguments", [(), ("-h",), ("--help",)])
+def test_help_lists_the_benchmarks_and_installs_nothing(run_bench, tmp_path, arguments):
+    (tmp_path / "script/setup").unlink()
+    names = re.findall(r"^ +script/bench ([a-z-]+)", "\n".join(run_bench(*arguments)), re.MULTILINE)
+    assert {"deploy", *ALIASES.values()} <= set(names)
