@@ -1,18 +1,21 @@
 """The ssh command lines of webha wp, drush, sql and ssh. tests/lab/test_daily_work.py runs them on real nodes."""
 
 import os
+import shlex
 import socket
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
-from webha.console import ssh
+from webha.console import ssh, tools
 from webha.console.cluster import load_cluster
 from webha.formats.errors import ReleaseError
 from webha.settings import folder
 from webha.site import wp_cli
 from webha.site.source.archive import compute_file_checksum
+from webha_node.system.hints import HintStyle, use_style
 
 # Runs the remote command here, with an ip that shows the address only for the host "active".
 FAKE_SSH = """#!/bin/sh
@@ -101,3 +104,17 @@ def test_console_commands_name_the_line_of_a_syntax_error_in_the_settings_file()
     Path("group_data/all.py").write_text('vip = "1')
     with pytest.raises(ssh.InvalidSetupError, match=r"group_data/all\.py, line 1"):
         load_cluster("inventory.py", [])
+
+
+@pytest.mark.usefixtures("project", "fake_nodes")
+def test_hint_printed_on_the_node_names_the_inventory_of_the_console_command(tmp_path, monkeypatch, capfd):
+    (tmp_path / "ip").write_text('#!/bin/sh\necho "2: eth0 inet 192.0.2.10/24"\n')
+    (tmp_path / "node.json").write_text('{\n "console": {}\n}')
+    program = [sys.executable, "-c", "from webha_node.system.hints import TaskHint; print(TaskHint('deploy'))"]
+    monkeypatch.setattr(ssh, "NODE_VALUES_FILE", tmp_path / "node.json")
+    monkeypatch.setattr(tools, "RUNTIME_DIR", tmp_path)
+    monkeypatch.setattr(tools, "build_program_command", lambda _name: shlex.join(program))
+    cluster = load_cluster("inventory.py", ["vip=192.0.2.10"])
+    with use_style(HintStyle(inventory="staging.py")):
+        assert tools.run_tool(cluster, ["sql"]) == 0
+    assert capfd.readouterr().out == "webha deploy --inventory staging.py\n"
