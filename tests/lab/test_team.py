@@ -102,7 +102,8 @@ def test_new_ca_without_the_old_key_fails_no_request_and_locks_the_old_folder_ou
     assert set(statuses) == {200}
     assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")
     revert = "revert=alert_url,backup_target,further_sites/shop"
-    assert "not the ones that the nodes use: ca.pem" in nodes.expect_refusal("deploy.py", "--data", revert)
+    refusal = nodes.expect_refusal("deploy.py", "--data", revert, "--data", "further_sites={}")
+    assert "not the ones that the nodes use: ca.pem" in refusal
 
 
 @pytest.mark.long
