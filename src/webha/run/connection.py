@@ -37,9 +37,17 @@ def send_or_report_loss(host: Host, send: Callable[..., T], *arguments: Any, **k
         raise ConnectionError(CONNECTION_ENDED_MESSAGE) from error
     # A command that is running when the connection ends only fails, without a word (paramiko's recv_exit_status).
     transport = get_ssh_transport(getattr(host, "connector", None))
-    if isinstance(result, tuple) and not result[0] and transport is not None and not transport.is_active():
+    if isinstance(result, tuple) and not result[0] and transport is not None and _has_ended(transport):
         raise ConnectionError(CONNECTION_ENDED_MESSAGE)
     return result
+
+
+def _has_ended(transport: Transport) -> bool:
+    """Return True if the connection has ended.
+
+    paramiko saves the socket's error, then ends the running commands, and only then marks the transport as inactive.
+    """
+    return not transport.is_active() or isinstance(transport.saved_exception, (EOFError, OSError))
 
 
 def ignore_abandoned_channels() -> None:
