@@ -33,7 +33,7 @@ def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     elif len(statuses) == len(expected.names) and len(bricks) < brick_count:
         text = f"only {len(bricks)} of the volume's {brick_count} bricks are known"
         problems.append(build_problem("gluster-peer", text, DEPLOY_HINT, ""))
-    problems += _find_heal_problems(statuses, volume_name)
+    problems += _find_heal_problems(statuses, volumes, volume_name)
     return LayerStatus(f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else "", tuple(problems))
 
 
@@ -81,10 +81,14 @@ def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> Ite
         yield from gluster.describe_unsafe_options(volume, expected.data.gluster_options)
 
 
-def _find_heal_problems(statuses: Mapping[str, NodeStatus], volume_name: str) -> Iterator[Problem]:
+def _find_heal_problems(
+    statuses: Mapping[str, NodeStatus], volumes: list[Volume], volume_name: str
+) -> Iterator[Problem]:
+    """Yield the pending heals. In a cluster of more than three nodes, some nodes have no brick and report none."""
     counts = [status.copies.heal for status in statuses.values() if status.copies.heal is not None]
     for name, status in statuses.items():
-        if status.copies.heal is None:
+        may_have_brick = not volumes or any(name in volume.brick_nodes for volume in volumes)
+        if status.copies.heal is None and may_have_brick:
             yield build_unknown("whether files of its brick need healing").found_on(name)
     if any(counts):
         yield build_problem(

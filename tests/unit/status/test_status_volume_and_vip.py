@@ -76,6 +76,14 @@ def test_status_reports_an_expected_gluster_brick_that_is_missing_from_every_nod
     assert "gluster" in find_problems_by_layer(nodes)
 
 
+def test_status_expects_no_count_of_pending_heals_from_a_node_without_a_brick():
+    bricks = {brick: True for brick in BRICKS if not brick.startswith(f"{C}:")}
+    state = build_gluster_state(volumes=(replace(GLUSTER.volumes[0], bricks=tuple(bricks)),))
+    nodes = build_nodes_with(gluster=state, bricks=bricks)
+    nodes[C] = replace_fields(nodes[C], gluster=replace(state, brick="absent"), heal=None)
+    assert find_problems_by_layer(nodes) == {}
+
+
 def test_status_reports_the_highest_count_of_pending_gluster_heals_from_any_node():
     nodes = (
         build_nodes_with(A, heal=3)
