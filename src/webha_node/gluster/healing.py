@@ -141,7 +141,10 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
         if max(reported, default=0) > _MAX_INSPECTED_FILES:  # the summary would take many minutes
             return "glusterd does not report how many files need healing"
     if pending_counts and local_brick not in pending_counts:
-        raise LocalBrickError(f"{local_brick} is not a brick of {volume}: another node makes the restore points")
+        raise LocalBrickError(
+            f"{local_brick} is not a brick of {volume}, so this node cannot save or copy the site. To make another "
+            f"node active, run {TaskHint('maintenance', node=brick.name)} and then {TaskHint('back', node=brick.name)}"
+        )
     if None in pending_counts.values():
         return describe_degraded_heal_problem(
             pending_counts, parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout), local_brick

@@ -34,5 +34,5 @@ def test_backup_waits_for_pending_heals_that_gluster_heal_count_does_not_show(mo
 
 def test_node_without_a_brick_refuses_to_create_a_restore_point(monkeypatch):
     monkeypatch.setattr(healing, "run_heal_command", lambda *_: CompletedProcess((), 0, HEAL_COUNTS, ""))
-    with pytest.raises(LocalBrickError, match="d:/gluster is not a brick of v"):
+    with pytest.raises(LocalBrickError, match=r"d:/gluster is not a brick of v.*maintenance.*back"):
         healing.wait_until_healed(LocalBrick("d", "/gluster", "v"))
