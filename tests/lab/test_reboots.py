@@ -36,6 +36,12 @@ class TestReboot:
         time.sleep(1)
         wait_for_healthy_cluster(60)
 
+    def test_mariadb_returns_after_an_interrupted_start_has_left_a_blank_tc_log(self) -> None:
+        wait_for_healthy_cluster()
+        on("nodoha3", "systemctl stop mariadb && runuser -u mysql -- truncate -s 12288 /var/lib/mysql/tc.log")
+        assert on("nodoha3", "systemctl start mariadb 2>/dev/null || echo failed") == "failed"
+        wait_for_healthy_cluster()
+
     @pytest.mark.long
     def test_crashed_mariadb_that_cannot_reach_its_galera_peers_is_restarted_after_a_minute(self) -> None:
         wait_for_healthy_cluster()

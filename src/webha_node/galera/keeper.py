@@ -56,6 +56,7 @@ class GaleraKeeper:
         self.requested_stop = machine.load_requested_stop()
         self.position: decisions.RecoveredPosition | None = None
         self.failed_at = 0.0
+        self.was_disk_full = False
         self.start_attempts, self.next_start_at = 0, 0.0
         self.primary_since: float | None = None
         self.settled_since: float | None = None
@@ -116,8 +117,7 @@ class GaleraKeeper:
         recovered_position = self.machine.collect_recovered_position()
         if recovered_position is not None:
             self.position, self.failed_at = recovered_position, now
-        if self.position and self.position.seqno is None and now - self.failed_at > RECOVERY_RETRY_SECONDS:
-            self.position = None
+        self._expire_failed_recovery(observation, now)
         if observation.unit == "deactivating" and self.requested_stop == "stopping":
             self.stopping_since = now if self.stopping_since is None else self.stopping_since
             if now - self.stopping_since > STOP_TIMEOUT_SECONDS:
@@ -132,6 +132,16 @@ class GaleraKeeper:
         return decisions.derive_database_state(
             observation, self.requested_stop, self.position, now < self.next_start_at
         )
+
+    def _expire_failed_recovery(self, observation: decisions.LocalObservation, now: float) -> None:
+        """Allow another attempt to read the position after a delay, or as soon as a full disk has space again."""
+        if not observation.room:
+            self.was_disk_full = True
+        if self.position is None or self.position.seqno is not None:
+            return
+        is_space_freed = self.was_disk_full and observation.room
+        if is_space_freed or now - self.failed_at > RECOVERY_RETRY_SECONDS:
+            self.position, self.was_disk_full = None, False
 
     def _record_requested_stop(self, requested_stop: str) -> None:
         self.requested_stop = requested_stop

@@ -160,6 +160,7 @@ class Machine:
 
     def start_database(self, restart: bool) -> None:
         """Start or restart mariadbd without waiting for it."""
+        remove_blank_transaction_log()
         capture_stdout("systemctl", "reset-failed", "mariadb.service")
         capture_stdout("systemctl", "--no-block", "restart" if restart else "start", "mariadb.service")
 
@@ -169,6 +170,7 @@ class Machine:
         It runs as the same user as mariadb.service, and never while a mariadbd is running.
         """
         if not is_mariadb_running():
+            remove_blank_transaction_log()
             self._start_background_job("recovering", *RECOVERY_COMMAND)
 
     def collect_recovered_position(self) -> RecoveredPosition | None:
@@ -223,8 +225,22 @@ class Machine:
             )
         else:
             files.rewrite_keeping_permissions(path, f"{text.rstrip()}\nsafe_to_bootstrap: 1\n")
+        remove_blank_transaction_log()
         capture_stdout("systemctl", "reset-failed", "mariadb.service")
         self._start_background_job("bootstrapping", "galera_new_cluster")
+
+
+def remove_blank_transaction_log() -> None:
+    """Remove a tc.log that contains only zeros, and therefore no transaction.
+
+    mariadbd fills a new tc.log with zeros before it writes the header (TC_LOG_MMAP::open). If a full disk or a power
+    cut interrupts that, every later start fails with "Can't init tc log".
+    """
+    path = DATA_DIR / "tc.log"
+    with contextlib.suppress(OSError):
+        if not any(path.read_bytes()) and not is_mariadb_running():
+            path.unlink()
+            print(f"removed {path}, which an interrupted start had left blank", flush=True)
 
 
 def _query_cluster_status() -> dict[str, str]:

@@ -200,6 +200,8 @@ class SimulatedMachine:
         if node.recovery_ends_at is None or self.cluster.time < node.recovery_ends_at:
             return None
         node.recovery_ends_at = None
+        if not node.room:
+            return RecoveredPosition(str(node.stop_count))
         return RecoveredPosition(str(node.stop_count), CLUSTER_UUID, node.seqno)
 
     def bootstrap_cluster(self):

@@ -54,6 +54,17 @@ def test_galera_recovers_if_a_node_loses_power_and_returns_during_recovery(seed)
     assert cluster.primary == list(NAMES), [node.last_reason for node in cluster.nodes.values()]
 
 
+@pytest.mark.parametrize("seed", range(10))
+def test_galera_recovery_resumes_without_the_retry_delay_once_full_disks_are_freed(seed):
+    cluster = build_cluster(seed, **{name: Node(room=False) for name in NAMES})
+    cluster.run(60)
+    assert cluster.bootstraps == []
+    for node in cluster.nodes.values():
+        node.room = True
+    cluster.run(180)  # about half of the delay
+    assert len(cluster.bootstraps) == 1
+
+
 @pytest.mark.parametrize("seed", range(40))
 def test_galera_recovery_never_bootstraps_while_a_node_is_powered_off(seed):
     cluster = build_cluster(seed, **{name: Node("activating", since=1000.0) for name in NAMES})

@@ -128,6 +128,30 @@ def test_wsrep_recover_is_not_started_while_mariadb_runs(node, monkeypatch):
     assert node.machine.job_process is None
 
 
+@pytest.mark.parametrize(
+    ("method", "arguments"), [("start_position_recovery", ()), ("start_database", (False,)), ("bootstrap_cluster", ())]
+)
+@pytest.mark.parametrize(
+    ("content", "is_running", "is_kept"),
+    [
+        pytest.param(b"", False, False, id="empty"),
+        pytest.param(bytes(12288), False, False, id="only zeros"),
+        pytest.param(bytes(12288), True, True, id="being created"),
+        pytest.param(b"\xfe\x23\x05\x74" + bytes(24572), False, True, id="complete"),
+        pytest.param(bytes(12288) + b"\x07", False, True, id="damaged header"),
+    ],
+)
+def test_only_a_blank_tc_log_is_removed_before_mariadb_starts(
+    node, monkeypatch, *, method, arguments, content, is_running, is_kept
+):
+    monkeypatch.setattr(machine, "is_mariadb_running", lambda: is_running)
+    (node.data / "tc.log").write_bytes(content)
+    getattr(node.machine, method)(*arguments)
+    if node.machine.job_process:
+        node.machine.job_process.communicate()
+    assert (node.data / "tc.log").exists() == is_kept
+
+
 def test_galera_bootstrap_sets_safe_to_bootstrap_and_keeps_the_grastate_file_mode(node):
     node.machine.observe_database()
     node.machine.bootstrap_cluster()
