@@ -7,11 +7,16 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 
-from webha_node.system.commands import run
+from webha_node.system.commands import EXIT_TIMED_OUT, run
 
+OPENSSL_TIMEOUT_SECONDS = 60.0
 _HEADER = "# Written by pyinfra-webha (webha-acme).\n# directory {directory}\n# ordered {ordered_at:.0f}\n"
 _HEADER_PATTERN = re.compile(r"^# directory (\S+)\n# ordered (\d+)$", re.MULTILINE)
 _CERTIFICATE_PATTERN = re.compile(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", re.DOTALL)
+
+
+class OpensslError(Exception):
+    """openssl did not finish, so it is unknown whether the bundle is intact."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +54,7 @@ def format_bundle(key: str, chain: str, directory: str, ordered_at: float) -> st
 
 
 def read_bundle(path: Path) -> Bundle | None:
-    """Return the bundle in a file, or None if it is missing or damaged. Raises OSError."""
+    """Return the bundle in a file, or None if it is missing or damaged. Raises OSError or OpensslError."""
     try:
         return parse_bundle(path.read_text(errors="replace"))
     except (FileNotFoundError, ValueError):
@@ -60,11 +65,21 @@ def read_bundle(path: Path) -> Bundle | None:
 def parse_bundle(text: str) -> Bundle:
     """Parse a bundle; raise ValueError if it is incomplete or its key does not fit its certificate."""
     header = _HEADER_PATTERN.search(text)
-    details = run("openssl", "x509", "-noout", "-pubkey", "-dates", "-ext", "subjectAltName", stdin_text=text).stdout
-    public_key = run("openssl", "pkey", "-pubout", stdin_text=text).stdout
+    details = _run_openssl(text, "x509", "-noout", "-pubkey", "-dates", "-ext", "subjectAltName")
+    public_key = _run_openssl(text, "pkey", "-pubout")
     is_complete = text.rstrip().endswith("-----END CERTIFICATE-----")
     if header is None or not is_complete or not public_key or public_key not in details:
         raise ValueError("the key and the certificate are incomplete or do not belong together")
     begins, ends = map(ssl.cert_time_to_seconds, re.findall(r"^not(?:Before|After)=(.+)$", details, re.MULTILINE))
     names = frozenset(re.findall(r"dns:([^\s,]+)", details.lower()))
     return Bundle(text, header[1], float(header[2]), names, ends, ends - begins)
+
+
+def _run_openssl(text: str, *arguments: str) -> str:
+    """Return openssl's output for the given input. The output is empty if openssl rejects the input."""
+    result = run("openssl", *arguments, stdin_text=text, seconds=OPENSSL_TIMEOUT_SECONDS)
+    if result.returncode < 0:
+        raise OpensslError(f"cannot check the certificate: openssl was killed by signal {-result.returncode}")
+    if result.returncode == EXIT_TIMED_OUT:
+        raise OpensslError(f"cannot check the certificate: {result.stderr}")
+    return result.stdout

@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from webha_node.acme import dehydrated, dns_check, missing_names, report, schedule
-from webha_node.acme.bundle import Bundle, format_bundle, parse_bundle, read_bundle
+from webha_node.acme.bundle import Bundle, OpensslError, format_bundle, parse_bundle, read_bundle
 from webha_node.acme.schedule import OrderState
 from webha_node.system import files, vip
 from webha_node.system.commands import run
@@ -50,6 +50,12 @@ class CertificateManager:
     def run_once(self) -> report.AcmeReport:
         """Exchange the certificate with the volume, order one if needed, and make Apache serve it."""
         try:
+            return self._manage_certificate()
+        except OpensslError as error:
+            return report.AcmeReport(problem=str(error))
+
+    def _manage_certificate(self) -> report.AcmeReport:
+        try:
             with _lock_certificate():
                 state = self._update_from_volume()
         except OSError as error:
@@ -63,7 +69,10 @@ class CertificateManager:
         return report.build_report(current, state, time.time(), overdue)
 
     def renew_now(self) -> Bundle:
-        """Order a certificate whatever the schedule says, and return it. Raises OrderError or OSError."""
+        """Order a certificate whatever the schedule says, and return it.
+
+        Raises OrderError, OpensslError or OSError.
+        """
         if not self._has_site():
             raise dehydrated.OrderError(f"the site's volume is not available: run {TaskHint('status')}")
         with _lock_certificate():

@@ -8,7 +8,7 @@ import json
 import sys
 
 from webha_node.acme import program
-from webha_node.acme.bundle import read_bundle
+from webha_node.acme.bundle import OpensslError, read_bundle
 from webha_node.acme.dehydrated import OrderError
 from webha_node.acme.program import Values
 from webha_node.protocol import RenewCertificate
@@ -32,12 +32,15 @@ def main(values: Values) -> None:
     elif vip.is_vip_local(values.vip):
         try:
             print(FINGERPRINT_PREFIX + program.CertificateManager(values).renew_now().fingerprint)
-        except (OrderError, OSError) as error:
+        except (OrderError, OpensslError, OSError) as error:
             sys.exit(f"the certificate was not replaced: {error}")
 
 
 def _is_served(values: Values, fingerprint: str) -> bool:
-    bundle = read_bundle(program.LOCAL_BUNDLE_PATH)
+    try:
+        bundle = read_bundle(program.LOCAL_BUNDLE_PATH)
+    except OpensslError:
+        return False
     if bundle is None or bundle.fingerprint != fingerprint:
         return False
     try:

@@ -1,11 +1,13 @@
 """Bundles, and their exchange between a node's disk and the volume."""
 
+import os
 from datetime import UTC, datetime
 
 import pytest
 
+from tests.unit.stubs import fake_program
 from webha.secrets import certificates
-from webha_node.acme import program
+from webha_node.acme import bundle, program
 from webha_node.acme.bundle import format_bundle, parse_bundle
 
 CA = "https://ca.example.org/dir"
@@ -48,3 +50,22 @@ def test_newer_certificate_bundle_replaces_the_outdated_copy_on_the_node_or_the_
         target.write_text(format_bundle(*issue_key_and_chain(), CA, 1000) if outdated == "older" else newer[:300])
     assert manager.run_once().summary.startswith("certificate for www.example.org until")
     assert (target.read_text(), target.stat().st_mode & 0o777) == (newer, 0o600)
+
+
+@pytest.mark.parametrize("openssl", ["exec sleep 60", "kill -9 $$"], ids=["hangs", "is-killed"])
+def test_newer_certificate_bundle_is_kept_when_openssl_does_not_finish(manager, tmp_path, openssl):
+    older, newer = (format_bundle(*issue_key_and_chain(), CA, ordered_at) for ordered_at in (1000, 2000))
+    shared_path = manager.shared_dir / "site.pem"
+    shared_path.parent.mkdir()
+    shared_path.write_text(older)
+    manager.run_once()
+    shared_path.write_text(newer)
+    fake_program(tmp_path / "bin", "openssl", openssl)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", str(tmp_path / "bin"), prepend=os.pathsep)
+        patch.setattr(bundle, "OPENSSL_TIMEOUT_SECONDS", 1)
+        report = manager.run_once()
+    assert shared_path.read_text() == newer
+    assert report.problem.startswith("cannot check the certificate: ")
+    assert manager.run_once().problem == ""
+    assert program.LOCAL_BUNDLE_PATH.read_text() == newer
