@@ -1,9 +1,10 @@
-"""File helpers: atomic writes, checksums and ownership.
+"""File helpers: atomic and durable writes, checksums and ownership.
 
 A reader sees either the old or the new content of an atomically written file, even after a power cut.
 """
 
 import ctypes
+import errno
 import hashlib
 import os
 import pwd
@@ -11,13 +12,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
-_LIBC = ctypes.CDLL(None)
+_LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int, int] = (-1, -1)) -> None:
     """Write ``text`` to ``path`` atomically, with the given mode regardless of the umask.
 
-    ``owner`` is a user ID and a group ID, by default those of this process. Raises OSError.
+    The new content is on disk when this function returns. ``owner`` is a user ID and a group ID, by default those of
+    this process. Raises OSError.
     """
     temp_path = path.with_name(f".{path.name}.new")
     descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
@@ -28,6 +30,53 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
         file.flush()
         os.fsync(descriptor)
     temp_path.replace(path)
+    sync_folder(path.parent)
+
+
+def rename_durably(source: Path, target: Path) -> None:
+    """Flush the regular file ``source`` to disk, rename it to ``target``, and flush the new name. Raises OSError."""
+    sync_file(source)
+    source.replace(target)
+    sync_folder(target.parent)
+
+
+def sync_file(path: Path) -> None:
+    """Flush a file's content to disk. A new file also needs :func:`sync_folder`. Raises OSError."""
+    with _open_descriptor(path) as descriptor:
+        os.fsync(descriptor)
+
+
+def sync_folder(path: Path) -> None:
+    """Flush the creations, renames and deletions in a folder to disk. Raises OSError.
+
+    This has no effect on the Gluster mount, whose bricks write synchronously instead.
+    """
+    try:
+        sync_file(path)
+    except OSError as error:
+        # Some network file systems cannot sync a folder, and a folder may be writable without being readable.
+        if error.errno not in (errno.EINVAL, errno.ENOTSUP, errno.EBADF, errno.EACCES):
+            raise
+
+
+def sync_file_system(path: Path) -> None:
+    """Flush the local file system that contains ``path`` to disk (syncfs(2), Linux only). Raises OSError.
+
+    Use it after writing many files. Unlike sync(2), it reports errors and does not wait for other file systems.
+    """
+    with _open_descriptor(path) as descriptor:
+        if _LIBC.syncfs(descriptor):
+            code = ctypes.get_errno()
+            raise OSError(code, os.strerror(code), str(path))
+
+
+@contextmanager
+def _open_descriptor(path: Path) -> Iterator[int]:
+    descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)  # a named pipe must not block
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
 
 
 def rewrite_keeping_permissions(path: Path, text: str) -> None:
