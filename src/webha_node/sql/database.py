@@ -206,6 +206,7 @@ def run_sql(statements: str) -> str:
     command = (
         *build_client_command(),
         "--raw",
+        "--binary-mode",  # turns off client commands such as "system" and "source" (mariadb(1))
         "--default-character-set=utf8mb4",
     )
     process = subprocess.run(command, input=statements, capture_output=True, check=False, text=True)

@@ -28,6 +28,14 @@ class Login:
     words: tuple[str, ...]
     environment: Mapping[str, str] = field(repr=False)
 
+    def run_sql(self, statements: str, database_name: str) -> str:
+        """Run statements in the database and return the output; raise DatabaseError on failure."""
+        command = (*self.words, "--binary-mode", database_name)
+        process = run(*command, seconds=None, stdin_text=statements, env=self.environment)
+        if process.returncode != 0:
+            raise database.DatabaseError(process.stderr.strip())
+        return process.stdout
+
     def run_sql_despite_errors(self, statements: str, database_name: str) -> tuple[str, str]:
         """Run all statements in the database, even if some fail; return the output and the errors."""
         command = (*self.words, "--force", "--raw", database_name)

@@ -110,7 +110,7 @@ def import_database(
     with open_temporary_login(application.site.user, find_account(application.root)) as login:
         database.unlock_account(application.site.user)  # an interrupted restore leaves it locked
         value_warnings = _load_foreign_dump(database_name, path, login)
-        sequences.convert_tables_to_sequences(database_name)
+        sequences.convert_tables_to_sequences(database_name, login)
         messages = [
             *import_checks.describe_imported_objects(database_name, IMPORT_MARKER_TABLE),
             *value_warnings,

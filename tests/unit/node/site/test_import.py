@@ -162,6 +162,34 @@ def test_sequence_dumped_as_a_table_continues_from_its_last_value_after_import(r
     assert "nocache" in run_sql_as_site("SHOW CREATE SEQUENCE node_seq")
 
 
+@pytest.mark.parametrize("value", ["'1;CREATE/**/DATABASE/**/outside;#'", "'two words'", "NULL", "0xff"])
+def test_table_that_only_resembles_a_sequence_is_kept_and_its_values_are_not_run_as_sql(server, root, tmp_path, value):
+    dump = sample_dumps.SEQUENCE.format(end="").replace("`start_value` bigint(21) NOT NULL", "`start_value` blob")
+    import_dump(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + dump.replace(" 100,", f" {value},")))
+    assert server.run_query("SHOW DATABASES LIKE 'outside'") == ""
+    assert run_sql_as_site(f"SELECT start_value <=> {value} FROM node_seq") == "1"
+
+
+def test_table_with_a_sequences_columns_and_several_rows_is_kept(root, tmp_path):
+    dump = sample_dumps.SEQUENCE.format(end="").replace("0, 0);", "0, 0), (1, 1, 9, 1, 1, 0, 0, 0);")
+    import_dump(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + dump))
+    assert run_sql_as_site("SELECT COUNT(*) FROM node_seq") == "2"
+
+
+def test_sequence_with_a_quote_and_a_line_separator_in_its_name_is_imported(root, tmp_path):
+    name = "a``;\u2028b"
+    dump = sample_dumps.SEQUENCE.format(end="").replace("node_seq", name)
+    import_dump(root, tmp_path, mysqldump(table() + sample_dumps.ROWS + dump))
+    assert run_sql_as_site(f"SELECT NEXTVAL(`{name}`)") == "1100"
+
+
+@pytest.mark.usefixtures("server")
+def test_roots_database_client_runs_no_shell_commands(tmp_path):
+    with pytest.raises(ChangeError):
+        importer.database.run_sql(f"\\! touch {tmp_path}/ran\n")
+    assert not (tmp_path / "ran").exists()
+
+
 def test_check_after_import_reports_a_broken_trigger_without_changing_data(server, root, tmp_path, capsys):
     """The trigger needs another database of the old server; the view does not."""
     server.run_query("CREATE OR REPLACE DATABASE crm; CREATE TABLE crm.log (what TEXT)")
