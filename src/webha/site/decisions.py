@@ -7,8 +7,10 @@ from webha.ground.problem import Problem, build_problem
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
 from webha_node.site.apps import APPS
+from webha_node.site.layout import get_local_dir
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_further_name
+from webha_node.web.account import FENCE_MODE
 
 FOREIGN_TABLES_MESSAGE = (
     "the site's database has {} tables that pyinfra-webha did not make: set site_database_name to another name, or, "
@@ -71,11 +73,22 @@ def find_site_problems(site: SiteState, root: str) -> list[Problem]:
         text = f"{root}/{RELEASE_MARKER} is gone, so readiness no longer tries a write"
         problems.append(build_problem("settings-differ", text, step))
     if site.writable and was_deployed:
-        shared = APPS[site.app or "drupal"].shared
         text = f"code in the docroot is writable by the site ({', '.join(site.writable)})"
-        command = f"find {root} -path {root}/{shared} -prune -o -exec chown -h root {{}} + -exec chmod go-w {{}} +"
-        problems.append(build_problem("code-writable", text, command, f'"{command}" on one node, then run {step}'))
+        command = _build_code_protection_command(root, APPS[site.app or "drupal"].shared)
+        problems.append(build_problem("code-writable", text, command, f'"{command}" on that node, then run {step}'))
     return problems
+
+
+def _build_code_protection_command(root: str, shared: str) -> str:
+    """Return the command that gives a site's code to root, on the volume and on the node's disk.
+
+    It skips the uploads, the sessions, the other sites, and the folders that keep the sites apart. It also skips links,
+    because chmod would follow them into those places.
+    """
+    data = f"-path {root}/{shared} -o -path '{root}/.webha-*' ! -path '{root}/.webha-release*'"
+    writable = f"! -type l ! -perm {FENCE_MODE:o} '(' ! -user root -o -perm /go+w ')'"
+    actions = "-exec chown -h root {} + -exec chmod go-w {} +"
+    return f"find {root} {get_local_dir(root)} '(' {data} ')' -prune -o {writable} {actions}"
 
 
 def find_interruption(site: SiteState) -> Problem | None:

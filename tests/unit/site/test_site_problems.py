@@ -12,6 +12,7 @@ from webha.ground import probe
 from webha.ground.problem import list_messages
 from webha.site.decisions import find_site_problems
 from webha.site.facts import SiteInstallation
+from webha_node.site import layout
 
 from .test_drupal import build_site_state
 
@@ -96,3 +97,22 @@ def test_site_check_reports_code_owned_by_www_data_as_writable_by_the_web_server
     assert "writable core" in probe_settings(tmp_path)
     shutil.chown(tmp_path / "core", "root", "www-data")
     assert "writable core" not in probe_settings(tmp_path)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="gives files away")
+@pytest.mark.parametrize("folder", ["www", "www/.webha-further/blog"])
+def test_advice_for_writable_code_spares_uploads_sessions_and_other_sites(tmp_path, monkeypatch, folder):
+    monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", tmp_path / "local")
+    root = tmp_path / folder
+    code = [root / "core", root / ".webha-releases/1/core", layout.get_local_dir(root) / "2/core"]
+    data = [root / name for name in ("sites/default/files", ".webha-state/sessions", ".webha-further/shop/sites")]
+    fences = [root / ".webha-releases" if folder == "www" else root]
+    for path in (*code, *data, *fences):
+        path.mkdir(parents=True, exist_ok=True)
+        shutil.chown(path, "www-data")
+        path.chmod(0o550 if path in fences else 0o775)
+    (root / ".webha-releases/1/uploads").symlink_to(data[0])
+    (message,) = list_messages(find_site_problems(replace(HEALTHY, writable=("core",)), str(root)))
+    subprocess.run(["sh", "-c", message.split('"')[1]], check=True)
+    for paths, expected in ((code, ("root", 0o755)), (data, ("www-data", 0o775)), (fences, ("www-data", 0o550))):
+        assert {(path.owner(), path.stat().st_mode & 0o777) for path in paths} == {expected}
