@@ -15,7 +15,7 @@ from pathlib import Path
 from webha_node.system.files import use_file_ids
 from webha_node.system.progress import ProgressMeter
 from webha_node.trees.comparison import Differences
-from webha_node.trees.paths import get_parent, split_into_batches, spread_over_folders
+from webha_node.trees.paths import get_parent, open_folder, split_into_batches, spread_over_folders
 
 # Creating a file on the volume takes a dozen round trips, so several are written at once
 # (docs/decisions/0005-docroot.md).
@@ -108,21 +108,14 @@ def _copy_paths(source: Path, target: Path, options: Sequence[str], paths: Seque
 
 
 def _open_parents(tree: Path, paths: Sequence[str]) -> Iterator[tuple[str, int, str]]:
-    """Yield each path with a descriptor of its folder, and its name. Skip it if that is no real folder any more.
-
-    The site owns its folders, and could replace one by a link to a place outside the tree.
-    """
+    """Yield each path with a descriptor of its folder, and its name. Skip it if that is no real folder any more."""
     for parent, children in groupby(paths, get_parent):
-        descriptor = os.open(tree, os.O_PATH | os.O_DIRECTORY)
         try:
-            with suppress(FileNotFoundError, NotADirectoryError):
-                for name in filter(None, parent.split("/")):
-                    outer = descriptor
-                    descriptor = os.open(name, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=outer)
-                    os.close(outer)
+            with open_folder(tree, parent) as descriptor:
                 yield from ((path, descriptor, path.rpartition("/")[2]) for path in children)
-        finally:
-            os.close(descriptor)
+        except (FileNotFoundError, NotADirectoryError):
+            if not tree.is_dir():
+                raise
 
 
 def _try_create_file(source: Path, folder: int, name: str) -> bool:

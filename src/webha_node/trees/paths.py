@@ -5,6 +5,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 sys.setrecursionlimit(max(sys.getrecursionlimit(), 5000))  # the walks are recursive, and a path may have 2,000 folders
@@ -46,6 +47,23 @@ def read_status(tree: Path, path: str) -> os.stat_result | None:
         return os.lstat(f"{tree}/{path}")
     except (FileNotFoundError, NotADirectoryError):
         return None
+
+
+@contextmanager
+def open_folder(tree: Path, folder: str) -> Iterator[int]:
+    """Yield a descriptor for use as ``dir_fd``. Raises NotADirectoryError if a part of ``folder`` is a link.
+
+    The site owns its folders, and could replace one by a link to a place outside the tree.
+    """
+    descriptor = os.open(tree, os.O_PATH | os.O_DIRECTORY)
+    try:
+        for name in filter(None, folder.split("/")):
+            outer = descriptor
+            descriptor = os.open(name, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=outer)
+            os.close(outer)
+        yield descriptor
+    finally:
+        os.close(descriptor)
 
 
 def scan_folder(tree: Path, folder: str) -> Iterator["os.DirEntry[str]"]:

@@ -9,14 +9,15 @@ import os
 import shutil
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import groupby
 from pathlib import Path
 
 from webha_node.site.layout import LayoutError
 from webha_node.site.unpacking import unpack_archive
 from webha_node.system.progress import ProgressMeter
-from webha_node.system.refusal import ChangeError
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.trees.copying import run_in_separate_folders
-from webha_node.trees.paths import TOP, join_path, read_status, scan_folder
+from webha_node.trees.paths import TOP, get_parent, join_path, open_folder, read_status, scan_folder
 
 UPLOADS_STAGING_DIR = ".webha-files"  # next to the uploads
 
@@ -54,6 +55,7 @@ def _list_names(tree: Path, folder: str) -> set[str]:
 def import_archive(archive: Path, checksum: str, uploads_dir: Path, owner: str, file_count: int | None) -> str:
     """Add the files that ``uploads_dir`` lacks, and return a summary. Raises ChangeError, LayoutError or OSError."""
     staging_dir = uploads_dir.parent / get_staging_name(checksum)
+    _reject_site_links(uploads_dir.parent, uploads_dir, staging_dir.parent, staging_dir)
     present = _PresentFiles(uploads_dir, staging_dir)
     if not staging_dir.is_dir():
         shutil.rmtree(staging_dir.parent, ignore_errors=True)
@@ -79,6 +81,12 @@ def import_archive(archive: Path, checksum: str, uploads_dir: Path, owner: str, 
     return summary
 
 
+def _reject_site_links(*folders: Path) -> None:
+    for folder in folders:
+        if folder.is_symlink() and folder.lstat().st_uid != 0:
+            raise ChangeRefusedError(f"{folder} is a symbolic link, which an import does not follow: remove it first")
+
+
 def _require_all_files(count: int, expected: int | None) -> None:
     if expected is not None and count != expected:
         raise ChangeError(
@@ -89,12 +97,14 @@ def _require_all_files(count: int, expected: int | None) -> None:
 def _move_missing_files(source_dir: Path, target_dir: Path) -> int:
     """Move the entries that the target directory lacks, and return the number that already existed.
 
-    A missing directory is moved as a whole.
+    A missing directory is moved as a whole. The site can write to both directories, so no link in them is followed.
     """
     paths, skipped, folders = [], [], [TOP]
     while folders:
         folder = folders.pop()
         for entry in scan_folder(source_dir, folder):
+            if entry.is_symlink():  # an archive of uploads has none
+                continue
             path = join_path(folder, entry.name)
             is_merged = entry.is_dir() and (target_dir / path).is_dir() and not (target_dir / path).is_symlink()
             if is_merged:
@@ -103,11 +113,14 @@ def _move_missing_files(source_dir: Path, target_dir: Path) -> int:
                 paths.append(path)
 
     def move_batch(batch: Sequence[str]) -> None:
-        for path in batch:
-            if os.path.lexists(target_dir / path):
-                skipped.append(path)
-            else:
-                (source_dir / path).rename(target_dir / path)
+        for parent, children in groupby(batch, get_parent):
+            with open_folder(source_dir, parent) as source, open_folder(target_dir, parent) as target:
+                for path in children:
+                    if os.path.lexists(target_dir / path):
+                        skipped.append(path)
+                    else:
+                        name = path.rpartition("/")[2]
+                        os.rename(name, name, src_dir_fd=source, dst_dir_fd=target)
 
     with ProgressMeter("moving into place", len(paths), "files and folders") as meter:
         run_in_separate_folders(move_batch, paths, meter)

@@ -1,9 +1,11 @@
 """Imports and exports of many files: interruptions, a site that keeps writing, and the progress."""
 
 import errno
+import os
 import shutil
 import subprocess
 import tarfile
+from contextlib import suppress
 
 import pytest
 
@@ -13,6 +15,7 @@ from webha_node.site import unpacking
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.transfer import exporter, upload_staging
 from webha_node.system import progress
+from webha_node.system.refusal import ChangeError
 
 from ..backup.test_staging import read_files, write_files
 
@@ -43,6 +46,47 @@ def test_interrupted_import_writes_only_the_remaining_files(tmp_path, archive, m
     assert len(written) == 20
     assert read_files(uploads) == FILES | {"0/0.jpg": "the site's own"}
     assert list(uploads.parent.iterdir()) == [uploads]
+
+
+def test_import_does_not_follow_a_link_in_its_staging_folder(tmp_path, archive):
+    uploads = write_files(tmp_path / "site/uploads", {"linked/own": "own"})
+    outside = write_files(tmp_path / "outside", {"secret": "secret"})
+    staging_dir = uploads.parent / upload_staging.get_staging_name("sha256:1")
+    staging_dir.mkdir(parents=True)
+    (staging_dir / "linked").symlink_to(outside)
+    upload_staging.import_archive(archive, "sha256:1", uploads, None, 20)
+    assert read_files(outside) == {"secret": "secret"}
+    assert read_files(uploads) == FILES | {"linked/own": "own"}
+
+
+@pytest.mark.parametrize(
+    ("folder", "name"), [("uploads", "secret"), (upload_staging.get_staging_name("sha256:1"), "0.jpg")]
+)
+def test_import_fails_if_a_folder_becomes_a_link_during_the_move(tmp_path, archive, monkeypatch, folder, name):
+    uploads = write_files(tmp_path / "site/uploads", {"0/own": "own"})
+    outside, move = write_files(tmp_path / "outside", {name: "secret"}), upload_staging.run_in_separate_folders
+
+    def link_and_move(*arguments):
+        shutil.rmtree(uploads.parent / folder / "0")
+        (uploads.parent / folder / "0").symlink_to(outside)
+        move(*arguments)
+
+    monkeypatch.setattr(upload_staging, "run_in_separate_folders", link_and_move)
+    with pytest.raises(NotADirectoryError):
+        upload_staging.import_archive(archive, "sha256:1", uploads, None, 20)
+    assert read_files(outside) == {name: "secret"}
+
+
+@pytest.mark.parametrize("name", ["uploads", ".webha-files", upload_staging.get_staging_name("sha256:1")])
+def test_import_refuses_if_the_site_has_replaced_its_uploads_or_staging_folder_by_a_link(tmp_path, archive, name):
+    outside, link = write_files(tmp_path / "outside", {"secret": "secret"}), tmp_path / "site" / name
+    link.parent.mkdir(parents=True)
+    link.symlink_to(outside)
+    with suppress(PermissionError):
+        os.lchown(link, 33, 33)
+    with pytest.raises(ChangeError, match="is a symbolic link"):
+        upload_staging.import_archive(archive, "sha256:1", tmp_path / "site/uploads", None, 20)
+    assert read_files(outside) == {"secret": "secret"}
 
 
 def test_import_shows_the_files_done_their_total_and_the_time_left(tmp_path, archive, monkeypatch):
