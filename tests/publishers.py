@@ -44,7 +44,8 @@ if (is_admin()) add_action('admin_init', fn () => current_user_can('update_plugi
 
 
 def build_plugin(name: str, version: str, code: str = "") -> dict[str, str]:
-    return {f"{name}/{name}.php": f"<?php\n/*\n * Plugin Name: {name}\n * Version: {version}\n */\n{code}"}
+    header = f"/*\n * Plugin Name: {name}\n * Author: Example\n * Version: {version}\n */"
+    return {f"{name}/{name}.php": f"<?php\n{header}\n{code}"}
 
 
 def write_zip(path: Path, files: Mapping[str, str | bytes]) -> Path:

@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 
 from webha.formats.errors import ReleaseError
 from webha.site.source.wordpress_org import download_package
+from webha.site.source.wp_content import read_extension_header, read_extension_version
 from webha_node.site.apps import WORDPRESS
 from webha_node.system.files import compute_sha256
 
@@ -109,6 +110,34 @@ def describe_doubt(package: Package, folder: Path, server: str) -> str:
             return "wordpress.org does not publish it"
         differences = hash_files(original).items() ^ hash_files(folder).items()
     return f"its file {min(differences)[0]!r} DIFFERS from wordpress.org's" if differences else ""
+
+
+def read_title_and_author(folder: Path, kind: str) -> tuple[str, str]:
+    header = read_extension_header(folder, kind)
+    return header.get(f"{kind} name", ""), header.get("author", "")
+
+
+def is_same_project(package: Package, folder: Path, installed: Path, server: str) -> bool:
+    """Return True if the plugin or theme in ``installed`` is a version of the published one in ``folder``.
+
+    wordpress.org also offers updates for unrelated code with the same folder name. Projects change their titles and
+    authors, so the published copy of the installed version counts too. Raises ReleaseError.
+    """
+    identity = read_title_and_author(installed, package.kind)
+
+    def has_same_identity(published: Path) -> bool:
+        return all(identity) and identity == read_title_and_author(published, package.kind)
+
+    if has_same_identity(folder):
+        return True
+    version = read_extension_version(installed, package.kind) or ""
+    if not NAME_PATTERN.fullmatch(version):
+        return False
+    with TemporaryDirectory(dir=folder.parent) as scratch:
+        former = Path(scratch, "former")
+        if not download_package(f"{server.rstrip('/')}/{package.kind}/{package.name}.{version}.zip", former):
+            return False
+        return has_same_identity(former) or hash_files(former) == hash_files(installed)
 
 
 def is_newer(version: str, other: str) -> bool:

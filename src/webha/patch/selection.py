@@ -6,7 +6,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 
 from webha.formats.errors import ReleaseError
-from webha.patch.packages import NAME_PATTERN, Package, describe_doubt, is_newer
+from webha.patch.packages import NAME_PATTERN, Package, describe_doubt, is_newer, is_same_project, read_title_and_author
 from webha.site.source.wp_content import read_extension_version
 from webha_node.site.apps import WORDPRESS
 from webha_node.system.hints import OptionHint
@@ -79,4 +79,16 @@ def review_package(
             f"{line} is left out, because {doubt}. To trust the site's download, add "
             f"{OptionHint('accept', package.name)}",
         )
+    replaces_folder = package.kind != "core" and not package.language and any(installed.glob("*"))
+    if replaces_folder and not is_same_project(package, folder, installed, server):
+        return False, f"{line} is left out, because {_describe_name_conflict(package, folder, installed)}"
     return True, f"{line} (verified)"
+
+
+def _describe_name_conflict(package: Package, folder: Path, installed: Path) -> str:
+    own, published = ("{!r} by {!r}".format(*read_title_and_author(path, package.kind)) for path in (installed, folder))
+    return (
+        f"it may be another project: your {package.kind} is {own}, and wordpress.org's is {published}. If yours is "
+        f"not from there, add 'Update URI: false' to its header. To replace it, add "
+        f"{OptionHint('accept', package.name)}"
+    )

@@ -107,3 +107,48 @@ def test_older_version_is_left_out_even_if_it_is_accepted(review):
 def test_plugin_without_a_tag_for_its_version_is_verified(review, publisher, name):
     (publisher.folder / "plugin/forms.1.10.zip").rename(publisher.folder / "plugin" / name)
     assert review(PUBLISHED)[0]
+
+
+@pytest.fixture(params=["theme", "plugin"])
+def review_namesake(request, tmp_path, publisher):
+    """Review version 2 of "studio". Each version is given as its title, its author and its code."""
+    kind = request.param
+
+    def build_files(version, title, author, code=""):
+        header = f"/*\n{kind} name: {title}\nAuthor: {author}\nVersion: {version}\n*/" if title else ""
+        return {f"studio/{'style.css' if kind == 'theme' else 'studio.php'}": header + code}
+
+    def review_versions(installed, former, new=("Studio", "Ann Smith"), **options):
+        write_files(tmp_path / f"site/wp-content/{kind}s", build_files(1, *installed))
+        if former:
+            write_zip(publisher.folder / f"{kind}/studio.1.zip", build_files(1, *former))
+        write_zip(publisher.folder / f"{kind}/studio.2.zip", build_files(2, *new))
+        folder = write_files(tmp_path / "returned", build_files(2, *new)) / "studio"
+        selection = Selection.parse(options)
+        return review_package(Package(kind, "studio", "2"), folder, tmp_path / "site", selection, publisher.url)
+
+    return review_versions
+
+
+@pytest.mark.parametrize(
+    "versions",
+    [
+        (("Studio", "Ann Owner"), None),
+        (("Studio", "Ann Owner"), ("Studio", "Ann Smith")),
+        (("Studio Pro", "Ann Smith"), ("Studio", "Ann Smith")),
+        (("Studio", "", "own code"), ("Studio", ""), ("Studio", "")),
+    ],
+)
+def test_own_code_is_not_replaced_by_a_published_project_with_the_same_folder_name(review_namesake, versions):
+    is_accepted, line = review_namesake(*versions)
+    assert (is_accepted, "may be another project" in line) == (False, True)
+    assert review_namesake(*versions, accept="studio")[0]
+
+
+def test_added_package_does_not_replace_a_folder_without_a_header(review_namesake):
+    assert not review_namesake(("", "", "own code"), None, add_theme="studio", add_plugin="studio")[0]
+
+
+@pytest.mark.parametrize("former", [("Atelier", "First Author"), ("Studio", "")])
+def test_project_whose_title_or_author_has_changed_is_updated(review_namesake, former):
+    assert review_namesake(former, former) == (True, "studio 1 → 2 (verified)")

@@ -40,13 +40,19 @@ def find_lone_content(folder: Path) -> Path | None:
 
 def read_extension_version(folder: Path, kind: str) -> str | None:
     """Return the version in the header of the "plugin" or "theme" in ``folder``, or None if there is none."""
+    header = read_extension_header(folder, kind)
+    return next(iter(header.get("version", "").split()), "") if header else None
+
+
+def read_extension_header(folder: Path, kind: str) -> dict[str, str]:
+    """Return the header of the "plugin" or "theme" in ``folder`` with lowercase keys, or an empty dict."""
     for path in sorted(filter(Path.is_file, folder.glob("style.css" if kind == "theme" else "*.php"))):
         header = path.read_bytes()[:8192].decode(errors="replace").replace("\r", "\n")
-        fields = re.findall(r"^(?:<\?php)?[ \t/*#@]*([a-z ]+):[ \t]*(\S*)", header, re.IGNORECASE | re.MULTILINE)
-        values = {name.lower(): value for name, value in reversed(fields)}
+        fields = re.findall(r"^(?:<\?php)?[ \t/*#@]*([a-z ]+):(.*)", header, re.IGNORECASE | re.MULTILINE)
+        values = {name.lower(): value.partition("*/")[0].strip() for name, value in reversed(fields)}
         if f"{kind} name" in values:
-            return str(values.get("version", ""))
-    return None
+            return values
+    return {}
 
 
 def add_wordpress(folder: Path, data: Settings, running_version: str) -> Path:
