@@ -26,7 +26,9 @@ def run_install(root: Path, scripts: str = ":", names: tuple[str, ...] = ("x",))
     programs = root / "bin"
     if not programs.exists():
         fake_program(programs, "apt-get", APT_GET)
-        fake_program(programs, "dpkg", ":")
+        fake_program(programs, "dpkg", '[ ! -e "$TOP/unmet" ]')
+        fake_program(programs, "dpkg-query", 'cat "$TOP/status" 2>/dev/null')
+        fake_program(programs, "sync", 'echo "$*" >> "$TOP/sync"')
     (root / "lists").mkdir(exist_ok=True)
     text = apt.INSTALL_SCRIPT.replace("/var/lib/apt/lists", f"{root}/lists")
     for path in (apt.INSTALL_LOCK_FILE, INSTALLED_PACKAGES_FILE, POLICY_RC_FILE):
@@ -37,6 +39,19 @@ def run_install(root: Path, scripts: str = ":", names: tuple[str, ...] = ("x",))
 
 def read_calls(root: Path, program: str) -> list[str]:
     return (root / program).read_text().splitlines() if (root / program).exists() else []
+
+
+@pytest.mark.parametrize(("file", "ending"), [("unmet", "--reinstall"), ("status", "--reinstall rsync")])
+def test_apt_repairs_an_installation_that_was_cut_off_while_unpacking(tmp_path, file, ending):
+    (tmp_path / file).write_text("ii  bash\niHR rsync\n")
+    assert run_install(tmp_path, names=()).returncode == 0
+    (call,) = read_calls(tmp_path, "apt")
+    assert call.endswith(f"--no-remove install --no-install-recommends --fix-broken {ending}")
+
+
+def test_list_of_packages_is_synced_before_the_installation_and_generated_files_after_it(tmp_path):
+    assert run_install(tmp_path, 'grep -q /packages$ "$TOP/sync"').returncode == 0
+    assert read_calls(tmp_path, "sync")[-1].startswith("-f /etc")
 
 
 def test_temporary_policy_rc_d_that_blocks_service_starts_is_removed_even_if_apt_fails(tmp_path):

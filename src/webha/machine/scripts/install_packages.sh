@@ -23,19 +23,15 @@ flock -w 1800 9 || {
   exit 1
 }
 if ! [ -e "$POLICY_RC_FILE" ]; then
-  printf '#!/bin/sh\n# %s\nexit 101\n' "$POLICY_RC_MARKER" > "$POLICY_RC_FILE"
-  chmod 755 "$POLICY_RC_FILE"
+  printf '#!/bin/sh\n# %s\nexit 101\n' "$POLICY_RC_MARKER" > "$POLICY_RC_FILE.webha"
+  chmod 755 "$POLICY_RC_FILE.webha"
+  sync "$POLICY_RC_FILE.webha"
+  mv "$POLICY_RC_FILE.webha" "$POLICY_RC_FILE"
 fi
 unblock_services() {
   if grep -qs "$POLICY_RC_MARKER" "$POLICY_RC_FILE"; then rm -f "$POLICY_RC_FILE"; fi
 }
 trap unblock_services EXIT
-finish_dpkg
-[ $# -gt 0 ] || exit 0
-# Packages that were not installed before are managed, and a reset removes them. Record them first, so that an
-# interrupted installation is covered too.
-mkdir -p "$(dirname "$INSTALLED_PACKAGES_FILE")"
-printf '%s\n' "$@" >> "$INSTALLED_PACKAGES_FILE"
 apt="apt-get -q -y"
 # Translated descriptions make up a third of the package lists. If the machine has none yet, leave them to its next
 # apt update.
@@ -45,12 +41,28 @@ apt="$apt -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
 # apt has been seen to hang forever after a proxy closed the connection. The longer second timeout is for slow links.
 # shellcheck disable=SC2086  # $apt is a command with its options
 update() { timeout -k 10 120 $apt update || timeout -k 10 1200 $apt update; }
-find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update
 # Never remove an installed package. By default apt would remove conflicting ones, such as MySQL.
-apt="$apt --no-remove"
-{
-  $apt install --no-install-recommends "$@" || {
+install_packages() {
+  $apt --no-remove install --no-install-recommends "$@" || {
     update
-    $apt install --no-install-recommends "$@"
+    $apt --no-remove install --no-install-recommends "$@"
   }
 } 9>&-
+# dpkg alone cannot finish a package that is half unpacked (flag R in dpkg-query(1)), or that lacks a dependency.
+broken=$(dpkg-query -W -f '${db:Status-Abbrev} ${binary:Package}\n' | sed -n 's/^i.R //p')
+if ! (finish_dpkg) || [ -n "$broken" ]; then
+  # shellcheck disable=SC2086  # one word per package
+  install_packages --fix-broken --reinstall $broken
+fi
+if [ $# -gt 0 ]; then
+  # Packages that were not installed before are managed, and a reset removes them. Record them first, so that an
+  # interrupted installation is covered too.
+  mkdir -p "$(dirname "$INSTALLED_PACKAGES_FILE")"
+  printf '%s\n' "$@" >> "$INSTALLED_PACKAGES_FILE"
+  sync "$INSTALLED_PACKAGES_FILE"
+  find /var/lib/apt/lists -maxdepth 1 -name '*_Packages*' -mmin -60 | grep -q . || update
+  install_packages "$@"
+fi
+# dpkg syncs the files that it unpacks, but not those that maintainer scripts generate, such as php.ini.
+unblock_services
+sync -f /etc /usr /var/lib
