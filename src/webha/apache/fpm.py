@@ -88,7 +88,7 @@ def handler_switch_marker(*, present: bool) -> Commands:
     if read_or_refuse(WebConfiguration, UNREADABLE_CONFIGURATION).is_switching == present:
         host.noop("the switch is recorded" if present else "no switch is recorded")
     elif present:
-        yield shell.build_script('mkdir -p "${1%/*}"; touch "$1"; sync "$1"', SWITCH_MARKER)
+        yield shell.build_script('mkdir -p "${1%/*}"; touch "$1"; sync "$1" "${1%/*}"', SWITCH_MARKER)
     else:
         yield shell.build_command("rm", "-f", SWITCH_MARKER)
 

@@ -32,6 +32,7 @@ from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, read
 from webha_node.system.hints import TaskHint
 
 _FIRST_PAGE_TIMEOUT_SECONDS = 300
+_INSTALL_KEY_SCRIPT = 'chmod 400 "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"'
 
 
 @operation()
@@ -76,7 +77,7 @@ def generate_authkey(nodes: Iterable[str]) -> Commands:
         yield shell.build_refusal(verdict.reason)
     elif verdict.action == Action.MAKE:
         yield shell.build_script(
-            'umask 077; corosync-keygen -k "$1.new" >/dev/null; chmod 400 "$1.new"; mv "$1.new" "$1"', AUTHKEY_PATH
+            f'umask 077; corosync-keygen -k "$1.new" >/dev/null; {_INSTALL_KEY_SCRIPT}', AUTHKEY_PATH
         )
     else:
         host.noop(verdict.reason)
@@ -103,9 +104,7 @@ def copy_authkey(nodes: Iterable[str]) -> Commands:
         host.noop(verdict.reason)
     else:
         content = read_secret_file(verdict.source, AUTHKEY_PATH)
-        yield shell.build_script(
-            'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"; mv "$1.new" "$1"', AUTHKEY_PATH, stdin=content
-        )
+        yield shell.build_script(f'umask 077; base64 -d > "$1.new"; {_INSTALL_KEY_SCRIPT}', AUTHKEY_PATH, stdin=content)
 
 
 @operation()
@@ -151,7 +150,7 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
         for name in names:
             run_on_node(name, 'umask 077; base64 -d > "$1.new"; chmod 400 "$1.new"', stdin=content)
         for name in names:
-            run_on_node(name, 'mv "$1.new" "$1"')
+            run_on_node(name, _INSTALL_KEY_SCRIPT)
         run_on_node(local_name, "corosync-cfgtool -R")
         for name in names:
             run_on_node(name, _build_record_running_config_script())

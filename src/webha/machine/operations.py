@@ -86,7 +86,7 @@ _UPLOAD_SCRIPT = """
 umask 077; rm -f "$1" "$1".??????; new=$(mktemp "$1.XXXXXX"); trap 'rm -f "$new"' EXIT
 # On failure, read the rest of the input so that the error message reaches the control machine.
 base64 -d > "$new" || { cat > /dev/null; df -h "$(dirname "$1")" >&2; exit 1; }
-mv -f "$new" "$1"; trap - EXIT
+sync "$new"; mv -f "$new" "$1"; trap - EXIT
 """
 
 

@@ -27,7 +27,9 @@ wait_for_glusterd() {{
 wait_for_mount() {{ {shell.build_wait_loop('systemctl start "$1"', 120, "the volume to be mounted")}; }}
 {load_script("recover/start_volume", KEEPER_TIMER=KEEPER_TIMER, KEEPER_SERVICE=KEEPER_SERVICE)}"""
 # $1 is a directory in which the next backup looks for the flag.
-_FLAG_UNVERIFIED_SCRIPT = f'mkdir -p -m 700 "$1"; touch "$1/{UNVERIFIED_FILE_NAME}"; sync'
+_FLAG_UNVERIFIED_SCRIPT = (
+    f'mkdir -p -m 700 "$1"; touch "$1/{UNVERIFIED_FILE_NAME}"; sync "$1/{UNVERIFIED_FILE_NAME}" "$1"'
+)
 _FLAG_FURTHER_SITES_SCRIPT = (
     f'for site in "$1"/*/; do [ -d "$site" ] || continue; set -- "${{site}}{CONTROL_DIR_NAME}"; '
     f"{_FLAG_UNVERIFIED_SCRIPT}; done"

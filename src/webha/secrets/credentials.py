@@ -10,6 +10,8 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from pathlib import Path
 
+from webha_node.system.files import sync_file, sync_folder
+
 SECRET_BYTES = 32  # random bytes in a generated secret
 SECRETS_DIR = Path("secrets")
 # The directory that is read instead of secrets/ during a rotation (webha.secrets.rotation).
@@ -82,6 +84,7 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
             pass
         finally:
             temp_path.unlink()
+        sync_folder(directory)
     try:
         # A byte-order mark is kept, because it may be part of an existing repository's password.
         text = path.read_text().strip()
@@ -100,6 +103,7 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
 def write_secret_file(name: str, text: str, directory: Path = SECRETS_DIR) -> None:
     """Write ``text`` to the secret file ``name``, atomically replacing any previous content."""
     _write_private_temp_file(directory / name, text).replace(directory / name)
+    sync_folder(directory)
 
 
 def _write_private_temp_file(path: Path, text: str) -> Path:
@@ -108,8 +112,10 @@ def _write_private_temp_file(path: Path, text: str) -> Path:
     The file is readable only by its owner from the moment it is created.
     """
     path.parent.mkdir(mode=0o700, exist_ok=True)
+    sync_folder(path.parent.parent)
     temp_path = path.with_name(f".{path.name}.{os.getpid()}")
     descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "w") as file:
         file.write(text)
+    sync_file(temp_path)
     return temp_path

@@ -21,6 +21,7 @@ from webha.run.fact_cache import operation
 from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
 from webha.settings.schema import Settings
+from webha_node.system.files import sync_folder
 from webha_node.system.hints import OptionHint, TaskHint
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
@@ -196,6 +197,7 @@ def move_stage_files(stage: Path, base: Path) -> None:
     for path in base.iterdir():
         if path.is_file() and path.name not in stage_files and path.name in (keys.NEXT_CA_FILE, keys.FORMER_CA_FILE):
             path.unlink()
+    sync_folder(base)
     shutil.rmtree(stage)
     if not any(stage.parent.iterdir()):
         stage.parent.rmdir()

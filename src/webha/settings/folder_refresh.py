@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha.settings.folder import CHECKSUMS_FILE, build_package_files, compute_checksum, format_checksums
+from webha_node.system.files import rename_durably
 
 # For the folders of versions 0.2.0 and 0.3.0, which have no CHECKSUMS_FILE.
 _RELEASED_CHECKSUMS_PATH = Path(__file__).with_name("released_checksums.txt")
@@ -65,4 +66,4 @@ def _replace_file(path: Path, text: str) -> None:
     path.parent.mkdir(exist_ok=True)
     temporary = path.with_name(f".{path.name}.webha-tmp")
     temporary.write_text(text, encoding="utf-8")
-    temporary.replace(path)
+    rename_durably(temporary, path)

@@ -256,7 +256,7 @@ def activate_first_release(
     if verdict.action == Action.MARK:  # the release's identity can no longer be determined
         marker = json.dumps({"archive": "unknown", "checksum": "unknown"})
         yield shell.build_script(
-            f'cd "$1"; printf %s "$2" > .webha-new; mv .webha-new {RELEASE_MARKER}', where.root, marker
+            f'cd "$1"; printf %s "$2" > .webha-new; sync .webha-new; mv .webha-new {RELEASE_MARKER}', where.root, marker
         )
         return
     if verdict.action == Action.REFUSE or wanted is None:

@@ -13,6 +13,7 @@ from shlex import quote
 
 from webha_node.site import file_list, hard_links, layout, local_releases, web_server, writable
 from webha_node.site.webroot import LINK_DIRS_NAME
+from webha_node.system import files
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import get_site_path
 
@@ -70,6 +71,7 @@ def repair_current_release(root: Path) -> Path | None:
                     break
                 parent.rmdir()
         if release and suspects:
+            files.sync_file_system(release_dir)
             (layout.get_local_dir(root) / f"{release}.json").touch()
     web_server.reload_with_current_release(root)
     return set_aside_dir if set_aside_dir.exists() else None
@@ -88,7 +90,9 @@ def _restore_files(root: Path, release: str, paths: set[Path], set_aside_dir: Pa
         elif (member.isfile() or member.islnk()) and (content := archive.extractfile(member)):
             original = content.read()
             if path.exists() and path.read_bytes() != original:
-                shutil.copy2(path, _prepare_set_aside_path(root, path, set_aside_dir))
+                copy = _prepare_set_aside_path(root, path, set_aside_dir)
+                shutil.copy2(path, copy)
+                files.sync_file(copy)
             _replace_file(path, original, member)
     return known
 

@@ -18,8 +18,8 @@ import shutil
 import stat
 import subprocess
 import tempfile
-import threading
 from collections.abc import Generator, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -74,7 +74,9 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
     computed again. The local copy is marked as complete.
     """
     release_dir, archive = layout.get_local_dir(root) / release, get_archive_path(root, release)
-    threading.Thread(target=os.sync).start()  # flush the release's files early, to shorten the sync below
+    flusher = ThreadPoolExecutor(1)  # flushes the release's files while they are packed
+    flush = flusher.submit(files.sync_file_system, layout.get_local_dir(root))
+    flusher.shutdown(wait=False)
     entries = file_list.scan_directory(release_dir, known)
     base_entries = file_list.read_list(hard_links.get_local_list_path(root, base)) if base else {}
     changed = {
@@ -106,8 +108,9 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
     for path in (get_list_path(root, release), hard_links.get_local_list_path(root, release)):
         path.touch(mode=0o600)
         path.write_bytes(encoded)
+        files.sync_file(path)
     digest = hashlib.sha256(encoded).hexdigest() if is_difference else files.compute_sha256(archive)
-    os.sync()
+    flush.result()
     _mark_complete(root, release, digest)
     return digest
 
@@ -121,7 +124,7 @@ def _pack(root: Path, archive: Path, paths: list[str]) -> None:
         process = subprocess.run(command, input=os.fsencode("\0".join(paths)), capture_output=True, check=False)
         if process.returncode != 0:
             raise LayoutError(f"tar of a release failed: {process.stderr.decode(errors='replace').strip()}")
-        partial_path.rename(archive)
+        files.rename_durably(partial_path, archive)
     finally:
         partial_path.unlink(missing_ok=True)
 
@@ -206,7 +209,7 @@ def _install_from_volume(root: Path, release: str) -> None:
     hard_links.get_local_list_path(root, release).unlink(missing_ok=True)
     if get_list_path(root, release).exists():
         shutil.copy(get_list_path(root, release), hard_links.get_local_list_path(root, release))
-    os.sync()  # a power failure must not leave empty files in a release that is marked as complete
+    files.sync_file_system(partial_dir)  # a power cut must not leave empty files in a release marked as complete
     set_aside(release_dir)
     (partial_dir / release).rename(release_dir)
     partial_dir.rmdir()
@@ -222,7 +225,11 @@ def set_aside(release_dir: Path) -> None:
 def _build_from_difference(root: Path, release: str, folder: Path) -> str:
     """Build the release in ``folder``, with links to the newest one on this disk. Return its list's SHA-256."""
     encoded = get_list_path(root, release).read_bytes()
-    complete = [path.stem for path in layout.get_local_dir(root).glob("*.json") if path.with_suffix("").is_dir()]
+    complete = [
+        path.stem
+        for path in layout.get_local_dir(root).glob("*.json")
+        if path.with_suffix("").is_dir() and not files.is_blank(path.read_text(errors="replace"))
+    ]
     lists = {name: path for name in complete if (path := hard_links.get_local_list_path(root, name)).exists()}
     donor = hard_links.Donor(root, max(lists, key=lambda name: lists[name].stat().st_mtime, default=None))
     (folder / release).mkdir()

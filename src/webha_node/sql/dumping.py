@@ -21,6 +21,7 @@ from webha_node.sql.database import DatabaseError
 from webha_node.sql.session_relay import open_relay
 from webha_node.system import sql
 from webha_node.system.disk_space import require_free_space
+from webha_node.system.files import rename_durably
 from webha_node.system.progress import ProgressMeter
 
 _Result = TypeVar("_Result")
@@ -104,7 +105,7 @@ def estimate_compressed_dump(name: str) -> int:
 def dump_database(name: str, path: Path) -> None:
     """Write a consistent, compressed dump of the database to ``path``. Raises DatabaseError or NoSpaceError.
 
-    The file appears atomically, and only root can read it.
+    The file appears once it is complete and on disk, and only root can read it.
     """
     partial_path = path.with_name(f".{path.name}.part")
     partial_path.unlink(missing_ok=True)
@@ -113,7 +114,7 @@ def dump_database(name: str, path: Path) -> None:
     partial_path.touch(mode=0o600)
     try:
         repeat_after_schema_change(partial(_write_compressed_dump, name, partial_path, size))
-        partial_path.rename(path)
+        rename_durably(partial_path, path)
     finally:
         partial_path.unlink(missing_ok=True)
 

@@ -59,6 +59,15 @@ def sync_folder(path: Path) -> None:
             raise
 
 
+def sync_tree(folder: Path) -> None:
+    """Flush a folder and everything in it to disk, one file at a time. Raises OSError."""
+    for directory, _, names in os.walk(folder):
+        for path in (Path(directory, name) for name in names):
+            if path.is_file() and not path.is_symlink():
+                sync_file(path)
+        sync_folder(Path(directory))
+
+
 def sync_file_system(path: Path) -> None:
     """Flush the local file system that contains ``path`` to disk (syncfs(2), Linux only). Raises OSError.
 
@@ -77,6 +86,11 @@ def _open_descriptor(path: Path) -> Iterator[int]:
         yield descriptor
     finally:
         os.close(descriptor)
+
+
+def is_blank(text: str) -> bool:
+    """Return True if a file's text is empty or only NUL bytes, as a power cut leaves data that was not on disk."""
+    return not text.strip("\0")
 
 
 def rewrite_keeping_permissions(path: Path, text: str) -> None:

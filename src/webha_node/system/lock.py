@@ -146,6 +146,7 @@ def hold_node_lock(owner: str, task: str) -> Iterator[None]:
         file.write(new_holder.file_content)
         file.flush()
         os.fchmod(file.fileno(), 0o644)
+        os.fsync(file.fileno())  # a lock that a power cut has emptied would never count as stale
         flock(file, LOCK_EX)
         temp_path.replace(LOCK_PATH)
     with file:

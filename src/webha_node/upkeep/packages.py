@@ -9,7 +9,7 @@ from pathlib import Path
 from shutil import disk_usage
 
 from webha_node.system.commands import run
-from webha_node.system.files import write_atomically
+from webha_node.system.files import sync_file_system, write_atomically
 from webha_node.upkeep.values import UpkeepError
 
 APT_LOCK_TIMEOUT_SECONDS = (
@@ -214,6 +214,8 @@ def _block_service_actions() -> Generator[None]:
         yield
     finally:
         remove_managed_policy_rc_d()
+    for folder in ("/etc", "/usr", "/var/lib"):  # dpkg does not sync the files that package scripts generate
+        sync_file_system(Path(folder))
 
 
 def remove_managed_policy_rc_d() -> None:

@@ -13,6 +13,7 @@ apply() {
   a2enmod -q $2 >/dev/null </dev/null
   while read -r kind folder name content; do
     printf '%s' "$content" | base64 -d > "$1/$folder-available/.webha-new"
+    sync "$1/$folder-available/.webha-new"
     mv "$1/$folder-available/.webha-new" "$1/$folder-available/$name.conf"
     "a2en$kind" -q "$name" >/dev/null
   done

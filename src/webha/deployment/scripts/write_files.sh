@@ -14,3 +14,5 @@ done
 for name do
   mv -f ".$name.new" "$name"
 done
+# Not every file system can sync a directory.
+sync . || :

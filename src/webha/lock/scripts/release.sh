@@ -12,7 +12,10 @@ append_entry() {
   [ -z "$(tail -c 1 "$JOURNAL_FILE")" ] || echo >> "$JOURNAL_FILE"
   printf '%s\n' "$line" >> "$JOURNAL_FILE" || return
   [ "$(wc -l < "$JOURNAL_FILE")" -le "$MAX_JOURNAL_LINES" ] || sed -i 1d "$JOURNAL_FILE"
+  sync "$JOURNAL_FILE"
 }
+# systemctl and a2enmod do not sync their links, which must be on disk before the run counts as finished.
+[ -z "$line" ] || sync /etc/systemd/system /etc/systemd/system/*/ /etc/apache2/*-enabled 2>/dev/null || :
 if [ "$2" = forget ]; then
   rm -f "$JOURNAL_FILE"
 elif [ -n "$line" ]; then
@@ -20,6 +23,7 @@ elif [ -n "$line" ]; then
 fi
 if [ -f "$LOCK_FILE" ] && has_digest "$1"; then
   rm -f "$LOCK_FILE"
+  sync "$LOCK_DIR" || :
 fi
 rmdir "$LOCK_DIR" 2>/dev/null || :
 echo given back

@@ -17,6 +17,7 @@ done
 chmod 400 "$AUTHKEY_PATH.new"
 sync "$AUTHKEY_PATH.new"
 mv "$AUTHKEY_PATH.new" "$AUTHKEY_PATH"
+sync "${AUTHKEY_PATH%/*}"
 corosync-cfgtool -R
 sha256sum < "$AUTHKEY_PATH" > "$RUNNING_KEY_DIGEST_PATH"
 corosync-quorumtool -e 1

@@ -31,4 +31,5 @@ if [ -n "$language" ] && [ "$language" != en_US ]; then
   }
 fi
 tar -c -h --hard-dereference -C "$work/root/usr/share" -f "$archive.part" "$package"
+sync "$archive.part"
 mv "$archive.part" "$archive"

@@ -11,6 +11,7 @@ from typing import IO
 from urllib.error import HTTPError
 
 from webha.formats.errors import ReleaseError
+from webha_node.system.files import sync_tree
 from webha_node.system.https import open_url
 
 
@@ -19,7 +20,7 @@ def download_package(url: str, folder: Path) -> bool:
     try:
         with open_url(url) as response, TemporaryFile() as file:
             shutil.copyfileobj(response, file)
-            unpack_package(file, folder, url)
+            unpack_package(file, folder, url, is_kept=True)
     except (OSError, HTTPException) as error:
         if isinstance(error, HTTPError) and error.code == HTTPStatus.NOT_FOUND:
             return False
@@ -27,7 +28,7 @@ def download_package(url: str, folder: Path) -> bool:
     return True
 
 
-def unpack_package(file: Path | IO[bytes], folder: Path, name: str) -> None:
+def unpack_package(file: Path | IO[bytes], folder: Path, name: str, *, is_kept: bool = False) -> None:
     """Unpack a zip file as ``folder``, without the one folder that encloses its content. Raises ReleaseError."""
     folder.parent.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=folder.parent) as scratch:
@@ -38,4 +39,6 @@ def unpack_package(file: Path | IO[bytes], folder: Path, name: str) -> None:
             first, *others = content.iterdir()
         except (OSError, zipfile.BadZipFile, zlib.error) as error:
             raise ReleaseError(f"{name} cannot be unpacked as a zip file ({error}): download it again") from error
+        if is_kept:  # later runs trust a folder that exists
+            sync_tree(content)
         (first if first.is_dir() and not others else content).rename(folder)

@@ -33,7 +33,7 @@ class Cluster:
         monkeypatch.setattr(web_server, "reload_with_current_release", lambda _: None)
         monkeypatch.setattr(code_repair, "SET_ASIDE_DIR", home / "aside")
         monkeypatch.setattr(writable, "CONFIG_PATH", home / "writable.json")
-        monkeypatch.setattr(os, "sync", lambda: None)
+        monkeypatch.setattr(local_releases.files, "sync_file_system", lambda _: None)
         monkeypatch.setattr(layout, "LOCAL_RELEASES_DIR", home / "disk")
 
     def use_node(self, name: str) -> None:
