@@ -10,7 +10,21 @@ import time
 from collections.abc import Iterator
 from types import FrameType
 
-from lab import access, cloud, gateway, lifecycle, network, node, packet_loss, reference, saves, topology, vm
+from lab import (
+    access,
+    cloud,
+    disk,
+    gateway,
+    lifecycle,
+    network,
+    node,
+    packet_loss,
+    power,
+    reference,
+    saves,
+    topology,
+    vm,
+)
 from lab.layout import CLOUD, NODES, SPARES, SUITES, LabError, Node, has_kvm
 from lab.variant import PLAIN, VARIANTS, get_current_variant
 
@@ -114,13 +128,41 @@ def _describe_node_state(lab_node: Node) -> str:
     ]
     if lab_node.vm_kind:
         labels.append(f"{lab_node.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
+    if file_system := disk.get_file_system(lab_node):
+        labels.append(f"{file_system} disk")
     return ", ".join([*labels, "loses packets"] if packet_loss.has_loss_rules(lab_node) else labels)
 
 
-def cut(lab_node: Node) -> None:
+def cut(lab_nodes: list[Node]) -> None:
+    with contextlib.ExitStack() as stack:
+        for lab_node in lab_nodes:
+            stack.enter_context(_lock_running_lab(lab_node))
+        marked = [lab_node.name for lab_node in lab_nodes if lab_node.has_own_disk and node.is_on(lab_node)]
+        lost_markers = power.cut_power(*lab_nodes)
+    for name, is_lost in lost_markers.items():
+        outcome = "; its unsynced marker was lost" if is_lost else "; its unsynced marker survived"
+        print(f"lab: {name} has lost power{outcome if name in marked else ''}")
+
+
+def create_disks(file_system: str, lab_nodes: list[Node]) -> None:
+    with _lock_running_lab():
+        for lab_node in lab_nodes:
+            if not lab_node.disk.exists():
+                raise LabError(f"{lab_node.name} does not exist: script/lab renew {lab_node.name}")
+        lifecycle.ensure_own_disks(file_system, lab_nodes or NODES)
+    print_status()
+
+
+def create_snapshot(lab_node: Node, name: str) -> None:
     with _lock_running_lab(lab_node):
-        node.switch_off(lab_node)
-    print(f"lab: {lab_node.name} has lost power")
+        disk.create_snapshot(lab_node, name)
+    print(f"lab: the disk of {lab_node.name} is saved as {name!r}")
+
+
+def revert_to_snapshot(lab_node: Node, name: str) -> None:
+    with _lock_running_lab(lab_node):
+        disk.revert_to_snapshot(lab_node, name)
+    print(f"lab: {lab_node.name} is off, and its disk is reverted to {name!r}: script/lab boot {lab_node.name}")
 
 
 def boot(lab_node: Node) -> None:
@@ -205,7 +247,7 @@ def exec_command(command: list[str], environment: dict[str, str] | None = None) 
 
 
 # These functions are looked up by name, so each must be named after its subcommand.
-_NODE_COMMANDS = {handler.__name__: handler for handler in (cut, boot, isolate, rejoin, pause, resume, undrop)}
+_NODE_COMMANDS = {handler.__name__: handler for handler in (boot, isolate, rejoin, pause, resume, undrop)}
 
 
 def _parse_vm_option(text: str) -> tuple[str, str]:
@@ -214,6 +256,28 @@ def _parse_vm_option(text: str) -> tuple[str, str]:
     if name not in names or kind not in kinds:
         raise argparse.ArgumentTypeError(f"expected {'|'.join(names)}={'|'.join(kinds)}, got {text!r}")
     return name, kind
+
+
+def _select_nodes(names: list[str]) -> list[Node]:
+    """Return each named node once, in a fixed order, so that two commands cannot deadlock on the nodes' locks."""
+    if unknown := sorted(set(names) - set(_NODES_BY_NAME)):
+        raise LabError(f"there is no node {unknown[0]}; expected one of {', '.join(_NODES_BY_NAME)}")
+    return [lab_node for name, lab_node in _NODES_BY_NAME.items() if name in names]
+
+
+def _add_disk_parsers(subparsers: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+    subparser = subparsers.add_parser("disks", help="give nodes their own disks, so that a cut loses unsynced data")
+    subparser.add_argument("file_system", choices=disk.FILE_SYSTEMS)
+    subparser.add_argument("nodes", nargs="*", metavar="NODE", help="default: all three")
+    subparser = subparsers.add_parser("cut", help="cut the power of one or more nodes at the same instant")
+    subparser.add_argument("nodes", nargs="+", choices=_NODES_BY_NAME, metavar="NODE")
+    for name, help_text in (
+        ("snapshot", "take a snapshot of a node's own disk"),
+        ("revert", "turn a node off, and revert its disk to a snapshot"),
+    ):
+        subparser = subparsers.add_parser(name, help=help_text)
+        subparser.add_argument("node", choices=_NODES_BY_NAME, metavar="NODE")
+        subparser.add_argument("name", nargs="?", default=disk.DEFAULT_SNAPSHOT, metavar="NAME")
 
 
 def _parse_arguments() -> argparse.Namespace:
@@ -249,9 +313,9 @@ def _parse_arguments() -> argparse.Namespace:
         ("load", "have a cluster that was kept, by a boot in place of a deploy"),
     ):
         subparsers.add_parser(name, help=help_text).add_argument("name", nargs="?", metavar="NAME")
+    _add_disk_parsers(subparsers)
     node_command_help = {
         "ssh": "log in to a node as root, or run a command there",
-        "cut": "cut a node's power",
         "boot": "turn a node on",
         "renew": "put another machine, a bare one, in the place of a node",
         "isolate": "unplug a node from the network",
@@ -303,13 +367,27 @@ def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
             exec_command(network.build_hub_command(*arguments.command), access.build_environment())
         case "ssh":
             exec_command(access.build_ssh_command(_NODES_BY_NAME[arguments.node], *arguments.command))
+        case _:
+            _dispatch_node_subcommand(arguments)
+    return 0
+
+
+def _dispatch_node_subcommand(arguments: argparse.Namespace) -> None:
+    match arguments.verb:
+        case "cut":
+            cut(_select_nodes(arguments.nodes))
+        case "disks":
+            create_disks(arguments.file_system, _select_nodes(arguments.nodes))
+        case "snapshot":
+            create_snapshot(_NODES_BY_NAME[arguments.node], arguments.name)
+        case "revert":
+            revert_to_snapshot(_NODES_BY_NAME[arguments.node], arguments.name)
         case "renew":
             replace_node(_NODES_BY_NAME[arguments.node], arguments.vm)
         case "drop":
             drop_packets(packet_loss.LossRule(arguments.node, arguments.other, arguments.port, arguments.percent))
         case verb:
             _NODE_COMMANDS[verb](_NODES_BY_NAME[arguments.node])
-    return 0
 
 
 def _exit_on_signal(signal_number: int, _frame: FrameType | None) -> None:

@@ -73,14 +73,14 @@ class Cgroup:
                 pids += map(int, (Path(folder) / "cgroup.procs").read_text().split())
         return pids
 
-    def freeze(self) -> None:
+    def freeze(self, timeout: float = 1) -> None:
         """Freeze all processes in this cgroup.
 
-        Returns after one second even if the kernel does not report the cgroup as frozen. A process that waits for a
-        frozen file system never counts as frozen, but it does not run either.
+        Returns after ``timeout`` seconds even if the kernel does not report the cgroup as frozen. A process that waits
+        for a frozen file system never counts as frozen, but it does not run either.
         """
         (self.path / "cgroup.freeze").write_text("1")
-        deadline = time.monotonic() + 1
+        deadline = time.monotonic() + timeout
         while "frozen 1" not in (self.path / "cgroup.events").read_text() and time.monotonic() < deadline:
             time.sleep(0.005)
 

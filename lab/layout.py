@@ -39,9 +39,18 @@ class Node:
         return self.disk / "root"
 
     @property
-    def limited_disk_mount(self) -> Path:
-        """The mount point of the node's size-limited disk, if it has one (lab/disk.py)."""
-        return self.disk / "own"
+    def disk_image(self) -> Path:
+        """The image of a container's own disk, which is mounted at ``root`` (lab/disk.py)."""
+        return self.disk / "own.img"
+
+    @property
+    def has_own_disk(self) -> bool:
+        return self.disk_image.exists()
+
+    @property
+    def new_disk_mount(self) -> Path:
+        """The mount point of a new disk while the node's files are copied to it."""
+        return self.disk / "new"
 
     @property
     def brick(self) -> Path:

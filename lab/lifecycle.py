@@ -5,7 +5,7 @@ import fcntl
 import os
 import shutil
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -166,11 +166,8 @@ def save_cluster(save_name: str) -> None:
     a clean stop, because no node waits for another that may have newer data. Acknowledged writes are on disk in both
     cases.
     """
-    with_own_disk = [
-        lab_node.name for lab_node in NODES if lab_node.limited_disk_mount.exists() or lab_node.brick.is_mount()
-    ]
-    if with_own_disk:
-        raise LabError(f"{', '.join(with_own_disk)}: a disk of its own is not kept: script/lab reset")
+    if with_brick_disk := [lab_node.name for lab_node in NODES if lab_node.brick.is_mount()]:
+        raise LabError(f"{', '.join(with_brick_disk)}: a separate brick disk cannot be saved")
     powered_off = [lab_node.name for lab_node in NODES if not node.is_on(lab_node)]
     if powered_off:
         raise LabError(f"{', '.join(powered_off)} is off: script/lab up")
@@ -194,6 +191,22 @@ def load_cluster(save_name: str) -> None:
         create_lab(suite, VARIANTS[variant], vm_kinds, save_name)
     else:
         reset_nodes(suite, save_name)
+
+
+def ensure_own_disks(file_system: str | None = None, lab_nodes: Sequence[Node] = NODES) -> None:
+    """Give container nodes their own disks, with their current files. Running nodes that get a new disk restart.
+
+    Without ``file_system``, existing disks are kept, and new ones are ext4.
+    """
+    accepted = (file_system,) if file_system else disk.FILE_SYSTEMS
+    containers = [lab_node for lab_node in lab_nodes if not lab_node.vm_kind]
+    changing = [lab_node for lab_node in containers if disk.get_file_system(lab_node) not in accepted]
+    running = list(filter(node.is_on, changing))
+    run_for_each_node(node.switch_off, running)
+    run_for_each_node(lambda lab_node: disk.create_own_disk(lab_node, accepted[0]), changing)
+    run_for_each_node(boot_node, running)
+    if changing:
+        node.empty_trash(wait=False)
 
 
 def change_topology(name: str) -> None:
@@ -221,16 +234,7 @@ def _create_and_boot_nodes(suite: str, variant: Variant, save_name: str | None) 
             _create_disks(lab_node, images[lab_node], variant)
     else:
         saves.load_save(save_name)
-    try:
-        _boot_all_nodes(bare=save_name is None)
-    except LabError as error:
-        if save_name is None:
-            raise
-        # To GlusterFS, loading a save is a power cut of all nodes. In rare cases its daemons then use all the CPUs, and
-        # no node finishes booting.
-        print(f"lab: {error}. All nodes are switched off and on once more", file=sys.stderr)
-        run_for_each_node(node.switch_off)
-        _boot_all_nodes(bare=False)
+    _boot_all_nodes(bare=save_name is None)
 
 
 def _boot_all_nodes(*, bare: bool) -> None:
@@ -293,7 +297,7 @@ def _tear_down_lab() -> None:
         shutil.rmtree(RUN_DIR)
 
 
-def run_for_each_node(action: Callable[[Node], None]) -> None:
+def run_for_each_node(action: Callable[[Node], None], lab_nodes: Sequence[Node] = NODES) -> None:
     with ThreadPoolExecutor(len(NODES)) as pool:
-        for future in [pool.submit(action, lab_node) for lab_node in NODES]:
+        for future in [pool.submit(action, lab_node) for lab_node in lab_nodes]:
             future.result()

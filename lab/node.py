@@ -64,13 +64,9 @@ def create_overlay_dirs(node: Node) -> None:
         (node.disk / layer).mkdir(parents=True)
 
 
-def mount_images(node: Node, images: Iterable[Path], writable: Path | None = None) -> None:
-    """Mount the node's root file system as an overlay on ``images`` (uppermost first).
-
-    The writable layer is stored in ``writable``, by default in the node's own directory.
-    """
-    folder = writable or node.disk
-    options = f"lowerdir={':'.join(map(str, images))},upperdir={folder}/upper,workdir={folder}/work"
+def mount_images(node: Node, images: Iterable[Path]) -> None:
+    """Mount the node's root file system as an overlay on ``images`` (uppermost first)."""
+    options = f"lowerdir={':'.join(map(str, images))},upperdir={node.disk}/upper,workdir={node.disk}/work"
     options += ",redirect_dir=on"  # otherwise, renaming a directory of an image or a save fails with EXDEV
     run_command("mount", "-t", "overlay", "-o", options, "webha-lab", str(node.root))
 
@@ -92,16 +88,21 @@ def discard_disk(node: Node) -> None:
     if str(node.root) in mounts:
         root_stat = node.root.stat()
         Path(f"/run/systemd/nspawn/locks/inode-{root_stat.st_dev}:{root_stat.st_ino}").unlink(missing_ok=True)
-    for mount in (str(node.root), str(node.limited_disk_mount), str(node.brick), *nspawn_dirs):
+    for mount in (str(node.root), str(node.new_disk_mount), str(node.brick), *nspawn_dirs):
         if mount in mounts:
             run_command("umount", mount)
     for leftover in map(Path, nspawn_dirs):
         if leftover.exists():
             leftover.rmdir()
-    if node.disk.exists():
+    move_to_trash(node.disk)
+
+
+def move_to_trash(folder: Path) -> None:
+    """Leave a directory, if it exists, for :func:`empty_trash` to delete."""
+    if folder.exists():
         trash = STATE_DIR / "trash"
         trash.mkdir(exist_ok=True)
-        node.disk.rename(trash / uuid.uuid4().hex)
+        folder.rename(trash / uuid.uuid4().hex)
 
 
 def empty_trash(*, wait: bool) -> None:
@@ -153,7 +154,7 @@ def wait_until_reachable(node: Node, *, bare: bool) -> None:
 
 
 def switch_off(node: Node) -> None:
-    """Cut the node's power.
+    """Stop the node at once. A container keeps its unsynced data, unlike with :func:`lab.power.cut_power`.
 
     The link goes down first. Otherwise the kernel would close the node's connections, and its peers would notice at
     once.

@@ -2,7 +2,8 @@
 
 Each node's writable layer becomes a read-only layer on top of its images, like a variant's layer (lab/layers.py). The
 database and the brick are copied instead, because they are modified in place. A file in an overlay's lower layer loses
-its hard links when it is modified, and Gluster finds files through hard links.
+its hard links when it is modified, and Gluster finds files through hard links. A node with its own disk is saved as
+an image.
 
 The cluster experiences a simultaneous power cut and restart of all nodes. Disks, names, addresses, machine IDs and host
 keys stay the same. The clock is the host's and keeps running.
@@ -16,7 +17,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from lab import node, vm
+from lab import disk, file_flags, node, vm
 from lab.layout import NODES, STATE_DIR, LabError, Node, run_command
 
 SAVES_DIR = STATE_DIR / "saves"
@@ -47,6 +48,7 @@ def create_save(save_name: str, suite: str, variant: str) -> None:
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
     immutable_paths = {lab_node.name: _find_immutable_paths(lab_node.disk / "upper") for lab_node in NODES}
+    sync_flags = {lab_node.name: _find_sync_flags(lab_node) for lab_node in NODES}
     lower_images = {lab_node.name: _save_node_disk(lab_node, partial / lab_node.name) for lab_node in NODES}
     if SECRETS_DIR.is_dir():
         shutil.copytree(SECRETS_DIR, partial / "secrets")
@@ -56,6 +58,7 @@ def create_save(save_name: str, suite: str, variant: str) -> None:
         "variant": variant,
         "images": lower_images,
         "protected": immutable_paths,
+        "sync_flags": sync_flags,
         "vms": vm.get_kinds(),
     }
     (partial / _RECORD_FILE).write_text(json.dumps(record))
@@ -74,6 +77,11 @@ def _save_node_disk(lab_node: Node, folder: Path) -> list[str]:
     if lab_node.vm_kind:
         lab_node.vm_disk.rename(folder / lab_node.vm_disk.name)
         return []
+    if lab_node.has_own_disk:
+        disk.sync_disks(lab_node)
+        disk.get_root_disk(lab_node).unmount()
+        lab_node.disk_image.rename(folder / lab_node.disk_image.name)
+        return []
     existing_dirs = [path for path in COPIED_DIRS if (lab_node.root / path).is_dir()]
     if existing_dirs:
         copy_command = ["cp", "-a", "--sparse=always", "--parents", *existing_dirs, str(folder / "data")]
@@ -84,12 +92,23 @@ def _save_node_disk(lab_node: Node, folder: Path) -> list[str]:
     run_command("umount", str(lab_node.root))
     (lab_node.disk / "upper").rename(folder / "layer-0")
     for path in existing_dirs:
-        shutil.rmtree(folder / "layer-0" / path, ignore_errors=True)
+        node.move_to_trash(folder / "layer-0" / path)
     # Layers from the save that this cluster was loaded from are never modified, so hard links are enough.
     saved_layers = [image for image in lower_images if image.is_relative_to(SAVES_DIR)]
     for number, image in enumerate(saved_layers, 1):
         run_command("cp", "-al", str(image), str(folder / f"layer-{number}"))
     return [str(image) for image in lower_images if image not in saved_layers]
+
+
+def _find_sync_flags(lab_node: Node) -> dict[str, dict[str, int]]:
+    """Return the ``chattr +S`` and ``+D`` flags in each directory that is copied from an overlay."""
+    if lab_node.vm_kind or lab_node.has_own_disk:
+        return {}
+    return {
+        path: file_flags.find_flags(lab_node.root / path, file_flags.SYNCHRONOUS)
+        for path in COPIED_DIRS
+        if (lab_node.root / path).is_dir()
+    }
 
 
 def _find_immutable_paths(upper: Path) -> list[str]:
@@ -115,8 +134,15 @@ def load_save(save_name: str) -> None:
         if lab_node.vm_kind:
             vm.copy_disk(saved_dir / lab_node.vm_disk.name, lab_node)
             continue
+        if (saved_image := saved_dir / lab_node.disk_image.name).exists():
+            lab_node.disk.mkdir(parents=True)
+            disk.copy_image(saved_image, lab_node.disk_image)
+            disk.get_root_disk(lab_node).mount()
+            continue
         node.create_overlay_dirs(lab_node)
         run_command("cp", "-a", "--sparse=always", f"{saved_dir}/data/.", str(lab_node.disk / "upper"))
+        for path, flags in record.get("sync_flags", {}).get(lab_node.name, {}).items():
+            file_flags.add_flags(lab_node.disk / "upper" / path, flags)
         node.mount_images(lab_node, [*sorted(saved_dir.glob("layer-*")), *map(Path, record["images"][lab_node.name])])
         for path in record["protected"][lab_node.name]:
             run_command("chattr", "+i", str(lab_node.root / path))

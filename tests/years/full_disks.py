@@ -30,7 +30,7 @@ done 2>/dev/null"""
 
 
 def _use_small_disks() -> None:
-    if not all(node.limited_disk_mount.exists() for node in NODES):
+    if not all(disk.has_limited_size(node) for node in NODES):
         cut_all_nodes()
         for node in NODES:
             disk.limit_disk_size(node, 3300)

@@ -25,13 +25,8 @@ def power_actions(monkeypatch):
     return actions
 
 
-def test_the_test_cluster_restored_from_a_snapshot_is_power_cycled_once_if_a_node_is_unreachable(power_actions, capsys):
-    lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], "a save")
-    assert [power_actions.count(f"{node.name} {state}") for node in NODES for state in ("on", "off")] == [2, 1] * 3
-    assert "gives no ssh login. All nodes are switched off and on once more" in capsys.readouterr().err
-
-
-def test_creating_a_new_test_cluster_fails_without_a_retry_if_a_node_is_unreachable(power_actions):
+@pytest.mark.parametrize("save_name", [None, "a save"])
+def test_creating_a_test_cluster_fails_without_a_retry_if_a_node_is_unreachable(power_actions, save_name):
     with pytest.raises(LabError, match="gives no ssh login"):
-        lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], None)
+        lifecycle._create_and_boot_nodes("trixie", VARIANTS[PLAIN], save_name)
     assert not [action for action in power_actions if action.endswith("off")]
