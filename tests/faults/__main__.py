@@ -9,13 +9,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-from lab import visitor
+from lab import disk, visitor
 from lab.layout import NODES
 from lab.limits import limit_cpu
 from tests.faults import node_commands, report
 from tests.faults.catalogue import FAULTS, NOT_SHOWN, SHORT
 from tests.faults.fault_series import has_passed, plan_fault_order, run_faults
-from tests.lab.nodes import converge
+from tests.lab.nodes import converge, use_own_disks
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -26,6 +26,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--failover", choices=node_commands.PROFILES, help="deploy this first; default: what is deployed"
     )
+    parser.add_argument("--file-system", choices=disk.FILE_SYSTEMS, help="default: what the nodes have, or ext4")
     parser.add_argument("--cpu", type=float, metavar="SHARE", help="limit each node to this share of a processor")
     parser.add_argument("--short", action="store_true", help=f"only {', '.join(SHORT)}")
     parser.add_argument("--walk", type=int, default=0, metavar="N", help="N faults in random order, of those given")
@@ -74,6 +75,7 @@ def main() -> int:
     )
     file = arguments.json or Path(tempfile.mkdtemp(prefix="webha-faults-")) / "result.json"
     print(f"faults: {len(names)} runs, kept in {file}", file=sys.stderr)
+    use_own_disks(arguments.file_system)
     visitor.connect_guest()
     try:
         for node in NODES if arguments.cpu else ():

@@ -29,6 +29,7 @@ from tests.lab.nodes import (
     lab,
     on,
     pyinfra,
+    use_own_disks,
     wait_for_healthy_cluster,
     wait_until,
 )
@@ -294,6 +295,7 @@ def main() -> None:
     try:
         run_backup()
         for name in arguments.names or MISHAPS:
+            use_own_disks()
             result["mishaps"][name] = run_mishap(name)
             print(name, result["mishaps"][name], flush=True)
     finally:

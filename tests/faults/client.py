@@ -2,27 +2,44 @@
 
 It runs in the visitor's namespace until its standard input ends, and prints a JSON line for each request. A request
 times out after five seconds, so at most a hundred are in flight at the default rate.
+
+Each write also creates an upload, or changes one whose creation was acknowledged.
 """
 
 import http.client
+import itertools
 import json
 import sys
 import threading
 import time
+from collections import deque
 
 TIMEOUT = 5.0
 MAX_IN_FLIGHT = 300
 _lock = threading.Lock()
 _slots = threading.BoundedSemaphore(MAX_IN_FLIGHT)
+_operations = itertools.cycle(("create", "overwrite", "create", "replace", "create", "rename", "create", "delete"))
+_created: deque[str] = deque()
 
 
-def send_request(address: str, kind: str, number: int, source: str) -> None:
+def choose_change(number: int) -> tuple[str, str]:
+    """Return the next write's file operation and the name of its file."""
+    operation = next(_operations)
+    if operation != "create" and _created:
+        return operation, _created.popleft()
+    return "create", f"{number // 1000}/upload-{number}"
+
+
+def send_request(address: str, host: str, kind: str, number: int, source: str) -> None:
     """Send one request and print its result. Times are seconds on the monotonic clock."""
     begin = time.monotonic()
     status, node = 0, ""
+    with _lock:
+        operation, name = choose_change(number) if kind == "write" else ("", "")
+    change = f"&operation={operation}&name={name}" if operation else ""
     connection = http.client.HTTPConnection(address, timeout=TIMEOUT, source_address=(source, 0))
     try:
-        connection.request("GET", f"/webha-probe.php?{kind}={number}")
+        connection.request("GET", f"/webha-probe.php?{kind}={number}{change}", headers={"Host": host})
         if connection.sock is not None:
             connection.sock.settimeout(max(0.01, begin + TIMEOUT - time.monotonic()))
         response = connection.getresponse()
@@ -34,20 +51,23 @@ def send_request(address: str, kind: str, number: int, source: str) -> None:
         status = 0
     finally:
         connection.close()
-        _slots.release()
-    print_result(kind, number, begin, status, node)
+    print_result(kind, number, begin, status, node, operation=operation, name=name)
+    if operation == "create" and status == 200:
+        _created.append(name)
+    _slots.release()
 
 
-def print_result(kind: str, number: int, begin: float, status: int, node: str) -> None:
+def print_result(kind: str, number: int, begin: float, status: int, node: str, **change: str) -> None:
     """Print a request's result as a line of JSON."""
     line = json.dumps(
         {"kind": kind, "number": number, "begin": begin, "end": time.monotonic(), "status": status, "node": node}
+        | change
     )
     with _lock:
         print(line, flush=True)
 
 
-def main(address: str, rate: float, first: int, sources: list[str]) -> None:
+def main(address: str, host: str, rate: float, first: int, sources: list[str]) -> None:
     """Start ``rate`` requests a second, alternating reads and writes, numbered from ``first``.
 
     They are sent from the addresses ``sources`` in turn.
@@ -64,7 +84,7 @@ def main(address: str, rate: float, first: int, sources: list[str]) -> None:
         kind = "write" if number % 2 else "read"
         if _slots.acquire(blocking=False):
             source = sources[number % len(sources)]
-            threading.Thread(target=send_request, args=(address, kind, number, source), daemon=True).start()
+            threading.Thread(target=send_request, args=(address, host, kind, number, source), daemon=True).start()
         else:  # count it as failed, or an overloaded client would hide the outage
             print_result(kind, number, time.monotonic(), 0, "")
         number += 1
@@ -76,4 +96,4 @@ def main(address: str, rate: float, first: int, sources: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], float(sys.argv[2]), int(sys.argv[3]), sys.argv[4:])
+    main(sys.argv[1], sys.argv[2], float(sys.argv[3]), int(sys.argv[4]), sys.argv[5:])

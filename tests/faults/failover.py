@@ -35,7 +35,7 @@ from tests.faults.node_commands import BY_NAME, query_node
 from tests.faults.node_recorder import enter_network_namespace
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site, detect_application
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, wait_for_healthy_cluster
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, use_own_disks, wait_for_healthy_cluster
 
 BROWSER_TIMEOUT_SECONDS = 30.0
 PAUSE_STEP_SECONDS = 0.25
@@ -308,6 +308,7 @@ def main() -> None:
         },
         Site(),
     )
+    use_own_disks()
     visitor.connect_guest()
     try:
         site.prepare()

@@ -7,12 +7,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from lab import disk, limits, visitor
-from lab.layout import LabError
+from lab.layout import NODES, LabError
 from lab.patience import scale_timeout
 from tests.faults import measure, node_commands
 from tests.faults.audit import audit
 from tests.faults.catalogue import Fault
 from tests.faults.fault_actions import NotDoneError, Scene, do_nothing, wait
+from tests.faults.ledger import describe_damage
 from tests.faults.node_recorder import Recorder, record_nodes
 from tests.faults.scenarios import find_active_node
 from tests.faults.site import Site, get_application_options
@@ -55,6 +56,7 @@ def run_fault(fault: Fault, site: Site, failover: str, *, observe_return: bool =
         fault.prepare(scene)
         wait(lambda: find_health_problem() == "", RECOVERY_TIMEOUT, "whole when it was prepared", 1)
     moments = Moments()
+    disk.sync_disks(*NODES)
     with record_nodes() as recorders, site.client() as requests:
         time.sleep(SETTLE)
         _inject_and_repair(fault, scene, moments)
@@ -67,11 +69,12 @@ def run_fault(fault: Fault, site: Site, failover: str, *, observe_return: bool =
 
 def run_audit(site: Site, status_findings: list[str]) -> dict[str, Any]:
     """Return the audit's findings, after the earlier ``status_findings``."""
+    damage = describe_damage(site.ledger.check_bricks())  # first, because the audit's reads may heal files
     findings = audit(site.latest)
     return {
         "missing": findings.missing,
         "duplicates": findings.duplicates,
-        "audit": [*status_findings, *findings.sentences],
+        "audit": [*status_findings, *damage, *findings.sentences],
     }
 
 
@@ -180,8 +183,7 @@ def repair(failover: str) -> str:
             return ""
         for name in ADDRESSES:
             node_commands.try_lab_command("cut", name)
-            if node_commands.BY_NAME[name].limited_disk_mount.exists():
-                disk.repair_file_system(node_commands.BY_NAME[name])
+            disk.repair_file_system(node_commands.BY_NAME[name])
         node_commands.try_lab_command("up", seconds=600)
     deploy = ("--data", f"failover={failover}") if failover in node_commands.PROFILES else ()
     pyinfra("deploy.py", "-y", *deploy, *get_application_options())

@@ -19,6 +19,8 @@ class Request:
     end: float
     status: int
     node: str
+    operation: str = ""  # what a write did to the file ``name``, besides adding its row and its numbered file
+    name: str = ""
 
     @property
     def good(self) -> bool:

@@ -36,6 +36,7 @@ from tests.lab.nodes import (
     page,
     pyinfra,
     start,
+    use_own_disks,
     wait_for_healthy_cluster,
 )
 
@@ -178,7 +179,7 @@ def cut_power_during_update(code: str, new: Path) -> list[dict[str, Any]]:
     results = []
     arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={new}")
     for phase in PHASES:
-        wait_for_healthy_cluster(300)
+        use_own_disks()
         active_node = find_vip_node()
         record: dict[str, Any] = {"phase": phase, "node": active_node}
         with watch_releases(record):

@@ -34,14 +34,12 @@ def find_active_node() -> str | None:
 
 def power_cut_two(scene: Scene) -> None:
     """Cut the power of the target node and one other."""
-    run_lab_command("cut", scene.node)
-    run_lab_command("cut", scene.others[0])
+    run_lab_command("cut", scene.node, scene.others[0])
 
 
 def power_cut_all(scene: Scene) -> None:
-    """Cut the power of all three nodes within about a second."""
-    for name in scene.all:
-        run_lab_command("cut", name)
+    """Cut the power of all three nodes at the same instant."""
+    run_lab_command("cut", *scene.all)
 
 
 def power_cut_all_and_one_stays_away(scene: Scene) -> None:

@@ -8,17 +8,23 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from lab import visitor
+from lab import disk, visitor
+from lab.layout import NODES
 from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
+from tests.faults.ledger import Ledger
 from tests.faults.node_commands import query_node
 from tests.lab.nodes import DOCROOT, VIP, everywhere, on, wait_until
 from webha_node.site.webroot import get_document_root
 
 HERE = Path(__file__).parent
 RATE = 20.0
-# The web server begins at a link on the node's disk; in releases before it, at the docroot itself.
-_SERVED = f"cd {get_document_root()} 2>/dev/null || cd {DOCROOT}; [ -e webha-probe.php ] && echo yes || echo no"
+_CREATE_TABLE = (
+    "CREATE DATABASE IF NOT EXISTS webha_faults; "
+    "CREATE OR REPLACE TABLE webha_faults.{table} (id INT AUTO_INCREMENT PRIMARY KEY, number INT NOT NULL); "
+    "CREATE USER IF NOT EXISTS '{user}'@localhost IDENTIFIED VIA unix_socket; "
+    "GRANT ALL ON webha_faults.* TO '{user}'@localhost"
+)
 
 STAND_IN = "the tests' stand-in for Drupal"
 _VERSION = (
@@ -41,44 +47,57 @@ def detect_application() -> str:
     return version or STAND_IN
 
 
+def install_page(root: str, name: str, code: str) -> None:
+    """Add a PHP file to the site in the folder ``root``, and wait until every node serves it."""
+    on("nodoha", f"cat > {root}/{name} <<'PAGE'\n{code}\nPAGE\nsync {root}/{name}")
+    # The web server begins at a link on the node's disk; in releases before it, at the docroot itself.
+    is_served = f"cd {get_document_root(root)} 2>/dev/null || cd {root}; [ -e {name} ] && echo yes || echo no"
+    wait_until(lambda: set(everywhere(is_served).values()) == {"yes"}, 60, f"every node serves {name}")
+
+
 class Site:
     """The probe page and its client. Every number is written once."""
 
-    def __init__(self, rate: float = RATE) -> None:
-        """``rate`` is the client's requests per second. Writes made while a node is down must be healed later."""
-        self._rate = rate
+    def __init__(
+        self, rate: float = RATE, *, root: str = DOCROOT, folder: str = FOLDER, host: str = VIP, user: str = "www-data"
+    ) -> None:
+        """``rate`` is the client's requests per second. Writes made while a node is down must be healed later.
+
+        The page is added to the site in ``root``, runs as ``user``, and writes its files to ``folder``.
+        """
+        self._rate, self._root, self.host, self._user = rate, root, host, user
+        self.table = "writes" if root == DOCROOT else f"writes_{Path(root).name.replace('-', '_')}"
+        self.ledger = Ledger(folder)
         self.next_number = NUMBERS_PER_FOLDER
         self.acknowledged: set[int] = set()
         self.latest: set[int] = set()  # of those, the last fault's
 
     def prepare(self) -> None:
         """Put the page, its table and its folder on the site."""
+        folder, user = self.ledger.folder, self._user
+        on("nodoha", f'mariadb -e "{_CREATE_TABLE.format(table=self.table, user=user)}"')
+        on("nodoha", f"set -e; rm -rf {folder}; mkdir {folder}; echo 0 > {folder}/read; chown -R {user}: {folder}")
         page = (HERE / "probe.php").read_text()
-        on(
-            "nodoha",
-            f"""
-set -e
-mariadb -e "CREATE DATABASE IF NOT EXISTS webha_faults; CREATE OR REPLACE TABLE webha_faults.writes (id INT AUTO_INCREMENT PRIMARY KEY, number INT NOT NULL);
-GRANT ALL ON webha_faults.* TO 'www-data'@localhost"
-rm -rf {FOLDER}; install -d -o www-data -g www-data {FOLDER}; echo 0 > {FOLDER}/read
-cat > {DOCROOT}/webha-probe.php <<'PAGE'
-{page}
-PAGE
-""",  # noqa: E501
-        )
-        wait_until(
-            lambda: set(everywhere(_SERVED).values()) == {"yes"},
-            60,
-            "served by every node, as what is put into the docroot is",
-        )
+        for key, value in {"folder": folder, "user": user, "table": self.table}.items():
+            page = page.replace(f"@{key}@", value)
+        install_page(self._root, "webha-probe.php", page)
+        disk.sync_disks(*NODES)
 
     def clear(self) -> None:
         """Remove the page, its table and its folder."""
-        query_node(
-            "nodoha",
-            f"rm -rf {FOLDER} {DOCROOT}/webha-probe.php; mariadb -e 'DROP DATABASE IF EXISTS webha_faults'",
-            300,
-        )
+        query_node("nodoha", f"rm -rf {self.ledger.folder} {self._root}/webha-probe.php", 300)
+        if self._root == DOCROOT:
+            query_node("nodoha", "mariadb -e 'DROP DATABASE IF EXISTS webha_faults'", 300)
+
+    def record(self, requests: list[measure.Request]) -> None:
+        """Record what the client was told."""
+        self.latest = {request.number for request in requests if request.kind == "write" and request.good}
+        self.acknowledged |= self.latest
+        for number in self.latest:
+            self.ledger.expect(f"{number // NUMBERS_PER_FOLDER}/{number}", f"{number}\n")
+        for request in requests:
+            if request.operation:
+                self.ledger.record(request.operation, request.name, is_acknowledged=request.good)
 
     @contextmanager
     def client(self) -> Iterator[list[measure.Request]]:
@@ -95,6 +114,7 @@ PAGE
                     sys.executable,
                     str(HERE / "client.py"),
                     VIP,
+                    self.host,
                     str(self._rate),
                     str(first),
                     *visitor.CROWD_ADDRESSES,
@@ -112,6 +132,5 @@ PAGE
                     process.kill()
                 out.seek(0)
                 requests += [measure.Request(**json.loads(line)) for line in out if line.endswith("}\n")]
-                self.latest = {request.number for request in requests if request.kind == "write" and request.good}
-                self.acknowledged |= self.latest
+                self.record(requests)
                 self.next_number = max((request.number for request in requests), default=first) + 1

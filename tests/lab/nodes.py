@@ -18,7 +18,7 @@ from xml.etree import ElementTree
 import testinfra
 from testinfra.host import Host
 
-from lab import access, network, topology
+from lab import access, disk, lifecycle, network, topology
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
 from webha_node.system.vip import MARKER_ADDRESS
@@ -263,7 +263,7 @@ def find_resource_problem(xml: str) -> str:
     return ""
 
 
-def find_health_problem() -> str:
+def find_health_problem(*, needs_page: bool = True) -> str:
     """Return the reason why the cluster is not healthy, or an empty string."""
     try:
         with ThreadPoolExecutor(len(ADDRESSES)) as pool:
@@ -272,7 +272,7 @@ def find_health_problem() -> str:
             if sorted(state.split()) != ["3", "Primary", "Synced", "fuse.glusterfs", "readable"]:
                 return f"{name}: {state.split()}"
         problem = find_resource_problem(on("nodoha", "crm_mon -1 --output-as=xml", check=False, timeout=30))
-        return problem or ("" if "<title>" in page() else "no page at the VIP")
+        return problem or ("" if not needs_page or "<title>" in page() else "no page at the VIP")
     except subprocess.TimeoutExpired as error:
         return f"no answer within {error.timeout:.0f} s: {error.cmd[-1]}"
 
@@ -297,6 +297,14 @@ def wait_for_healthy_cluster(seconds: float = 120) -> float:
         )
         time.sleep(scale_timeout(1))  # each check takes CPU time from the nodes
     return time.monotonic() - start_time
+
+
+def use_own_disks(file_system: str | None = None) -> None:
+    """Make the deployed cluster's power cuts lose unsynced data. By default, nodes keep a disk that they have."""
+    with lifecycle.lock_lab():
+        lifecycle.ensure_own_disks(file_system)
+    wait_for_healthy_cluster(240)
+    disk.sync_disks(*NODES)
 
 
 def disable_update_checks(folder: Path) -> None:

@@ -36,6 +36,7 @@ MODULES = (
         "single_server",
     ),
     *(
+        "power_cuts",
         "web_tier",
         "failover",
         "load_balancer",

@@ -72,6 +72,7 @@ def main() -> None:
     arguments, driver = parse_arguments(), LabDriver()
     if arguments.deploy:
         deploy_cluster(driver, *arguments.deploy)
+    nodes.use_own_disks()
     if arguments.replay:
         steps = plan.parse_plan(arguments.replay.read_text())
     else:

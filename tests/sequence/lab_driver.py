@@ -115,7 +115,8 @@ class LabDriver:
             os.killpg(process.pid, signal.SIGKILL)
             on(node, f"pkill -KILL -f {_NODE_PROGRAMS}")
         else:
-            lab("cut", node)
+            report = lab("cut", node)
+            assert "marker was lost" in report, report
             wait_until(lambda: self._request(site, "read")[0] != "000", 120, "another node to answer")
             lab("boot", node)
             wait_until(lambda: self._has_rejoined(node), 300, f"{node} to rejoin", pause=2)

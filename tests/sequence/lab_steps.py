@@ -1,18 +1,39 @@
 """The steps of a sequence that need real nodes."""
 
+import time
 from dataclasses import replace
 
+from lab.patience import scale_timeout
+from tests.faults.ledger import Ledger, describe_damage
 from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
 from tests.lab.publisher import publish_plugin, run_publisher
 from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
-from tests.sequence.model import LIVE, OTHER, STAGING
+from tests.sequence.model import FILES, LIVE, OTHER, STAGING
+from tests.sequence.plan import Step
 from tests.sequence.steps import Sequence
 from webha_node.system.sites import get_site_root
 
 
 class LabSequence(Sequence):
     """A sequence with the commands in :data:`tests.sequence.plan.LAB_COMMANDS`."""
+
+    def take_step(self, step: Step) -> None:
+        super().take_step(step)
+        deadline = time.monotonic() + scale_timeout(30)
+        while findings := self._check_bricks():
+            assert time.monotonic() < deadline, findings
+            time.sleep(1)
+
+    def _check_bricks(self) -> list[str]:
+        """Compare the uploads on every brick with the model. Visitors see only one brick's copy."""
+        findings = []
+        for name, site in self.sites.items():
+            ledger = Ledger(f"{get_site_root(DOCROOT, name)}/.webha-site/uploads/sequence")
+            for file in FILES:
+                ledger.expect(file, site.content.files.get(file))
+            findings += describe_damage(ledger.check_bricks())
+        return findings
 
     def deploy(self, name: str, number: int) -> None:
         """Change a setting of PHP, of the site's settings file, or of the nodes' programs."""

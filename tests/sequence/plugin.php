@@ -19,6 +19,8 @@ function sequence_write(string $name, string $text): void {
     if ($text === '') {
         unlink($path) || throw new Exception("cannot delete $path");
         @rmdir(dirname($path));
+    } elseif (file_exists($path) && crc32($text) % 2) { // applications overwrite some files, and replace others
+        file_put_contents("$path.new", $text) && rename("$path.new", $path) || throw new Exception("cannot replace $path");
     } else {
         wp_mkdir_p(dirname($path)) && file_put_contents($path, $text) || throw new Exception("cannot write $path");
     }
