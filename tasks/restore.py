@@ -11,6 +11,7 @@ Options:
     --data path=PATH                         restore only this uploaded file or folder, relative to the docroot
     --data until=TIME                        restore to a second, such as "2026-11-25 12:00:00"; needs galera_binlog
     --data before=False                      do not back up the current site first
+    --data empty_files=True                  let empty uploads of an unverified point replace files that have content
 
 A part, a table or a path can also be restored while one node is down. See docs/backup.md.
 """
@@ -32,6 +33,7 @@ from webha.steps.proxy import render_on_active_node
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
 is_full_restore = selection.keys() <= {"point", "until"}
+options = {**selection, "empty_files": data.empty_files}
 context.validate_settings()
 context.get_run_plan().restores_site = is_full_restore
 
@@ -47,7 +49,7 @@ if context.is_cluster_node():
     if data.has_site_accounts:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
     if context.is_first_node():
-        restore_plan.plan_restore(data, requested_site, selection)
+        restore_plan.plan_restore(data, requested_site, options)
 
 if is_full_restore:
     include_steps(list_steps(needs_site=False))
@@ -84,7 +86,7 @@ if context.is_cluster_node():
 
         operations.restore_backup(
             name=f"{settings.site.name_step('Restore')}: data from the repository",
-            wish=selection,
+            wish=options,
             target=data.backup_target,
             nodes=names,
             where=settings.site,

@@ -294,6 +294,7 @@ class Restore(BackupRequest, verb="restore"):
     path: str = ""  # restore only this path below the docroot
     until: str = ""  # roll the database forward to the start of this second, using the binary logs
     save_first: bool = False  # save the current state once the restore point has passed all checks
+    empty_files: bool = False  # let the empty uploads of an unverified point replace files that have content
 
     @property
     def selection(self) -> dict[str, str]:

@@ -213,8 +213,8 @@ def restore_backup(
     Run this on one node only; the active node does the work. Replacing an existing site requires ``confirmed``. Without
     it, the operation lists the available restore points and fails.
 
-    + wish: what to restore, with the optional keys ``point``, ``part``, ``table``, ``path`` and ``until`` (see
-      ``webha_node.protocol.Restore``)
+    + wish: what to restore, with the optional keys ``point``, ``part``, ``table``, ``path``, ``until`` and
+      ``empty_files`` (see ``webha_node.protocol.Restore``)
     + target: the location of the repository (``backup_target``); the operation fails if it is None
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user

@@ -97,6 +97,8 @@ def describe_plan(
         lines.append("If that point's binary logs have a gap, an older point is used.")
     if request.part != "settings":
         lines.append(f"Later changes to {subject} are discarded.")
+    if request.empty_files:
+        lines.append("Uploads that are empty in that point are emptied on the site too.")
     if len(newer) > _MAX_NEWER_POINTS:
         lines.append(f"There are {len(newer)} newer points, which webha points lists. These are the last:")
     lines += [f"Newer: {listing.describe_restore_point(other, cluster, now)}" for other in newer[-_MAX_NEWER_POINTS:]]

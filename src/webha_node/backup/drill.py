@@ -9,13 +9,15 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.backup import coordinator, extraction, locks, record, repository, scratch_database, selection
+from webha_node.backup.empty_uploads import EmptyUploadGuard, describe_uploads, is_verified
 from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
 from webha_node.site.apps import APPS
 from webha_node.site.transfer.table_prefix import find_prefixes
 from webha_node.system import sql
 from webha_node.system.commands import run
 from webha_node.system.disk_space import NoSpaceError
-from webha_node.trees.paths import walk_files
+from webha_node.system.hints import TaskHint
+from webha_node.trees.paths import read_status, walk_files
 
 DRILL_DIR = BACKUP_WORK_DIR / "drill"
 MAX_FULL_CHECK_BYTES = 4 << 30  # a smaller repository is verified in full
@@ -65,6 +67,7 @@ def run_restore_drill(values: coordinator.Values) -> None:
             folder = extraction.extract_snapshot(point.id, values.stage, DRILL_DIR)
             backup_record = record.read_record(folder)
             problems = list(_find_file_problems(folder, backup_record))
+            problems += _check_empty_uploads(folder / record.FILES_DIR_NAME, backup_record, values.staging_area.root)
             for path, _ in walk_files(files := folder / record.FILES_DIR_NAME):  # from here on, only the names matter
                 os.truncate(f"{files}/{path}", 0)
             problems += _find_database_problems(folder, backup_record, values.staging_area.root)
@@ -95,6 +98,25 @@ def _find_file_problems(folder: Path, backup_record: record.BackupRecord) -> Ite
     listed_count = sum(1 for _ in (folder / record.CHECKSUMS_FILE_NAME).open("rb"))
     if listed_count != backup_record.files:
         yield f"the restore point lists {listed_count} files, but should have {backup_record.files}"
+
+
+def _check_empty_uploads(files: Path, backup_record: record.BackupRecord, root: Path) -> Iterable[str]:
+    """Yield a message if an unverified point lacks the content that uploads had when it was made.
+
+    A file that the site has written since then may really have been empty, so only a note is printed for it.
+    """
+    app = APPS.get(backup_record.app)
+    if app is None or is_verified(backup_record):
+        return
+    guard, damaged = EmptyUploadGuard(root, app.shared), set()
+    for path, saved in walk_files(files, folder=app.shared):
+        live = read_status(root, path) if not saved.st_size and guard.keep_if_filled(path) else None
+        if live and live.st_mtime < backup_record.when:
+            damaged.add(path)
+    if written_later := guard.kept - damaged:
+        print(f"note: {describe_uploads(written_later)}. The site has written to them since the point was made")
+    if damaged:
+        yield f"{describe_uploads(damaged)}. Run {TaskHint('status')} to check the bricks, then {TaskHint('backup')}"
 
 
 def _find_database_problems(folder: Path, backup_record: record.BackupRecord, root: Path) -> Iterable[str]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from webha_node.backup import gate
+from webha_node.backup.empty_uploads import EmptyUploadGuard
 from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.backup.staging import EXCLUDED_PATHS
 from webha_node.gluster import healing
@@ -83,7 +84,13 @@ class FilePlan:
 
 @contextmanager
 def plan_replacement(
-    files: Path, root: Path, brick: healing.LocalBrick, uploads_of: apps.App | None = None, file_count: int = 0
+    files: Path,
+    root: Path,
+    brick: healing.LocalBrick,
+    uploads_of: apps.App | None = None,
+    file_count: int = 0,
+    *,
+    guard: EmptyUploadGuard | None = None,
 ) -> Iterator[FilePlan]:
     """Compare the site's folder ``root`` with its replacement ``files``, and track the site's later changes.
 
@@ -95,7 +102,8 @@ def plan_replacement(
         raise BackupRefusedError(f"the site's folder {folder or '.'} is missing from the data to restore")
     settings = [f"/{folder}/{glob}" for glob in own_settings.list_shared_globs(uploads_of)] if uploads_of else []
     current = healing.find_readable_copy(brick, root)
-    comparison = Comparison(files, current, Exclusions(*EXCLUDED_PATHS, *settings))
+    excluded = Exclusions(*EXCLUDED_PATHS, *settings)
+    comparison = Comparison(files, current, excluded, skips_empty_file=guard.keep_if_filled if guard else None)
     unwatched = Exclusions(*EXCLUDED_PATHS, f"/{RELEASES_DIR}")  # the caller holds the lock of the releases
     with watch_brick(Path(brick.brick), current, root, unwatched) as changes:
         started_at = time.time()
@@ -180,13 +188,18 @@ def require_restorable_path(source: Path, target: Path) -> None:
         )
 
 
-def plan_path_restore(files: Path, root: Path, path: str, current: Path) -> Differences:
+def plan_path_restore(
+    files: Path, root: Path, path: str, current: Path, guard: EmptyUploadGuard | None = None
+) -> Differences:
     """Return what restores a file or a folder without deleting anything. ``current`` is the site's readable copy.
 
     A damaged or tampered file may have kept its size and time, so all contents are compared. Raises NoSpaceError.
     """
     require_restorable_path(files / path, root / path)
-    differences = Comparison(files, current, trusts_times=False).find_differences([path])
+    comparison = Comparison(
+        files, current, trusts_times=False, skips_empty_file=guard.keep_if_filled if guard else None
+    )
+    differences = comparison.find_differences([path])
     if conflicts := [name for name in differences.removed_folders if os.path.lexists(files / name)]:
         raise BackupRefusedError(f"{root / conflicts[0]} is a folder, but a file in the restore point: move it away")
     differences.removed = [name for name in differences.removed if os.path.lexists(files / name)]

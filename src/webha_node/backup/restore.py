@@ -23,6 +23,7 @@ from webha_node.backup import (
     table_restore,
 )
 from webha_node.backup.coordinator import Values, hold_backup_lock, save_current_state
+from webha_node.backup.empty_uploads import EmptyUploadGuard, is_verified
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
 from webha_node.gluster import healing
@@ -238,6 +239,13 @@ def _save_if_requested(values: Values, request: Restore, earlier_point: str = ""
     return point_id
 
 
+def _create_guard(root: Path, request: Restore, extracted: ExtractedPoint) -> EmptyUploadGuard | None:
+    """Return the guard for the site's uploads, or None if the point's empty files can be trusted."""
+    if request.empty_files or is_verified(extracted.backup_record):
+        return None
+    return EmptyUploadGuard(root, extracted.app.shared)
+
+
 def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -> list[str]:
     root, path = values.staging_area.root, file_restore.normalize_docroot_path(request.path)
     file_restore.require_restorable_path(extracted.files / path, root / path)
@@ -250,7 +258,9 @@ def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -
     settings = own_settings.read_shared_settings(root, extracted.app)
     is_folder = (extracted.files / path).is_dir()
     current = healing.find_readable_copy(values.staging_area.brick, root) if is_folder else root
-    copy_to_volume(file_restore.plan_path_restore(extracted.files, root, path, current), extracted.files, root)
+    guard = _create_guard(root, request, extracted)
+    copy_to_volume(file_restore.plan_path_restore(extracted.files, root, path, current, guard), extracted.files, root)
+    notes += guard.describe_kept() if guard else []
     return notes + _describe_changed_settings(settings, root, extracted.app)
 
 
@@ -278,7 +288,9 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
     """Replace the database, the uploads or the whole site, which is closed until that has succeeded."""
     root, app = values.staging_area.root, extracted.app
     options = {"point": extracted.point.id, **request.selection, "until": request.until, "confirm": values.cluster}
-    command = TaskHint("restore", site=values.site.name, **options).line
+    flags = {"empty_files": True} if request.empty_files else {}
+    command = TaskHint("restore", site=values.site.name, **options, **flags).line
+    guard = _create_guard(root, request, extracted)
     had_site, settings = (root / app.shared).exists(), own_settings.read_shared_settings(root, app)
     with ExitStack() as stack:
         plan, brick = None, values.staging_area.brick
@@ -286,7 +298,9 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
             file_restore.keep_managed_settings(extracted.files, root, app)
         if request.part != "database":
             uploads_of, count = app if request.part == "files" else None, extracted.backup_record.files
-            plan = stack.enter_context(file_restore.plan_replacement(extracted.files, root, brick, uploads_of, count))
+            plan = stack.enter_context(
+                file_restore.plan_replacement(extracted.files, root, brick, uploads_of, count, guard=guard)
+            )
         if request.part != "files":
             table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
             database.require_table_space(values.database, table_bytes, {Path(brick.brick): plan.growth if plan else 0})
@@ -312,7 +326,8 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
         web_server.follow_current_release(root)  # or the former code could migrate the restored database
         with suppress(layout.LayoutError):  # the run reports this later, and the site must still open
             create_writable_folders(Application(values.site))
-    return _describe_changed_settings(settings, root, app) if had_site else []
+    notes = _describe_changed_settings(settings, root, app) if had_site else []
+    return notes + (guard.describe_kept() if guard else [])
 
 
 def _describe_changed_settings(former: dict[str, bytes], root: Path, app: apps.App) -> list[str]:

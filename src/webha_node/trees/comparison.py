@@ -51,6 +51,8 @@ class Comparison:
     trusts_times: bool = True  # False: compare the content of all files
     # Tells from a file's path and its status in the target that an earlier comparison of its content still holds.
     is_known_equal: Callable[[str, os.stat_result], bool] = lambda _path, _status: False
+    # Tells from the same two values that a file which is empty in the source must stay as it is in the target.
+    skips_empty_file: Callable[[str, os.stat_result | None], bool] | None = None
     _meter: ProgressMeter = field(init=False)
 
     def find_differences(self, paths: Iterable[str] = (TOP,), expected_files: int = 0) -> Differences:
@@ -114,6 +116,8 @@ class Comparison:
     ) -> None:
         self._meter.advance(1)
         is_regular = stat.S_ISREG(source.st_mode)
+        if is_regular and not source.st_size and self.skips_empty_file and self.skips_empty_file(path, target):
+            return
         if target and self._has_same_content(path, source, target):
             has_other_time = is_regular and abs(source.st_mtime - target.st_mtime) > _BRICK_TIME_TOLERANCE_SECONDS
             if has_other_time or _get_permissions(source) != _get_permissions(target):

@@ -1,0 +1,65 @@
+"""Uploads that are empty in a restore point, but not on the site.
+
+After a power cut, a brick can have a file without its content. A point that was saved from such a brick has the empty
+file too, unless the bricks were compared first.
+"""
+
+import os
+import stat
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from webha_node.backup.record import BackupRecord
+from webha_node.system.hints import OptionHint
+from webha_node.trees.paths import get_parent, open_folder
+
+_MAX_PATHS_SHOWN = 5
+
+
+def is_verified(backup_record: BackupRecord) -> bool:
+    """Return True if the bricks were compared before the point was made. Up to version 0.6.0, they never were."""
+    return getattr(backup_record, "bricks", "") == "verified"
+
+
+@dataclass
+class EmptyUploadGuard:
+    """The decision on each empty file of an unverified point. ``kept`` collects those that have content on the site."""
+
+    root: Path  # the site's folder below the volume's mount
+    shared: str  # the application's shared directory, which has the uploads and the private files
+    kept: set[str] = field(default_factory=set)
+
+    def keep_if_filled(self, path: str, brick_status: os.stat_result | None = None) -> bool:
+        """Record and return whether the upload has content, either on the local brick or through the mount."""
+        if path.startswith(f"{self.shared}/") and (_has_content(brick_status) or _has_content(self._read_status(path))):
+            self.kept.add(path)
+        else:
+            self.kept.discard(path)
+        return path in self.kept
+
+    def describe_kept(self) -> list[str]:
+        """Return the note for the end of a restore, if one is needed."""
+        note = (
+            f"{describe_uploads(self.kept)}. The site's files were kept, because a power cut may have damaged the "
+            f"point's. To empty them too, repeat this restore with {OptionHint('empty_files', True)}"
+        )
+        return [note] if self.kept else []
+
+    def _read_status(self, path: str) -> os.stat_result | None:
+        try:
+            with open_folder(self.root, get_parent(path)) as folder:
+                return os.lstat(path.rpartition("/")[2], dir_fd=folder)
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+
+
+def describe_uploads(paths: Collection[str]) -> str:
+    subject = "1 upload is" if len(paths) == 1 else f"{len(paths)} uploads are"
+    names = ", ".join(map(repr, sorted(paths)[:_MAX_PATHS_SHOWN]))
+    more = " and others" if len(paths) > _MAX_PATHS_SHOWN else ""
+    return f"{subject} empty in the restore point, but not on the site: {names}{more}"
+
+
+def _has_content(status: os.stat_result | None) -> bool:
+    return status is not None and stat.S_ISREG(status.st_mode) and status.st_size > 0
