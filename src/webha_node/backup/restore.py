@@ -34,6 +34,7 @@ from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
 from webha_node.sql import database
 from webha_node.system.disk_space import require_free_space
+from webha_node.system.files import sync_file_system
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.trees.copying import copy_to_volume
 from webha_node.web import object_cache
@@ -273,14 +274,21 @@ def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) 
     _save_if_requested(values, request)
     try:
         table_restore.load_table(table_dump, request.table, values.database)
+        _sync_database()
     finally:
         object_cache.empty_cache(values.root)
     return [] if existed else [NOTHING_REPLACED]
 
 
+def _sync_database() -> None:
+    """Flush MariaDB's files. A commit does that only for InnoDB, but a restored table keeps its engine."""
+    sync_file_system(database.get_data_dir())
+
+
 def _restore_machine_settings(values: Values, _request: Restore, extracted: ExtractedPoint) -> list[str]:
     shutil.rmtree(RESTORED_SETTINGS_DIR, ignore_errors=True)
     shutil.copytree(extracted.folder / record.MACHINE_DIR_NAME, RESTORED_SETTINGS_DIR)
+    sync_file_system(RESTORED_SETTINGS_DIR)
     return [f"the configuration of {extracted.backup_record.node} is in {RESTORED_SETTINGS_DIR} on {values.name}"]
 
 
@@ -322,6 +330,7 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
             importer.forget_imports(root, "files", "private")
         if request.part != "files":
             database.restore_database(values.database, extracted.dump, values.user)
+            _sync_database()
         writable.remove_cache_folders(root, app)
         web_server.follow_current_release(root)  # or the former code could migrate the restored database
         with suppress(layout.LayoutError):  # the run reports this later, and the site must still open

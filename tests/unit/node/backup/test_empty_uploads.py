@@ -39,6 +39,8 @@ def run_restore(root, tmp_path, monkeypatch):
         (restore.database, "require_table_space"),
         (restore.database, "restore_database"),
         (restore.web_server, "follow_current_release"),
+        (restore.database, "get_data_dir"),
+        (restore, "sync_file_system"),
         (restore, "create_writable_folders"),
         (file_restore.gate, "close_gate"),
         (replacement, "block_pages_during_restore"),
@@ -95,6 +97,13 @@ def test_command_that_finishes_an_interrupted_restore_repeats_the_option(root, r
     with pytest.raises(OSError, match="is away"):
         run_restore(part="files", empty_files=True)
     assert "empty_files=True" in replacement.read_marker(root).command
+
+
+def test_site_stays_closed_until_the_restored_database_is_on_disk(root, run_restore, monkeypatch):
+    markers = []
+    monkeypatch.setattr(restore, "sync_file_system", lambda _: markers.append(replacement.read_marker(root)))
+    run_restore(part="database")
+    assert [marker.part for marker in markers] == ["database"]
 
 
 def test_drill_fails_for_an_empty_upload_unless_the_site_has_written_it_since(root, tmp_path, capsys):
