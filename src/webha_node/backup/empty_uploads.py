@@ -5,14 +5,13 @@ file too, unless the bricks were compared first.
 """
 
 import os
-import stat
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha_node.backup.record import BackupRecord
 from webha_node.system.hints import OptionHint
-from webha_node.trees.paths import get_parent, open_folder
+from webha_node.trees.paths import get_parent, has_content, open_folder
 
 _MAX_PATHS_SHOWN = 5
 
@@ -32,7 +31,7 @@ class EmptyUploadGuard:
 
     def keep_if_filled(self, path: str, brick_status: os.stat_result | None = None) -> bool:
         """Record and return whether the upload has content, either on the local brick or through the mount."""
-        if path.startswith(f"{self.shared}/") and (_has_content(brick_status) or _has_content(self._read_status(path))):
+        if path.startswith(f"{self.shared}/") and (has_content(brick_status) or has_content(self._read_status(path))):
             self.kept.add(path)
         else:
             self.kept.discard(path)
@@ -59,7 +58,3 @@ def describe_uploads(paths: Collection[str]) -> str:
     names = ", ".join(map(repr, sorted(paths)[:_MAX_PATHS_SHOWN]))
     more = " and others" if len(paths) > _MAX_PATHS_SHOWN else ""
     return f"{subject} empty in the restore point, but not on the site: {names}{more}"
-
-
-def _has_content(status: os.stat_result | None) -> bool:
-    return status is not None and stat.S_ISREG(status.st_mode) and status.st_size > 0

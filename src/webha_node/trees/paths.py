@@ -2,6 +2,7 @@
 
 import os
 import re
+import stat
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -47,6 +48,11 @@ def read_status(tree: Path, path: str) -> os.stat_result | None:
         return os.lstat(f"{tree}/{path}")
     except (FileNotFoundError, NotADirectoryError):
         return None
+
+
+def has_content(status: os.stat_result | None) -> bool:
+    """Return True for the status of a regular file that is not empty."""
+    return status is not None and stat.S_ISREG(status.st_mode) and status.st_size > 0
 
 
 @contextmanager

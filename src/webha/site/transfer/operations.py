@@ -15,6 +15,7 @@ from pyinfra.context import host
 from webha.galera.datadir import DATADIR
 from webha.ground import shell
 from webha.ground.cache_dir import CACHE_DIR
+from webha.ground.verdict import Action
 from webha.machine.operations import SCRATCH_DIR, Commands, require_free_space
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
@@ -25,10 +26,12 @@ from webha.site.operations import read_site_state
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
 from webha.site.state import ReleaseState
 from webha.site.transfer import large_files
+from webha.site.transfer.empty_files import is_import_intact
 from webha.site.transfer.inputs import ImportFile
 from webha.site.transfer.report import collect_table_warnings
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
 from webha_node import protocol
+from webha_node.site.apps import APPS
 from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 from webha_node.site.unpacking import MAX_BUFFER_BYTES
@@ -43,8 +46,8 @@ TRANSFER_TIMEOUT_SECONDS = 24 * 3600
 def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: Site) -> Commands:
     """Import a database dump or an archive of uploads into the site. Run this on one node only.
 
-    Does nothing if the same file was imported before. An interrupted import of uploads continues, while that of a
-    database starts again from the beginning.
+    If the same file was imported before, this only repairs uploads that are empty on the volume. An interrupted import
+    of uploads continues, while that of a database starts again from the beginning.
     Refuses if the site has no code yet, and refuses a dump if the database already has tables.
 
     + what: ``database`` for a dump, ``files`` for uploads, or ``private`` for Drupal's private files
@@ -65,12 +68,16 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
         host.noop(f"no {what} given")
         return
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    if not needs_action(decide_import(volumes.get(host.name), read_site_state(where), what, path.checksum)):
+    site, uploads = read_site_state(where), path if isinstance(path, UploadsArchive) else None
+    verdict = decide_import(volumes.get(host.name), site, what, path.checksum)
+    needs_repair = False
+    if uploads and site and verdict.action == Action.NOTHING:
+        needs_repair = not is_import_intact(uploads, where.root, APPS[site.app or "drupal"], private=what == "private")
+    if not needs_repair and not needs_action(verdict):
         return
     active_node = _find_active_node(volumes)
     all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), f"{SCRATCH_DIR}/webha-import-{what}"
 
-    uploads = path if isinstance(path, UploadsArchive) else None
     request = protocol.ImportFile(
         what=what,
         path=remote_path,

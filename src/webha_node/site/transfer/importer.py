@@ -146,20 +146,21 @@ def import_uploads(
     private: bool = False,
     unpacked_bytes: int = 0,
 ) -> None:
-    """Unpack an archive of uploads, owned by the web server, without overwriting existing files.
+    """Unpack an archive of uploads, owned by the web server, without overwriting files that have content.
 
     ``files`` is the expected number of files. If a different number arrives on the volume, none is imported and
     ChangeError is raised. Raises LayoutError if a member of the archive points outside its directory.
     """
     uploads_dir, owner = root / detect_current_app(root).uploads, find_account(root).user
-    if not (uploads_dir.parent / upload_staging.get_staging_name(checksum)).is_dir():
+    is_repeated = checksum in read_import_checksums(root).values()
+    if not is_repeated and not (uploads_dir.parent / upload_staging.get_staging_name(checksum)).is_dir():
         require_free_space({root: unpacked_bytes}, "the import")  # the archive may be on the disk of a brick
     if private:
         uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
         uploads_dir.mkdir(mode=0o750, exist_ok=True)
         # The first release may have brought some of them, owned by root.
         subprocess.run(["chown", "-RP", f"{owner}:", uploads_dir], check=True)
-    print(upload_staging.import_archive(archive, checksum, uploads_dir, owner, files))
+    print(upload_staging.import_archive(archive, checksum, uploads_dir, owner, files, only_repairs=is_repeated))
     if private:
         print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
     record_import(root, "private" if private else "files", checksum)

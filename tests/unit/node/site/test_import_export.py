@@ -199,6 +199,20 @@ def test_uploads_import_adds_new_files_without_overwriting_existing_ones(root, t
     assert not (root / "sites/default/.webha-files").exists()
 
 
+@pytest.mark.parametrize(("checksum", "added"), [("sha256:2", {}), ("sha256:3", {"deleted": "3"})])
+def test_second_import_repairs_empty_uploads_and_only_a_new_archive_adds_files(root, tmp_path, capsys, checksum, added):
+    archive = write_uploads_archive(tmp_path, a__lost="1", a__edited="2", a__deleted="3", a__blank="")
+    importer.import_uploads(root, archive, "sha256:2", 4)
+    folder = root / DRUPAL.uploads / "a"
+    (folder / "lost").write_text("")
+    (folder / "edited").write_text("mine")
+    (folder / "deleted").unlink()
+    importer.import_uploads(root, archive, checksum, 4)
+    files = {path.name: path.read_text() for path in folder.iterdir()}
+    assert files == {"lost": "1", "edited": "mine", "blank": "", **added}
+    assert "1 uploads were empty on the site and were repaired" in capsys.readouterr().out
+
+
 def test_uploads_import_adds_nothing_if_files_are_missing_from_the_transfer(root, tmp_path):
     with pytest.raises(change.ChangeError, match="1 of 2 uploads arrived on the volume, so none was imported"):
         importer.import_uploads(root, write_uploads_archive(tmp_path, x="1"), "sha256:2", files=2)

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import subprocess
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -9,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
+from tests.unit.site.archives import write_tar
 from tests.unit.site.test_operations import LOCATION
 from tests.unit.site.test_release_decisions import FLAT, SITE, build_node_states
 from tests.unit.stubs import NAMES, execute_operation, get_stdin
@@ -20,6 +22,8 @@ from webha.site.release_decisions import decide_import
 from webha.site.source.archive import ReleaseError, compute_file_checksum, verify_archive
 from webha.site.source.composer import pack_project
 from webha.site.transfer import inputs, large_files, operations
+from webha.site.transfer.empty_files import EmptyFiles
+from webha.site.transfer.uploads import read_uploads_archive
 
 MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
 EMPTY = replace(SITE, tables=0)
@@ -199,3 +203,18 @@ def test_packing_a_project_folder_is_repeatable_and_omits_git_and_uploads(tmp_pa
 def test_drupal_project_folder_without_composer_install_is_refused(tmp_path):
     with pytest.raises(ReleaseError, match="composer install"):
         pack_project(tmp_path, tmp_path / "cache")
+
+
+@pytest.mark.parametrize(("content", "is_idle"), [("image", True), ("", False), (None, False)])
+def test_imported_archive_is_sent_again_only_if_an_upload_may_be_empty(monkeypatch, tmp_path, content, is_idle):
+    FakeNodes(monkeypatch)
+    archive = read_uploads_archive(write_tar(tmp_path / "f.tar.gz", {"files/a/año 1.jpg": "image", "files/blank": ""}))
+    if content is not None:
+        (tmp_path / "files/a").mkdir(parents=True)
+        (tmp_path / "files/a/año 1.jpg").write_text(content)
+        (tmp_path / "files/blank").touch()
+    output = subprocess.check_output(("sh", "-c", EmptyFiles().command(f"{tmp_path}/files")), text=True)
+    facts = {SiteInstallation: SITE, EmptyFiles: EmptyFiles().process(output.splitlines())}
+    peers = build_node_states(replace(FLAT, imported=(archive.checksum,)))
+    outcome = execute_operation(operations.import_data, "files", archive, NAMES, LOCATION, facts=facts, peers=peers)
+    assert outcome.idle is is_idle
