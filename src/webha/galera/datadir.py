@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from webha_node.galera.grastate import TRANSFER_FILES
+
 DATADIR = "/var/lib/mysql"
 # The COMMENT on databases that this project creates. It is stored in db.opt, so state transfers copy it.
 MANAGED_DATABASE_COMMENT = "Made by pyinfra-webha"
@@ -54,7 +56,7 @@ def parse_datadir_listing(listing: str) -> DatadirContents:
     foreign_files = sorted(entries.keys() - known)
     if not {"mysql", "grastate.dat"} & entries.keys():
         foreign_files += sorted(name for name in entries if name.startswith(("ibdata", "undo", "ib_logfile")))
-    joining = bool({"sst_in_progress", ".sst", "rsync_sst.conf"} & entries.keys())
+    joining = bool(TRANSFER_FILES & entries.keys())
     return DatadirContents(exists, tuple(sorted(directories - _SYSTEM_DATABASES)), tuple(foreign_files), joining)
 
 

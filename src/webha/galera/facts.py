@@ -14,6 +14,7 @@ from webha.secrets.facts import build_read_certificates_command, parse_certifica
 from webha_node.galera.grastate import parse_start_position as parse_position
 from webha_node.galera.table_locks import LOCK_WAIT_QUERY
 from webha_node.system import sql
+from webha_node.system.files import is_blank
 
 GALERA_CONF_PATH = "/etc/mysql/mariadb.conf.d/99-webha-galera.cnf"
 SITE_CONF_PATH = "/etc/mysql/mariadb.conf.d/98-webha-site.cnf"  # settings that need no restart
@@ -88,7 +89,7 @@ class Galera(Probe[GaleraNodeState]):
     def answer(self, answers: probe.Answers) -> GaleraNodeState:
         """Build the node's state from the probe output; ``status`` is empty if mariadbd does not answer.
 
-        If grastate.dat exists, it must be readable.
+        If grastate.dat exists, it must be readable or blank.
         """
         status = parse_status(answers["status"].text) if answers["status"].ok else {}
         grastate = answers["grastate"].text
@@ -100,7 +101,7 @@ class Galera(Probe[GaleraNodeState]):
             unit=parse_active_states(answers["unit"])[0],
             status=status,
             shut_out=sql.find_login_error(answers["status"].text),
-            grastate=parse_grastate(grastate) if grastate else None,
+            grastate=None if is_blank(grastate) else parse_grastate(grastate),
             here=contents.here,
             databases=contents.databases,
             made=tuple(answers["made"].lines),

@@ -133,7 +133,7 @@ def _describe_recovery_steps(members: GaleraNodeStates) -> str:
             f"{', '.join(unreachable)} may have newer transactions. Start it if you can; "
             "the cluster then recovers by itself"
         )
-    elif without_position:
+    elif any(member and member.grastate is None for member in map(members.get, without_position)):
         summary = (
             f"No grastate.dat records the position of {', '.join(without_position)}, "
             "so webha-galera-keeper leaves the decision to you"

@@ -39,6 +39,9 @@ class DatabaseState:
     # For a node that is down: "wants" if it should run, "held" if a backoff or a full disk delays its start, "left" if
     # an administrator stopped it.
     will: str = "left"
+    # Set if ``uuid`` comes from InnoDB because grastate.dat has none: "interrupted" after a crash as a member,
+    # "suspect" if the data may be incomplete or inconsistent. Earlier versions read such a state as "unknown".
+    doubt: str = ""
 
     def to_attribute_value(self, heartbeat: str = "0") -> str:
         """Serialize the state as the value of a Pacemaker attribute.
@@ -46,18 +49,19 @@ class DatabaseState:
         A changing ``heartbeat`` makes each value different, so that other nodes notice when updates stop.
         """
         seqno = "?" if self.seqno is None else self.seqno
-        return f"{self.kind}/{self.uuid or '-'}/{seqno}/{int(self.safe)}/{self.will}/{heartbeat}"
+        value = f"{self.kind}/{self.uuid or '-'}/{seqno}/{int(self.safe)}/{self.will}/{heartbeat}"
+        return f"{value}/{self.doubt}" if self.doubt else value
 
 
 def parse_database_state(text: str) -> DatabaseState:
     """Parse the output of :meth:`DatabaseState.to_attribute_value`; other text gives "unknown"."""
-    match = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+", text)
+    match = re.fullmatch(r"([a-z]+)/([0-9a-f-]+)/(\?|\d+)/([01])/([a-z]+)/\w+(?:/(interrupted|suspect))?", text)
     if not match:
         return DatabaseState("unknown")
-    kind, uuid_text, seqno_text, safe, will = match.groups()
+    kind, uuid_text, seqno_text, safe, will, doubt = match.groups("")
     uuid = "" if uuid_text == "-" else uuid_text
     seqno = None if seqno_text == "?" else int(seqno_text)
-    return DatabaseState(kind, uuid, seqno, safe == "1", will)
+    return DatabaseState(kind, uuid, seqno, safe == "1", will, doubt)
 
 
 @dataclass(frozen=True)
@@ -76,6 +80,7 @@ class LocalObservation:
     grastate: Grastate | tuple[()] | None = ()  # Empty tuple if the file is missing; None if it is unreadable.
     room: bool = True
     job: str = ""  # The keeper's background job that is still running: "recovering", "bootstrapping" or empty.
+    was_interrupted: bool = False  # mariadbd crashed as a member of the cluster, outside a state transfer.
 
 
 @dataclass(frozen=True)
@@ -127,12 +132,13 @@ def derive_database_state(  # noqa: C901, PLR0911
     if observation.grastate is None:
         return DatabaseState("unknown")
     will = _derive_start_intent(observation, requested_stop, in_backoff)
-    if saved_seqno >= 0:
+    if saved_seqno >= 0 and uuid != NO_HISTORY_UUID:
         return DatabaseState("down", uuid, saved_seqno, safe, will)
     if position is not None and position.stopped_at == observation.stopped_at:
-        if position.seqno is None or position.uuid != uuid:
+        if position.seqno is None or position.uuid == NO_HISTORY_UUID or uuid not in (position.uuid, NO_HISTORY_UUID):
             return DatabaseState("unknown")
-        return DatabaseState("down", uuid, position.seqno, safe, will)
+        doubt = "interrupted" if observation.was_interrupted else "suspect"
+        return DatabaseState("down", position.uuid, position.seqno, safe, will, "" if position.uuid == uuid else doubt)
     return DatabaseState("down", uuid, None, safe, will)
 
 
@@ -266,7 +272,11 @@ def _decide_cluster_recovery(view: ClusterView) -> Decision:
     if own_state.kind == "down" and own_state.seqno is None:
         return Decision("recover", "its position is read from disk")
     stopped_nodes = view.list_nodes_in_state("down", "claim")
-    positions = {name: view.states[name] for name in stopped_nodes if view.states[name].seqno is not None}
+    positions = {
+        name: state
+        for name in stopped_nodes
+        if (state := view.states[name]).seqno is not None and state.uuid != NO_HISTORY_UUID
+    }
     if len(positions) < len(view.order):
         without_position = [node for node in view.order if node not in positions]
         return _decide_no_action(f"waiting for the position of {', '.join(without_position)}")
@@ -275,7 +285,7 @@ def _decide_cluster_recovery(view: ClusterView) -> Decision:
 
 def _describe_bootstrap_blocker(view: ClusterView) -> str:
     cluster_uuids = {view.states[name].uuid for name in view.order if view.states[name].kind != "unknown"}
-    if len(cluster_uuids) > 1 or cluster_uuids & {"", NO_HISTORY_UUID}:
+    if len(cluster_uuids - {NO_HISTORY_UUID}) > 1 or "" in cluster_uuids:  # recovery replaces a zero UUID
         uuid_listing = ", ".join(f"{name}: {view.states[name].uuid or 'none'}" for name in view.order)
         return f"the nodes have data of different clusters ({uuid_listing}): an administrator must decide"
     without_position = []
@@ -294,15 +304,22 @@ def _describe_bootstrap_blocker(view: ClusterView) -> str:
 def _decide_bootstrap(view: ClusterView, positions: Mapping[str, DatabaseState]) -> Decision:
     highest_seqno = max(state.seqno or 0 for state in positions.values())
     most_advanced = [name for name in view.order if positions[name].seqno == highest_seqno]
-    candidates = [node for node in most_advanced if positions[node].will == "wants"]
+    intact = [node for node in most_advanced if not positions[node].doubt]
+    eligible = intact or [node for node in most_advanced if positions[node].doubt == "interrupted"]
+    if not eligible:
+        return _decide_no_action(
+            f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}), but its data may be incomplete "
+            "or inconsistent: an administrator must decide"
+        )
+    candidates = [node for node in eligible if positions[node].will == "wants"]
     candidates.sort(key=lambda node: not positions[node].safe)
     if not candidates:
-        if all(positions[node].will == "left" for node in most_advanced):
+        if all(positions[node].will == "left" for node in eligible):
             explanation = "was stopped by an administrator"
         else:
             explanation = "is waiting before its next attempt"
         return _decide_no_action(
-            f"{', '.join(most_advanced)} is the most advanced (seqno {highest_seqno}) and {explanation}"
+            f"{', '.join(eligible)} is the most advanced (seqno {highest_seqno}) and {explanation}"
         )
     if candidates[0] != view.name:
         return _decide_no_action(f"{candidates[0]} bootstraps: the most advanced (seqno {highest_seqno})")

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 NO_HISTORY_UUID = "00000000-0000-0000-0000-000000000000"
 RECOVERY_COMMAND = ("runuser", "-u", "mysql", "--", "/usr/bin/galera_recovery")  # prints the start position
+TRANSFER_FILES = frozenset({"sst_in_progress", ".sst", "rsync_sst.conf"})  # exist while a full copy is received
 
 
 class Grastate(NamedTuple):

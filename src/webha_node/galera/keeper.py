@@ -15,6 +15,9 @@ Two nodes never both bootstrap, and a node that lacks a commit never bootstraps,
   Histories with the same UUID diverge only if an administrator bootstraps while a node is missing.
 - Nodes with the same UUID and seqno have the same state, so any of them may bootstrap. All nodes compute the same
   choice: first by safe_to_bootstrap, then by inventory order.
+- grastate.dat names no cluster during a schema change or a state transfer, and after an inconsistency. Such a node's
+  UUID and seqno are read from InnoDB. It bootstraps only if it is ahead of every node with an intact grastate.dat, and
+  crashed as a member outside a transfer. MariaDB's schema changes are crash-safe, and all others take a full copy.
 - The chosen node first publishes a claim. It bootstraps only after it has read its own claim back from the cluster and
   sees no other claim. Corosync delivers messages to all nodes in the same order, so if two nodes claim, at least one of
   them sees the other's claim.
@@ -107,7 +110,7 @@ class GaleraKeeper:
         )
         decision = decisions.decide_next_action(view)
         self.machine.log_reason(decision.reason)
-        self._perform_action(decision.action, now)
+        self._perform_action(decision.action, own_state.uuid, now)
 
     @staticmethod
     def _seconds_since(start_time: float | None, now: float) -> float:
@@ -182,7 +185,7 @@ class GaleraKeeper:
                 states[name] = state
         return states
 
-    def _perform_action(self, action: str, now: float) -> None:
+    def _perform_action(self, action: str, uuid: str, now: float) -> None:
         if action not in ("claim", "bootstrap"):
             self.claims = None
         if action == "claim" and self.claims is None:
@@ -199,7 +202,7 @@ class GaleraKeeper:
             )
             self.start_attempts += 1
             if action == "bootstrap":
-                self.machine.bootstrap_cluster()
+                self.machine.bootstrap_cluster(uuid)
             else:
                 self.machine.start_database(action == "rejoin")
 

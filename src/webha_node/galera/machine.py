@@ -12,7 +12,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from webha_node.galera.decisions import LocalObservation, RecoveredPosition
-from webha_node.galera.grastate import RECOVERY_COMMAND, Grastate, parse_grastate, parse_start_position
+from webha_node.galera.grastate import (
+    NO_HISTORY_UUID,
+    RECOVERY_COMMAND,
+    TRANSFER_FILES,
+    Grastate,
+    parse_grastate,
+    parse_start_position,
+)
 from webha_node.system import attributes, files, sql
 from webha_node.system.commands import capture_stdout
 from webha_node.system.disk_space import describe_database_shortage
@@ -90,7 +97,7 @@ class Machine:
     def _observe_details(self, pid: str) -> LocalObservation:
         grastate: Grastate | tuple[()] | None
         try:
-            grastate = parse_grastate((DATA_DIR / "grastate.dat").read_text())
+            grastate = _read_grastate()
         except FileNotFoundError:
             grastate = ()
         except (OSError, ValueError):
@@ -111,6 +118,7 @@ class Machine:
             has_peer=not tcp_tables or any(has_peer_connection(table) for table in tcp_tables),
             new_cluster=b"wsrep-new-cluster" in cmdline.replace(b"_", b"-"),
             grastate=grastate,
+            was_interrupted=_was_interrupted(),
             room=has_free_space,
             job=self.job_kind if self.job_process is not None and self.job_process.poll() is None else "",
         )
@@ -206,10 +214,11 @@ class Machine:
         output = subprocess.PIPE if kind == "recovering" else None
         self.job_process = subprocess.Popen(argv, stdout=output, stdin=subprocess.DEVNULL, start_new_session=True)
 
-    def bootstrap_cluster(self) -> None:
+    def bootstrap_cluster(self, uuid: str = NO_HISTORY_UUID) -> None:
         """Bootstrap a new primary component from this node, unless a database may be running anywhere.
 
-        Every peer must refuse a connection to its Galera port, and no local MariaDB process may be running.
+        Every peer must refuse a connection to its Galera port, and no local MariaDB process may be running. ``uuid``
+        is the cluster that the data belongs to, in case grastate.dat has lost it.
         """
         possibly_running = [
             name for name, address in self.nodes.items() if name != self.name and not is_galera_port_closed(address)
@@ -219,6 +228,10 @@ class Machine:
             return
         path = DATA_DIR / "grastate.dat"
         text = path.read_text()
+        if not _read_grastate().has_history:
+            # An interrupted schema change may be applied but not counted. Without a cache, all others take a full copy.
+            (DATA_DIR / "galera.cache").unlink(missing_ok=True)
+            text = f"# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   -1\n"
         if "safe_to_bootstrap:" in text:
             files.rewrite_keeping_permissions(
                 path, re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", text, flags=re.MULTILINE)
@@ -228,6 +241,25 @@ class Machine:
         remove_blank_transaction_log()
         capture_stdout("systemctl", "reset-failed", "mariadb.service")
         self._start_background_job("bootstrapping", "galera_new_cluster")
+
+
+def _read_grastate() -> Grastate:
+    """Read grastate.dat. Like Galera (saved_state.cpp), take a blank file for one without a history."""
+    text = (DATA_DIR / "grastate.dat").read_text()
+    return Grastate(NO_HISTORY_UUID, -1, False) if files.is_blank(text) else parse_grastate(text)
+
+
+def _was_interrupted() -> bool:
+    """Return True if mariadbd crashed as a member of the cluster, and not while it received a full copy.
+
+    A node that leaves, as one with inconsistent data does, removes gvwstate.dat (gcomm/src/pc.cpp, PC::close). The
+    drop-in of mariadb.service renames that file.
+    """
+    try:
+        names = {path.name for path in DATA_DIR.iterdir()}
+    except OSError:
+        return False
+    return bool(names & {"gvwstate.dat", "wsrep_interrupted"}) and not names & TRANSFER_FILES
 
 
 def remove_blank_transaction_log() -> None:

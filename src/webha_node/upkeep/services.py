@@ -6,6 +6,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.galera import grastate
+from webha_node.galera.machine import remove_blank_transaction_log
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
@@ -106,6 +107,8 @@ def _restart_gluster(values: Values) -> None:
 
 def start_unit(unit: str) -> None:
     """Start a systemd unit; raise UpkeepError with systemctl's message if it fails."""
+    if unit == DATABASE_UNIT:
+        remove_blank_transaction_log()
     run("systemctl", "reset-failed", unit)
     process = run("systemctl", "start", unit, seconds=START_TIMEOUT_SECONDS)
     if process.returncode != 0:
@@ -154,6 +157,7 @@ def _recover_database_offline() -> bool:
     """
     print(f"{DATABASE_UNIT} does not start: recovering its data outside the cluster", flush=True)
     stop_units(DATABASE_UNIT)  # systemd would keep restarting it
+    remove_blank_transaction_log()
     process = run(*grastate.RECOVERY_COMMAND, seconds=START_TIMEOUT_SECONDS)
     return process.returncode == 0 and grastate.parse_start_position(process.stdout) is not None
 

@@ -203,7 +203,7 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
 
 
 def test_changing_a_module_that_one_helper_program_imports_changes_only_that_programs_checksum(node, baseline):
-    node.changes["webha_node/galera/machine.py"] = "# more\n"
+    node.changes["webha_node/galera/keeper.py"] = "# more\n"
     assert find_changed_programs(node, baseline) == {"galera-keeper"}
 
 

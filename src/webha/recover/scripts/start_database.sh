@@ -10,4 +10,6 @@ fi
 systemctl stop mariadb.service
 systemctl reset-failed mariadb.service || :
 rm -f "$DATADIR/grastate.dat" "$DATADIR/gvwstate.dat" "$DATADIR/galera.cache"
+# A tc.log of only zeros holds no transaction, but makes every start fail (TC_LOG_MMAP::open).
+LC_ALL=C grep -qsaP '[^\x00]' "$DATADIR/tc.log" || [ $? != 1 ] || rm "$DATADIR/tc.log"
 systemctl start mariadb.service

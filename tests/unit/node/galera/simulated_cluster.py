@@ -36,6 +36,8 @@ class Node:
     join_seconds: float = 3
     keeper: bool = True
     last_reason: str = ""
+    saved_uuid: str = CLUSTER_UUID
+    was_interrupted: bool = True
 
 
 @dataclass
@@ -148,7 +150,8 @@ class SimulatedMachine:
             new_cluster=node.is_new_cluster,
             status=node.status if node.unit == "active" else None,
             uuid=CLUSTER_UUID if node.status == "Primary" else "",
-            grastate=Grastate(CLUSTER_UUID, node.saved_seqno, False),
+            grastate=Grastate(node.saved_uuid, node.saved_seqno, False),
+            was_interrupted=node.was_interrupted,
             room=node.room,
             job="recovering" if node.recovery_ends_at is not None and self.cluster.time < node.recovery_ends_at else "",
         )
@@ -204,7 +207,8 @@ class SimulatedMachine:
             return RecoveredPosition(str(node.stop_count))
         return RecoveredPosition(str(node.stop_count), CLUSTER_UUID, node.seqno)
 
-    def bootstrap_cluster(self):
+    def bootstrap_cluster(self, uuid):
+        assert uuid == CLUSTER_UUID
         cluster = self.cluster
         if any(
             cluster.nodes[name].unit in ("active", "activating", "deactivating") for name in NAMES if name != self.name

@@ -162,6 +162,27 @@ def test_galera_bootstrap_sets_safe_to_bootstrap_and_keeps_the_grastate_file_mod
     assert node.done.read_text() == "new\n"
 
 
+@pytest.mark.parametrize("text", ["", "\0" * 113, GRASTATE.format(-1).replace(CLUSTER_UUID, decisions.NO_HISTORY_UUID)])
+def test_bootstrap_restores_a_lost_cluster_uuid_and_makes_the_others_take_a_full_copy(node, text):
+    (node.data / "grastate.dat").write_text(text)
+    (node.data / "galera.cache").touch()
+    assert not node.machine.observe_database().grastate.has_history
+    node.machine.bootstrap_cluster(CLUSTER_UUID)
+    node.machine.job_process.wait()
+    assert node.machine.observe_database().grastate == (CLUSTER_UUID, -1, True)
+    assert not (node.data / "galera.cache").exists()
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [("", False), ("gvwstate.dat", True), ("wsrep_interrupted", True), ("gvwstate.dat .sst", False)],
+)
+def test_crash_as_a_member_is_told_apart_from_an_eviction_and_from_a_state_transfer(node, names, expected):
+    for name in names.split():
+        (node.data / name).touch()
+    assert node.machine.observe_database().was_interrupted == expected
+
+
 def test_galera_bootstrap_is_skipped_if_a_peers_galera_port_may_be_open(node, monkeypatch, capsys):
     monkeypatch.setattr(machine, "is_galera_port_closed", lambda address: address != "10.0.0.135")
     node.machine.observe_database()
