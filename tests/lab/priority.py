@@ -57,6 +57,7 @@ MODULES = (
         "outcomes",
         "upkeep",
         "reboots",
+        "torn_state_files",
         "alerts",
         "metrics",
         "status_page",

@@ -86,7 +86,7 @@ def sites(
         yield shell.build_refusal(UNREADABLE_CONFIGURATION)
     elif not server.installed:
         yield shell.build_refusal(f"Apache is not installed: run {TaskHint('apache')}")
-    elif foreign := [path for path, file_state in states.items() if file_state.exists and not file_state.ours]:
+    elif foreign := [path for path, file_state in states.items() if file_state.is_foreign]:
         yield shell.build_refusal(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"
         )

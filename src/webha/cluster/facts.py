@@ -8,6 +8,7 @@ from webha.cluster import cib, state
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.machine.state import parse_active_states
+from webha_node.system.files import is_blank
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 AUTHKEY_PATH = "/etc/corosync/authkey"
@@ -40,7 +41,10 @@ class Cluster(Probe[state.ClusterNodeState]):
             {
                 "installed": "command -v corosync && command -v pacemakerd",
                 "units": "systemctl show -p ActiveState --value corosync.service pacemaker.service",
-                "key": f"[ ! -e {AUTHKEY_PATH} ] || sha256sum < {AUTHKEY_PATH}",
+                "key": (  # a blank key counts as none
+                    rf"[ ! -e {AUTHKEY_PATH} ] || {{ LC_ALL=C grep -qaP '[^\x00]' {AUTHKEY_PATH}; [ $? = 1 ]; }} || "
+                    f"sha256sum < {AUTHKEY_PATH}"
+                ),
                 "running key": (
                     f"if systemctl is-active -q corosync; then {_build_read_file_command(RUNNING_KEY_DIGEST_PATH)}; fi"
                 ),
@@ -63,9 +67,12 @@ class Cluster(Probe[state.ClusterNodeState]):
     def answer(self, answers: probe.Answers) -> state.ClusterNodeState:
         """Build the node's state from the probe output; ``status`` is None if Pacemaker does not answer.
 
-        Files that exist must be readable.
+        Files that exist must be readable. Blank ones count as absent.
         """
         corosync, pacemaker = parse_active_states(answers["units"])
+        configuration, cib_text = (
+            "" if is_blank(answers[name].text) else answers[name].text for name in ("configuration", "cib")
+        )
         status = None
         if answers["status"].ok:
             try:
@@ -73,7 +80,7 @@ class Cluster(Probe[state.ClusterNodeState]):
             except ParseError as error:
                 raise probe.ProbeError(f"crm_mon: {error}") from error
         try:
-            stored_cib = state.parse_cib_summary(answers["cib"].text)
+            stored_cib = state.parse_cib_summary(cib_text)
         except ParseError as error:
             raise probe.ProbeError(f"{CIB_PATH}: {error}") from error
         return state.ClusterNodeState(
@@ -82,9 +89,9 @@ class Cluster(Probe[state.ClusterNodeState]):
             pacemaker=pacemaker,
             key=probe.get_first_word(answers["key"]),
             running_key=probe.get_first_word(answers["running key"]),
-            configuration=answers["configuration"].text or None,
+            configuration=configuration or None,
             running_configuration=answers["running configuration"].text or None,
-            has_cib=bool(answers["cib"].text),
+            has_cib=bool(cib_text),
             shipped=answers["shipped"].text.strip() == "yes",
             status=status,
             **vars(stored_cib),

@@ -18,6 +18,7 @@ from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
+from webha_node.system.files import is_blank
 from webha_node.system.hints import TaskHint
 
 ROLLBACK_SECONDS = 60  # the node restores the old rules by itself after this time
@@ -128,7 +129,7 @@ def firewall_rules(
     if state.rules == rules_file.content and state.in_force:
         host.noop("the rules are active")
         return
-    if state.rules is not None and MANAGED_HEADER not in state.rules:
+    if state.rules is not None and not is_blank(state.rules.strip()) and MANAGED_HEADER not in state.rules:
         raise shell.RefusedError(f"{RULES_FILE} exists, but was not written by pyinfra-webha: move it away first")
     rollback_source = "file" if state.in_force else "kernel" if state.loaded else "none"
     yield shell.build_script(_TRY_RULES_SCRIPT, str(ROLLBACK_SECONDS), rollback_source, stdin=str(rules_file.content))

@@ -49,6 +49,11 @@ def build_program_command(name: str, unit: str = "") -> str:
     return f"/usr/bin/python3 -Iu {NODE_ARCHIVE} {name} {unit}".rstrip()
 
 
+def build_archive_check(archive: str = NODE_ARCHIVE) -> str:
+    """Return shell code that fails if the archive is blank, which Python would run as a script that succeeds."""
+    return f'grep -qsa "[a-z]" {archive} || {{ echo "{archive} is empty or missing: deploy again" >&2; exit 78; }}'
+
+
 def get_drop_in_path(unit: str) -> str:
     """Return the path of the managed systemd drop-in for one of Debian's units."""
     return f"{UNIT_DIR}/{unit}.d/webha.conf"

@@ -5,6 +5,7 @@ import shlex
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
+from webha.ground.manifest import build_archive_check
 from webha.ground.package_data import TEMPLATES_DIR
 
 
@@ -33,6 +34,7 @@ _environment = Environment(
     lstrip_blocks=True,
     autoescape=False,  # noqa: S701 (configuration files, not HTML)
 )
+_environment.globals["archive_check"] = build_archive_check()
 _environment.filters["phpquote"] = _quote_php_string
 _environment.filters["regexquote"] = lambda value: re.escape(str(value))
 _environment.filters["shellquote"] = shlex.quote

@@ -45,7 +45,8 @@ class Files(Probe[dict[str, FileState]]):
                 states[path] = FileState(None, None, None)
             else:
                 mode, owner = first_line.split()
-                states[path] = FileState(mode, owner, next(lines).split()[0], next(lines) == "ours")
+                digest, kind = next(lines).split()[0], next(lines)
+                states[path] = FileState(mode, owner, digest, kind == "ours", kind == "blank")
         return states
 
 
@@ -230,6 +231,12 @@ _REBOOT_TIME_QUERY = (
     'on Unattended-Upgrade::Automatic-Reboot/b at Unattended-Upgrade::Automatic-Reboot-Time 2>/dev/null)"; '
     '[ "$on" != true ] || echo "$at"'
 )
+# Prints the managed files that are blank. Files that only root can read are skipped for other users.
+_BLANK_FILES_QUERY = (
+    f"LC_ALL=C find {PROGRAM_DIR} /etc/webha {UNIT_DIR} /etc/mysql /etc/apache2 /etc/php /etc/corosync -type f "
+    "'(' -path '*webha*' -o -name corosync.conf -o -name authkey ')' ! -name '.*' "
+    r"-exec grep -LsaP '[^\x00]' {} + 2>/dev/null || :"
+)
 _LISTENER_PATTERN = re.compile(r"(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s")
 _PROCESS_PATTERN = re.compile(r'users:\(\("([^"]+)"')
 
@@ -241,6 +248,7 @@ class Machine(Probe[state.Machine]):
 
     + vip: the cluster's virtual IP address
     + interface: the interface for that address; None: the one that leads to it
+    + blank_files: whether to search for managed files that are empty or have only NUL bytes
 
     Example::
 
@@ -251,7 +259,7 @@ class Machine(Probe[state.Machine]):
     lasting: ClassVar = False  # not cached: the clock is compared with the control machine's on each read
     statuses: ClassVar = {"vip": (3,), "device": ANY_EXIT_STATUS}
 
-    def command(self, vip: str, interface: str | None = None) -> str:
+    def command(self, vip: str, interface: str | None = None, *, blank_files: bool = False) -> str:
         """Return the probe script, which reads the clock last so that the value is as recent as possible."""
         quoted_vip = quote(vip)
         # A datagram to any port makes the kernel send an ARP request, so no extra tool needs to be installed.
@@ -274,6 +282,7 @@ class Machine(Probe[state.Machine]):
                 "vip": vip_holder_query,
                 **networkd.build_link_queries(vip, interface),
                 "reboot time": _REBOOT_TIME_QUERY,
+                **({"blank files": _BLANK_FILES_QUERY} if blank_files else {}),
                 "clock": "date +%s.%N",
             }
         )
@@ -300,4 +309,5 @@ class Machine(Probe[state.Machine]):
             vip_holder=probe.get_first_word(answers["vip"]),
             vip_link=networkd.parse_link(answers) if "device" in answers else None,
             reboot_time=probe.get_first_word(answers["reboot time"]) if "reboot time" in answers else None,
+            blank_files=tuple(sorted(answers["blank files"].lines)) if "blank files" in answers else (),
         )

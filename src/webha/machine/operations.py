@@ -134,9 +134,7 @@ def managed_files(files: Iterable[File]) -> Commands:
     if not outdated:
         host.noop("files are as they should be: " + ", ".join(file.path for file in desired))
         return
-    foreign = [
-        file.path for file in outdated if states[file.path].exists and not (states[file.path].ours or file.shipped)
-    ]
+    foreign = [file.path for file in outdated if states[file.path].is_foreign and not file.shipped]
     if foreign:
         raise shell.RefusedError(
             f"{', '.join(foreign)} exists, but was not written by pyinfra-webha: move it away first"

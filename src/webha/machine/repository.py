@@ -71,7 +71,7 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
     )
     source_state = states[source.path]
     # A file with only the stanza also counts as managed, because versions up to 0.2 wrote it without the header.
-    if source_state.exists and not source_state.ours and source_state.sha256 != sha256(stanza.encode()).hexdigest():
+    if source_state.is_foreign and source_state.sha256 != sha256(stanza.encode()).hexdigest():
         raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
     outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]
     installed_digest = states[keyring.path].sha256

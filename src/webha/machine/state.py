@@ -86,6 +86,7 @@ class Machine(JsonSerializable):
     vip_holder: str | None  # MAC address of another machine that answers for the virtual IP, if any
     vip_link: Link | None = None  # the device that has or would get the virtual IP; None if unknown
     reboot_time: str | None = None  # when unattended-upgrades reboots it ("now", "02:00"); None if never
+    blank_files: tuple[str, ...] = ()  # managed files that are empty or have only NUL bytes
 
 
 @dataclass(frozen=True)
@@ -96,6 +97,12 @@ class FileState(JsonSerializable):
     owner: str | None  # user and group: root:root
     sha256: str | None  # checksum of the content
     ours: bool = True  # True if its first lines contain the managed-file header
+    blank: bool = False  # True if it is empty or has only NUL bytes, as after a power cut
+
+    @property
+    def is_foreign(self) -> bool:
+        """True if the file has content that this package did not write."""
+        return self.exists and not (self.ours or self.blank)
 
     @property
     def exists(self) -> bool:

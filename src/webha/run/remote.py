@@ -19,7 +19,7 @@ from pyinfra.context import host, inventory, state
 from webha.ground import probe, shell
 from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe, set_fact_source
-from webha.ground.manifest import NODE_ARCHIVE
+from webha.ground.manifest import NODE_ARCHIVE, build_archive_check
 from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
 from webha_node.protocol import OneSiteRequest, Request
@@ -186,7 +186,8 @@ def build_program_call(request: Request, root: str = "") -> StringCommand:
     if isinstance(request, OneSiteRequest) and root:
         request = replace(request, site=get_further_name(root))
     style = hints.build_style_assignment()
-    return shell.build_script(f"{style} exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}", stdin=request.encode())
+    call = f"{style} exec /usr/bin/python3 {NODE_ARCHIVE} {request.program}"
+    return shell.build_script(f"{build_archive_check(NODE_ARCHIVE)}; {call}", stdin=request.encode())
 
 
 def build_background_program_call(request: Request) -> StringCommand:

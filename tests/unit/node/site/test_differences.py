@@ -108,6 +108,17 @@ def test_site_update_sends_only_the_changed_file_and_shares_the_others_with_the_
     assert full.samefile(local_releases.get_archive_path(cluster.root, first))
 
 
+def test_release_whose_local_files_and_marker_are_empty_is_unpacked_again(cluster):
+    cluster.deploy()
+    cluster.write({"index.php": "second"})
+    release = cluster.deploy()
+    layout.replace_symlink(layout.LOCAL_RELEASES_DIR / "www", release)
+    for suffix in ("/index.php", file_list.SUFFIX, ".json"):
+        (layout.LOCAL_RELEASES_DIR / f"{release}{suffix}").write_bytes(b"")
+    local_releases.ensure_local_copy(cluster.root, release)
+    assert cluster.read(release) == read_tree(cluster.project)
+
+
 def test_site_update_from_a_tar_archive_also_sends_only_the_changed_file(cluster):
     cluster.deploy()
     cluster.write({"lib/a.php": "b"})

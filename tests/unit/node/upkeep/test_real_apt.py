@@ -40,6 +40,7 @@ def root(tmp_path, monkeypatch):
     monkeypatch.setenv("DPKG_ROOT", str(tmp_path))
     monkeypatch.setenv("DPKG_ADMINDIR", str(tmp_path / "var/lib/dpkg"))
     monkeypatch.setattr(packages, "POLICY_RC_D", tmp_path / "policy-rc.d")
+    monkeypatch.setattr(packages, "sync_file_system", lambda _: None)
     return tmp_path
 
 
