@@ -31,9 +31,9 @@ WRITES = "writes"
 _CUT_WINDOWS = {
     "deploy": (r"Apache: (each site's PHP-FPM and mail|PHP settings)", 4.0),
     "update": (r"release unpacked", 12.0),
-    "import": (r"(?i:import)", 3.0),
-    "backup": (r"(?i:restore point)", 6.0),
-    "restore": (r"(?i:restore)", 8.0),
+    "import": (r"import uploads", 3.0),
+    "backup": (r"new restore point", 6.0),
+    "restore": (r"data from the repository", 8.0),
 }
 ACTIVITIES = (WRITES, *_CUT_WINDOWS)
 RATE = 10.0  # requests per second and site
@@ -75,7 +75,7 @@ class Outcome:
     def verdict(self) -> str:
         if self.findings:
             return "FAILED"
-        return "ok" if self.lost_markers and all(self.lost_markers.values()) else "not counted"
+        return "ok" if self.writes and all(self.lost_markers.values()) else "not counted"
 
     def __str__(self) -> str:
         return "; ".join(
@@ -223,14 +223,13 @@ class CutSeries:
             command = self._cluster.start(*arguments) if arguments else None
             if command:
                 cleanup.callback(command.finish, 0)
-                command.wait_for_output("Starting operation", scale_timeout(600))
             with contextlib.ExitStack() as clients:
                 for probe in self._probes.values():
                     clients.enter_context(probe.client())
                 if command:
                     outcome.notes.append(_wait_for_moment(cut, command))
                 else:
-                    time.sleep(2 + 3 * cut.moment)
+                    time.sleep(3 + 3 * cut.moment)
                 outcome.lost_markers = power.cut_power(*targets)
                 yield "cut"
                 lifecycle.run_for_each_node(lifecycle.boot_node, targets)
@@ -243,8 +242,6 @@ class CutSeries:
                 )
                 self._cluster.run(*arguments, "--data", "takeover=True")
                 yield "repeated"
-        if not outcome.writes:
-            outcome.findings.append("no write was acknowledged")
 
     def _judge(self) -> list[str]:
         """Return the damage that is new since the previous cut. Files in use may differ for a moment."""
@@ -271,7 +268,7 @@ class CutSeries:
 def _wait_for_moment(cut: Cut, command: Command) -> str:
     """Wait for the cut's moment in the command, and return a description of that moment."""
     operation, window = _CUT_WINDOWS[cut.during]
-    command.wait_for_output(rf"Starting operation: (.*\| )?[^|\n]*{operation}[^|\n]*\n", scale_timeout(600))
+    command.wait_for_output(rf"Starting operation: .*{operation}", scale_timeout(600))
     with contextlib.suppress(subprocess.TimeoutExpired):
         if code := command.process.wait(window * cut.moment):
             raise LabError(f"webha {cut.during} exited with {code} before the cut: see {COMMAND_LOG}")

@@ -158,7 +158,7 @@ def main() -> None:
             for name in arguments.names or DEFAULT_NAMES:
                 disk.sync_disks(*NODES)
                 runs = [round(measurements[name](), 4) for _ in range(arguments.times)]
-                seconds[name] = {"median": median(runs), "runs": runs}
+                seconds[name] = {"median": round(median(runs), 4), "runs": runs}
                 print(f"{name}: {median(runs):.4g} s {runs}", flush=True)
         finally:
             benchmark.clear()

@@ -37,6 +37,7 @@ MODULES = (
     ),
     *(
         "power_cuts",
+        "torn_state_files",
         "web_tier",
         "failover",
         "load_balancer",
@@ -114,10 +115,10 @@ def format_test_id(item: pytest.Item) -> str:
 def get_sort_key(item: pytest.Item) -> tuple[bool, int, bool, int]:
     """Return the test's sort key."""
     module = item.path.stem.removeprefix("test_")
+    position = MODULES.index(module) if module in MODULES else len(MODULES)
     if is_core(item):
-        return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), module == _LAST, MODULES.index(module)
+        return False, _FIRST.index(module) if module in _FIRST else len(_FIRST), module == _LAST, position
     first = rotation.count_commits() % len(MODULES) if item.config.getoption("--until") else 0
-    position = MODULES.index(module)
     return True, change_distance.distance(item.path, list_changed_files()), position < first, position
 
 
