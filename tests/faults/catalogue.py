@@ -154,7 +154,7 @@ NOT_SHOWN = {
     "A separate brick disk failing": "each node has one disk, so the disk faults hit every layer at once",
     "A clock jump on one node": "the nodes share a clock",
     "Network latency": "simulating latency needs netem, which not every kernel has",
-    "Loss of unsynced data in a power cut": "the nodes share a kernel, whose page cache survives a simulated power cut",
+    "Loss of a drive's write cache": "a simulated power cut keeps every write that has reached the loop device",
     "Kernel panics and watchdogs": "the nodes share a kernel",
     "A DNS failure": "the lab has no DNS server, so all runs already take place without DNS",
 }

@@ -145,7 +145,9 @@ class CutSeries:
         self._probes = {site: site.create_probe(self._prefix, RATE) for site in cluster.sites}
         self._restored_site = cluster.sites[-1]
         self._backed_up = Ledger(f"{self._restored_site.uploads}/{self._prefix}-backup")
-        self._reported: set[Damage] = set()
+        self._reported = compare_whole_bricks() & compare_whole_bricks()  # twice, to leave out files in use
+        for finding in describe_damage(self._reported):
+            print(f"before the first cut, and ignored from now on: {finding}", flush=True)
 
     def prepare_restores(self) -> None:
         """Write files that every later restore point must contain, and create the first such point."""

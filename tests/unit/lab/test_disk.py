@@ -9,8 +9,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from lab import disk, file_flags, layout, power
+from lab import disk, file_flags, layout, power, saves
 from lab.layout import LabError, Node
+from lab.node import create_overlay_dirs, discard_disk, mount_images
 
 SIZE_MB = 320  # mkfs.xfs needs 300
 
@@ -76,3 +77,25 @@ def test_revert_restores_the_files_of_the_snapshot(node: Node) -> None:
         disk.revert_to_snapshot(node, "other")
     disk.revert_to_snapshot(node)
     assert (node.root / "file").read_text() == "before"
+
+
+def test_save_of_an_overlay_keeps_the_synchronous_flag(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    host_dir, saved = node.root, Node("save-test", "", "")  # unlike tmpfs, this file system has the flag
+    with monkeypatch.context() as patch:
+        patch.setattr(layout, "STATE_DIR", host_dir)
+        patch.setattr("lab.node.STATE_DIR", host_dir)
+        patch.setattr(saves, "SAVES_DIR", host_dir / "saves")
+        patch.setattr(saves, "SECRETS_DIR", host_dir / "secrets")
+        patch.setattr(saves, "NODES", [saved])
+        create_overlay_dirs(saved)
+        mount_images(saved, [host_dir / "var"])
+        try:
+            (saved.root / "gluster").mkdir()
+            subprocess.run(["chattr", "+S", saved.root / "gluster"], check=True)
+            (saved.root / "gluster/upload").write_text("kept")
+            saves.create_save("test", "trixie", "plain")
+            discard_disk(saved)
+            saves.load_save("test")
+            assert set(file_flags.find_flags(saved.root, file_flags.SYNCHRONOUS)) == {"gluster", "gluster/upload"}
+        finally:
+            discard_disk(saved)
