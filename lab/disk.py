@@ -50,7 +50,8 @@ class LoopDisk:
         self.mount_point.mkdir(exist_ok=True)
         with self.image.open("rb") as file:
             is_xfs = file.read(4) == b"XFSB"
-        options = "loop,nouuid" if is_xfs else "loop"  # XFS would refuse a copy while the original is still in use
+        # The manual asks for wsync. Without nouuid, XFS would refuse a copy while the original is still in use.
+        options = "loop,wsync,nouuid" if is_xfs else "loop"
         run_command("mount", "-o", options, str(self.image), str(self.mount_point))
 
     def unmount(self) -> None:

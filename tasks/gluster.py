@@ -6,8 +6,8 @@ The nodes form one trusted pool. Each mounts the volume at its document root thr
 from typing import Any
 
 from webha.deployment import run as deployment
+from webha.gluster import brick_operations, preflight, units
 from webha.gluster import operations as gluster
-from webha.gluster import preflight, units
 from webha.gluster.key_files import build_gluster_key_files, list_key_paths
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER, LOG_DIRECTORIES, TMPFILES_PATH
 from webha.gluster.state import get_mount_unit_name
@@ -115,6 +115,8 @@ if context.is_cluster_node():
             *units.render_mount_recovery_units(get_program_rights("docroot-keeper")),
         ],
     )
+
+    brick_operations.synchronous_brick(name="Gluster: brick writes to disk at once", brick=brick, root=root)
 
     machine.unit(name="Gluster: mount enabled at boot", unit=mount, running=None)
 

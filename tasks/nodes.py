@@ -9,7 +9,7 @@ from pyinfra import local
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib
 from webha.deployment import run as deployment
-from webha.gluster import identity, replacement
+from webha.gluster import brick_operations, identity, replacement
 from webha.gluster.facts import Gluster
 from webha.replace import operations
 from webha.run import context, summary, survey
@@ -23,6 +23,14 @@ if context.is_cluster_node():
     gluster_states = survey.query_all_nodes(Gluster(), brick=data.gluster_brick, root=data.volume_mount)
 
     context.allow_membership_change(identity.find_nodes_to_add(data.gluster_volume, gluster_states))
+
+    if context.get_new_node_names():
+        unfilled = [name for name, state in gluster_states.items() if state and state.unfilled]
+        brick_operations.require_equal_bricks(
+            name="Nodes: the remaining bricks are equal",
+            without=[*context.get_new_node_names(), *unfilled],
+            _if=context.is_first_node,
+        )
 
     end_eviction(name="Nodes: no node is shut out")  # a new machine may have the evicted one's address
 

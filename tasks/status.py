@@ -5,7 +5,7 @@ The exit code is 0 only if every layer is healthy.
 Options:
     --data report=FILE    also write the status as JSON
     --data html=FILE      also write the status as an HTML page
-    --data recheck=True   compare the tables, search the code and check for updates now
+    --data recheck=True   compare the tables and files, search the code and check for updates now
 """
 
 import time
@@ -16,7 +16,7 @@ from pyinfra.context import host
 from webha.deployment import run as deployment
 from webha.run import context, survey
 from webha.site.served_files import list_served_writable_folders
-from webha.status import slow_checks
+from webha.status import brick_recheck, slow_checks
 from webha.status.decisions import build_report
 from webha.status.facts import STATUS_TIMEOUT_SECONDS, Status
 from webha.status.html_page import build_status_page
@@ -37,6 +37,8 @@ require_writable_files(data.report, data.html)
 if context.is_cluster_node():
     deployment.start_status()
     data = context.get_settings()
+    if data.recheck:
+        brick_recheck.compare_bricks_now()
     start_further_site_queries(host.name, data)
 nodes = context.load_inventory_nodes()
 node_index = [node.name for node in nodes].index(host.name) if context.is_cluster_node() else 0

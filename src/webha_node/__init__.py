@@ -11,6 +11,8 @@ PROGRAMS = {
     "acme-renewal": "webha_node.acme.renewal",
     "alert": "webha_node.monitor.alerts.delivery_check",
     "aside": "webha_node.failover.self_isolation",
+    "brick-problems": "webha_node.monitor.brick_problems",
+    "bricks": "webha_node.bricks.program",
     "capacity": "webha_node.monitor.capacity",
     "console": "webha_node.site.console",
     "copy": "webha_node.site_copy.program",

@@ -411,3 +411,60 @@ class EvictNode(UpkeepRequest, verb="evict"):
 
 class ReadmitNode(UpkeepRequest, verb="readmit"):
     """Unblock the evicted node."""
+
+
+class BrickRequest(Request):
+    """A request to the program that checks and repairs the bricks."""
+
+    program = "bricks"
+
+
+class MakeBrickSynchronous(BrickRequest, verb="make-synchronous"):
+    """Make this node's brick write every change to disk at once."""
+
+
+class CheckBrickAge(BrickRequest, verb="check-age"):
+    """Mark this node's brick as outdated if another node has seen a later state of it."""
+
+
+class ReleaseBrick(BrickRequest, verb="release"):
+    """Remove that mark, and leave the brick as it is."""
+
+
+class EmptyBrick(BrickRequest, verb="empty"):
+    """Set the files of the outdated brick aside, or delete them."""
+
+    discard: bool = False
+
+
+class PruneOldFiles(BrickRequest, verb="prune"):
+    """Delete those of the old files that the refilled brick has again."""
+
+
+class AnswerBrickQuestion(BrickRequest, verb="answer"):
+    """Run the job that another node has put on the volume."""
+
+    question: str
+
+
+class CompareBricks(BrickRequest, verb="compare"):
+    """Compare the names and sizes on all bricks, and record the result."""
+
+
+class RunScheduledComparison(BrickRequest, verb="scheduled"):
+    """Run the comparison that is due."""
+
+
+class RequireEqualBricks(BrickRequest, verb="require-equal"):
+    """Refuse if the bricks differ, apart from those of the nodes ``without``."""
+
+    without: Sequence[str]
+
+
+class RepairBricks(BrickRequest, verb="repair"):
+    """Repair the differences between the bricks. The fields are the options of tasks/repair.py."""
+
+    prefer: str = ""
+    path: str = ""
+    contents: bool = False
+    dry: bool = False

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from tests.faults.node_commands import map_nodes, query_node
 from tests.lab.nodes import ADDRESSES, DOCROOT
+from webha_node.bricks.model import EXCHANGE_DIR_NAME
 
 BRICK = "/gluster"
 Listing = Mapping[str, str]  # each file's checksum or size, by path
@@ -97,9 +98,10 @@ def read_checksums(node: str, folder: str) -> Listing:
 
 
 def compare_whole_bricks() -> set[Damage]:
-    """Compare names, sizes and link targets on all bricks, except for Gluster's own data."""
+    """Compare names, sizes and link targets on all bricks, except for Gluster's data and the nodes' messages."""
     command = (
-        f"cd {BRICK} && find . -path './.glusterfs*' -prune -o -type d -printf 'd  %p\\n' -o -printf '%y%s%l  %p\\n'"
+        f"cd {BRICK} && find . -path './.glusterfs*' -prune -o -path ./{EXCHANGE_DIR_NAME} -prune "
+        "-o -type d -printf 'd  %p\\n' -o -printf '%y%s%l  %p\\n'"
     )
     return find_differences(DOCROOT, map_nodes(ADDRESSES, lambda node: _read_listing(node, command)))
 

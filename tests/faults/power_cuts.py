@@ -38,7 +38,7 @@ _CUT_WINDOWS = {
 ACTIVITIES = (WRITES, *_CUT_WINDOWS)
 RATE = 10.0  # requests per second and site
 RECOVERY_TIMEOUT = 240
-_SETTLE_TIMEOUT = 10
+_SETTLE_TIMEOUT = 60  # the nodes compare their bricks after a boot
 _COMMAND_EXIT_TIMEOUT = 30  # after the nodes are back
 _FIXTURE_FILES = 50
 

@@ -47,6 +47,7 @@ def blank_files(name: str, *patterns: str, keep_size: bool) -> None:
 def test_node_with_blank_state_files_returns_by_itself() -> None:
     name = cut_passive_node()
     blank_files(name, "/var/lib/mysql/g*state.dat", "/var/lib/pacemaker/cib/cib.xml", keep_size=True)
+    blank_files(name, "/var/lib/glusterd/vols/*/*.vol", keep_size=False)
     blank_files(
         name, "/var/lib/mysql/galera.cache", "/var/lib/corosync/ringid_*", "/var/lib/webha/site/*.json", keep_size=False
     )

@@ -4,8 +4,8 @@ import time
 from dataclasses import replace
 
 from lab.patience import scale_timeout
-from tests.faults.ledger import Ledger, describe_damage
-from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
+from tests.faults.ledger import BRICK, Ledger, describe_damage
+from tests.lab.nodes import ADDRESSES, DOCROOT, find_active_node, on, wait_until
 from tests.lab.publisher import publish_plugin, run_publisher
 from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
@@ -66,6 +66,13 @@ class LabSequence(Sequence):
             publish_plugin(folder, plugin, "1.0")
             result = self.run(LIVE, "patch", "--site", LIVE, "--add-plugin", plugin)
         self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
+
+    def repair(self, name: str, number: int) -> None:
+        """Empty the site's uploads on one or two bricks, and repair them."""
+        folder = f"{get_site_root(BRICK, name)}/.webha-site/uploads/sequence"
+        for node in sorted(ADDRESSES)[number % 3 :][:2]:
+            on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec truncate -s 0 {{}} +")
+        self.run(name, "repair")
 
     def switch_folder(self, _name: str, number: int) -> None:
         """Let the other admin run the next commands. The second admin begins with a deploy, which must be refused."""

@@ -42,6 +42,7 @@ from webha.settings.folder import NEW_CLUSTER_SETTINGS
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.backup.record import DEPLOYMENT_DIR
+from webha_node.bricks import durability
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, read_capture
@@ -93,9 +94,11 @@ def _describe_directories(paths: tuple[str, ...]) -> str:
 
 @cache
 def _load_captures() -> dict[tuple[str, ...], str]:
-    """Map each fact's section names to its captured output."""
+    """Map each fact's section names to its captured output, whose brick is made synchronous."""
     return {
-        tuple(_FRAME.findall(fact().command(**arguments))): read_capture(SUITE, name)
+        tuple(_FRAME.findall(fact().command(**arguments))): read_capture(SUITE, name).replace(
+            "begin known\n", f"begin known\n{durability.MARKER_NAME}\n"
+        )
         for name, (fact, arguments) in FACTS.items()
         if name not in ("status", "belongings", "project")
     }

@@ -33,6 +33,8 @@ WITHOUT_A_UNIT = {
     "public-link",
     "join-check",
     "capacity",
+    "brick-problems",
+    "bricks",  # started with systemd-run
     "sideline",  # started with systemd-run
 }
 

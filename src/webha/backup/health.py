@@ -100,6 +100,9 @@ def _find_last_backup_problems(
     if last.why:
         text = f"the last restore point's database and files are from different moments: {last.why}"
         yield build_problem("backup-inconsistent", text, _BACKUP, "")
+    if last.doubt:
+        text = f"the last restore point is unverified ({last.doubt})"
+        yield build_problem("backup-unverified", text, _BACKUP, f"when the volume is healthy, run {_BACKUP}")
 
 
 def _find_drill_problems(state: BackupState, now: float, schedule_age: float) -> Iterator[Problem]:

@@ -19,7 +19,7 @@ TAG_DESCRIPTIONS = {
     repository.BEFORE_RESTORE_TAG: "saved before a restore",
     repository.BEFORE_COPY_TAG: "saved before a copy",
     repository.INCONSISTENT_TAG: "database and files from different moments",
-    repository.UNVERIFIED_TAG: "made after a recovery, and may lack files",
+    repository.UNVERIFIED_TAG: "unverified, and may lack files",
 }
 
 

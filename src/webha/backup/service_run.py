@@ -62,6 +62,11 @@ def start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) 
         last = backup_state.get("last", {})
         # Compare the IDs too: the previous restore point may be dated in the future by a wrong clock.
         if last.get("when", 0) > request_time and last["point"] != previous_point:
+            if last.get("doubt"):
+                add_final_note(
+                    f"{where.message_prefix}the new restore point is unverified ({last['doubt']}), so a restore "
+                    f"prefers the last good one. Run {TaskHint('status')}"
+                )
             return backup_state
         failed = backup_state.get("failed", {})
         # After a failure that is local to one node, keep waiting while another node takes over.

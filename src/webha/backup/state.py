@@ -22,6 +22,7 @@ class LastBackup(JsonSerializable):
     + size: the size of its files and dump in bytes
     + staged_bytes: the space that its files take on a node; 0 before version 0.6.0
     + scratch_bytes: the further space that a restore or a drill of it needs; 0 before version 0.6.0
+    + doubt: why its files could not be verified against the other bricks; empty if they were
     """
 
     point: str
@@ -36,6 +37,7 @@ class LastBackup(JsonSerializable):
     size: int
     staged_bytes: int = 0
     scratch_bytes: int = 0
+    doubt: str = ""
 
 
 @dataclass(frozen=True)

@@ -84,6 +84,7 @@ SECTIONS = {
         ),
         TaskCommand("tasks/evict.py", "Shut a slow node out of the cluster.", "web2"),
         TaskCommand("tasks/back.py", "Return a node to service.", "web2"),
+        TaskCommand("tasks/repair.py", "Compare the nodes' copies of the files, and repair them.", "--dry"),
         TaskCommand("tasks/nodes.py", "Add and remove nodes to match inventory.py.", ""),
         TaskCommand("tasks/replace.py", "Replace a lost node with a new machine.", "web2"),
         TaskCommand(

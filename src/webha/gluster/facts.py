@@ -11,7 +11,8 @@ from webha.ground.ownership import LIST_MARKS_SCRIPT
 from webha.ground.scripts import load_script
 from webha.machine.state import parse_active_states
 from webha.secrets.facts import build_read_certificates_command, parse_certificates
-from webha_node.gluster import docroot, verification
+from webha_node.bricks import durability, refill
+from webha_node.gluster import counters, docroot, verification
 
 _LSATTR_FLAGS_PATTERN = re.compile(r"[-A-Za-z]{15,}")  # the flags column of lsattr
 
@@ -29,6 +30,12 @@ PLAINTEXT_BRICKS_PATH = (
 GLUSTERD_INFO_PATH = "/var/lib/glusterd/glusterd.info"  # glusterd's own file, with UUID= and operating-version=
 REPLACING_MARKER_PATH = str(docroot.REPLACEMENT_MARKER_PATH)
 UNFILLED_MARKER_PATH = str(verification.UNFILLED_MARKER_PATH)
+OUTDATED_MARKER_PATH, DOUBT_MARKER_PATH = str(counters.OUTDATED_MARKER_PATH), str(verification.DOUBT_MARKER_PATH)
+RELEASED_MARKER_PATH = str(counters.RELEASED_MARKER_PATH)
+_MARKERS = (
+    *(REPLACING_MARKER_PATH, UNFILLED_MARKER_PATH, OUTDATED_MARKER_PATH, RELEASED_MARKER_PATH, DOUBT_MARKER_PATH),
+    *(durability.MARKER_NAME, refill.UNSORTED_DIR),  # relative to the brick
+)
 
 MAX_LISTED_FILES = 5  # enough file names to show an administrator what is there
 GLUSTER_CLI = "timeout 20 gluster --mode=script"
@@ -102,6 +109,8 @@ class Gluster(Probe[state.GlusterNodeState]):
                     f"if [ ! -e {quoted_brick} ] && [ ! -L {quoted_brick} ]; then echo absent; elif [ ! -d "
                     f"{quoted_brick} ]; then echo foreign; elif getfattr -h -n trusted.glusterfs.volume-id "
                     f"{quoted_brick}/. >/dev/null 2>&1; then echo used; "
+                    f"elif [ -e {REPLACING_MARKER_PATH} ] && [ -d {quoted_brick}/{refill.UNSORTED_DIR} ]; "
+                    "then echo empty; "
                     f'elif [ -z "$(find {quoted_brick}/. -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ]; '
                     "then echo empty; else echo foreign; fi"
                 ),
@@ -117,7 +126,7 @@ class Gluster(Probe[state.GlusterNodeState]):
                 # Read from files, because glusterd may be stopped. A volume's id never changes.
                 "known": (
                     "grep -sHE '^(volume-id|UUID|operating-version)=' /var/lib/glusterd/vols/*/info "
-                    f"{GLUSTERD_INFO_PATH}; ls {REPLACING_MARKER_PATH} {UNFILLED_MARKER_PATH} 2>/dev/null || :"
+                    f"{GLUSTERD_INFO_PATH}; cd {quoted_brick} 2>/dev/null; ls -d {' '.join(_MARKERS)} 2>/dev/null || :"
                 ),
                 "management": f"[ ! -e {RUNNING_MANAGEMENT_TLS_PATH} ] || cat {RUNNING_MANAGEMENT_TLS_PATH}",
                 "secure": f"[ ! -e {SECURE_ACCESS_PATH} ] || echo yes",
@@ -181,6 +190,11 @@ class Gluster(Probe[state.GlusterNodeState]):
             operating=glusterd_info.get("operating-version"),
             replacing=REPLACING_MARKER_PATH in info_lines,
             unfilled=UNFILLED_MARKER_PATH in info_lines,
+            synchronous=durability.MARKER_NAME in info_lines,
+            outdated=OUTDATED_MARKER_PATH in info_lines,
+            released=RELEASED_MARKER_PATH in info_lines,
+            refilling=refill.UNSORTED_DIR in info_lines,
+            in_doubt=DOUBT_MARKER_PATH in info_lines,
             sealed="i" in sealed.text if _LSATTR_FLAGS_PATTERN.fullmatch(sealed.text.strip()) else None,
         )
 

@@ -6,8 +6,11 @@ The volume is not listed here, nor is its mount unit, whose name depends on the 
 from pathlib import PurePosixPath
 
 from webha.gluster.facts import (
+    DOUBT_MARKER_PATH,
     GLUSTER_10_TLS_DIRECTORY,
+    OUTDATED_MARKER_PATH,
     PLAINTEXT_BRICKS_PATH,
+    RELEASED_MARKER_PATH,
     REPLACING_MARKER_PATH,
     RUNNING_MANAGEMENT_TLS_PATH,
     SECURE_ACCESS_PATH,
@@ -19,6 +22,8 @@ from webha.gluster.facts import (
 )
 from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
 from webha.ground.ports import Port
+from webha_node.bricks.replacement import MOUNT_DIR
+from webha_node.gluster.counters import PUBLISHED_PATH
 from webha_node.gluster.docroot import TIMER_UNIT
 from webha_node.gluster.former_port import PORT_PATH
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH, HEAL_REPORT_PATH
@@ -33,7 +38,7 @@ DOCROOT_MOUNT = Component(
     "the mount",
     files=(
         f"{RUNTIME_DIR}/gluster-clients",
-        *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH)),
+        *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH, MOUNT_DIR)),
     ),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),
@@ -56,9 +61,12 @@ GLUSTERD = Component(
         RUNNING_MANAGEMENT_TLS_PATH,
         REPLACING_MARKER_PATH,
         UNFILLED_MARKER_PATH,
+        OUTDATED_MARKER_PATH,
+        RELEASED_MARKER_PATH,
+        DOUBT_MARKER_PATH,
     ),
-    stop="systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha",
-    folders=(GLUSTERD_DROP_IN.rpartition("/")[0],),
+    stop=f"systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha {PUBLISHED_PATH}",
+    folders=(GLUSTERD_DROP_IN.rpartition("/")[0], str(PUBLISHED_PATH.parent)),
 )
 PORTS = (
     Port("glusterd", 24007, 24007, "tcp", "nodes", ("glusterd",)),

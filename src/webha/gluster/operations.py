@@ -90,9 +90,8 @@ def management_tls(nodes: Iterable[str], brick: str, root: str, *, tls: bool) ->
     if state.known or (state.secure == use_tls and (state.glusterd != "active" or state.management == use_tls)):
         host.noop("TLS between the daemons is as set" if not state.known else "it has a volume")
         return
-    yield shell.build_script(
-        f"umask 077; echo '# {MANAGED_HEADER}' > {SECURE_ACCESS_PATH}" if use_tls else f"rm -f {SECURE_ACCESS_PATH}"
-    )
+    change = f"umask 077; echo '# {MANAGED_HEADER}' >" if use_tls else "rm -f"
+    yield shell.build_script(f"{change} {SECURE_ACCESS_PATH}; sync -f /var/lib/glusterd")
     if state.glusterd == "active":
         yield shell.build_command("systemctl", "restart", "glusterd.service")
 

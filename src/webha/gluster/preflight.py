@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from webha.gluster import decisions, encryption, facts, identity
+from webha.gluster import decisions, encryption, facts, identity, repair_plan
 from webha.ground.inventory import Node
 from webha.run import context, survey
 from webha.secrets import keys
@@ -31,6 +31,7 @@ def require_usable_storage(
             decisions.describe_foreign_data(
                 states, volume, brick, root, () if context.can_change_membership() else names
             )
+            + repair_plan.describe_outdated_bricks(states)
             + (find_foreign_ca_problems(get_trusted_cas(states), node_keys.accepted) if node_keys else [])
             + ([] if context.can_change_membership() else identity.describe_replacement_machines(states))
         ),

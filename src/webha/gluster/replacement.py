@@ -42,12 +42,15 @@ _ADOPT_UUID_SCRIPT = load_script(
 # For a volume learned from its peers, glusterd has no path of its own brick in memory, and would take the same brick
 # for a new one (glusterd-utils.c, glusterd_import_new_brick). It is therefore restarted before the brick is reset.
 _RESTART_GLUSTERD_SCRIPT = f"""
-mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$2"; : > {REPLACING_MARKER_PATH}
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$2"; : > {REPLACING_MARKER_PATH}; sync -f {REPLACING_MARKER_PATH}
 {shell.build_wait_loop(f'{GLUSTER_CLI} volume info "$1" >/dev/null 2>&1', 60, "glusterd to learn of the volume from the others")}
 systemctl restart glusterd.service
 """  # noqa: E501
 # The brick is marked for healing, and the docroot keeper removes the new marker when that has finished.
-_RECORD_JOINED_BRICK_SCRIPT = f"echo '# {MANAGED_HEADER}' > {UNFILLED_MARKER_PATH}; sync; rm {REPLACING_MARKER_PATH}"
+_RECORD_JOINED_BRICK_SCRIPT = (
+    f"echo '# {MANAGED_HEADER}' > {UNFILLED_MARKER_PATH}; sync -f {UNFILLED_MARKER_PATH}; "
+    f"rm {REPLACING_MARKER_PATH}; sync -f {UNFILLED_MARKER_PATH}"
+)
 _RESET_BRICK_SCRIPT = f"""{CHANGE_GLUSTER_FUNCTION}
 retry_reset_brick() {{ {shell.build_wait_loop('reset_brick "$@"', 180, "Gluster to reset this brick")}; }}
 record_joined_brick() {{ {_RECORD_JOINED_BRICK_SCRIPT}; }}
@@ -66,7 +69,8 @@ _MOVE_BRICK_SCRIPT = (
 )
 # While the marker exists, reset_empty_brick marks the brick for healing again and the docroot keeper does not start it.
 _PREPARE_BRICK_SCRIPT = f"""
-mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_PATH}; sync {REPLACING_MARKER_PATH}
+mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_PATH}; sync -f {REPLACING_MARKER_PATH}
+chattr +S "$1/." 2>/dev/null || :
 [ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"
 """
 # A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has

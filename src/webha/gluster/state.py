@@ -74,6 +74,15 @@ class GlusterNodeState(JsonSerializable):
     operating: str | None = None  # glusterd's operating-version, the version of the pool's protocol
     replacing: bool = False  # the node is in the middle of replacing a lost machine
     unfilled: bool = False  # the brick is new, and the other nodes have not yet reported it as filled
+    synchronous: bool = False  # the brick was made synchronous, as far as its file system allows
+    outdated: bool = False  # the brick has gone back in time, and glusterd is kept off
+    released: bool = False  # a repair has started the outdated brick, and has not finished
+    refilling: bool = False  # a repair has set the outdated brick's files aside, and has not finished
+    in_doubt: bool = False  # a comparison has found files on the brick that are wrong, or may be
+
+    @property
+    def needs_repair(self) -> bool:
+        return self.outdated or self.released or (self.refilling and self.replacing)
 
     def get_volume(self, name: str) -> Volume | None:
         return next((volume for volume in self.volumes or () if volume.name == name), None)

@@ -5,6 +5,7 @@ from webha.ground import render
 from webha.ground.manifest import UNIT_DIR, build_program_command
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
+from webha_node import protocol
 
 
 def render_glusterd_files() -> list[File]:
@@ -18,6 +19,9 @@ def render_glusterd_files() -> list[File]:
                 secure=facts.SECURE_ACCESS_PATH,
                 management=facts.RUNNING_MANAGEMENT_TLS_PATH,
                 logs=build_tmpfiles_command(manifest.TMPFILES_PATH),
+                check_age=protocol.CheckBrickAge().encode(),
+                program=build_program_command(protocol.CheckBrickAge.program),
+                outdated=facts.OUTDATED_MARKER_PATH,
                 python=manifest.GSYNCD_PYTHON,
             ),
         ),

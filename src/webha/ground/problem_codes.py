@@ -51,6 +51,12 @@ KINDS_BY_AREA = {
             "Check the node's address and SSH login in `inventory.py`.",
             no_alert=_NEEDS_FOLDER,
         ),
+        "file-blank": Kind(
+            Severity.ERROR,
+            "A file that the deploy has written is empty, as after a power cut.",
+            "Run `webha deploy`.",
+            alerts=("unit-failed", "node-silent"),
+        ),
         "node-left": Kind(Severity.ERROR, "A node was shut down and has not returned.", "Switch the machine on."),
         "node-silent": Kind(
             Severity.ERROR,
@@ -376,6 +382,21 @@ KINDS_BY_AREA = {
             "Mount the brick's disk, or run `webha replace NODE`.",
             alerts=("brick-away",),
         ),
+        "brick-differs": Kind(
+            Severity.ERROR,
+            "The nodes' copies of some files differ, and Gluster will not heal them.",
+            "Run [`webha repair`](power-cuts.md#repair-copies-that-differ).",
+        ),
+        "brick-outdated": Kind(
+            Severity.ERROR,
+            "A node's disk has gone back in time, as after a revert to a snapshot. Gluster stays off on that node.",
+            "Run [`webha repair`](power-cuts.md#snapshots).",
+        ),
+        "brick-not-durable": Kind(
+            Severity.NOTE,
+            "A brick's file system acknowledges changes before they are on disk.",
+            "[Use ext4, or XFS with `wsync`](power-cuts.md#file-systems).",
+        ),
         "gluster-heal": Kind(
             Severity.WARNING,
             "Files are waiting to be copied to another node.",
@@ -501,6 +522,11 @@ KINDS_BY_AREA = {
             Severity.WARNING,
             "The last restore point is inconsistent: its database and its files were saved at different times.",
             "Run `webha backup` again.",
+        ),
+        "backup-unverified": Kind(
+            Severity.WARNING,
+            "The last restore point may have wrong files, because the nodes' copies differed or could not be compared.",
+            "Solve the volume's problems, and run `webha backup` again.",
         ),
         "restore-space": Kind(
             Severity.WARNING,

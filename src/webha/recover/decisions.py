@@ -62,8 +62,13 @@ def find_recovery_problems(survivors: Mapping[str, SurvivorState | None], lost: 
 
 def describe_copy_problem(name: str, state: SurvivorState) -> str:
     """Return why the survivor's copy of the files is unverified, or "" if it is verified."""
-    if state.membership.gluster is not None and state.membership.gluster.unfilled:
+    gluster = state.membership.gluster
+    if gluster is not None and gluster.unfilled:
         return "its brick is new, and was still being filled"
+    if gluster is not None and gluster.outdated:
+        return "its brick has gone back in time"
+    if gluster is not None and gluster.in_doubt:
+        return "its brick differed from the others"
     return verification.describe_copy_problem(name, state.reports)
 
 

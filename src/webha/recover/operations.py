@@ -7,13 +7,14 @@ from pyinfra.api.command import StringCommand
 
 from webha.cluster.facts import AUTHKEY_PATH, RUNNING_KEY_DIGEST_PATH
 from webha.galera.datadir import DATADIR
-from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, GLUSTER_CLI, UNFILLED_MARKER_PATH
+from webha.gluster.facts import CHANGE_GLUSTER_FUNCTION, GLUSTER_CLI, OUTDATED_MARKER_PATH, UNFILLED_MARKER_PATH
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.ground import shell
-from webha.ground.manifest import RUNTIME_DIR
+from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
+from webha_node import protocol
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.record import UNVERIFIED_FILE_NAME
 from webha_node.backup.staging import BACKUP_WORK_DIR
@@ -34,6 +35,7 @@ _FLAG_FURTHER_SITES_SCRIPT = (
     f'for site in "$1"/*/; do [ -d "$site" ] || continue; set -- "${{site}}{CONTROL_DIR_NAME}"; '
     f"{_FLAG_UNVERIFIED_SCRIPT}; done"
 )
+_RELEASE_BRICK_SCRIPT = f"[ ! -e {OUTDATED_MARKER_PATH} ] || {build_program_command(protocol.ReleaseBrick.program)}"
 _QUORUM_SCRIPT = "disable_fencing() {{ {}; }}\n{}".format(
     shell.build_wait_loop(
         "timeout 20 crm_attribute --type crm_config --name stonith-enabled --update false", 180, "Pacemaker to answer"
@@ -80,6 +82,7 @@ def start_volume_alone(volume: str, unit: str, root: str, is_unverified: bool = 
     """
     if is_unverified:  # before a backup can run
         yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, str(BACKUP_WORK_DIR))
+        yield shell.build_script(_RELEASE_BRICK_SCRIPT, stdin=protocol.ReleaseBrick().encode())
     yield _build_exclusive_script(_VOLUME_SCRIPT, volume, unit, root)
     if is_unverified:  # in case another node makes the next backup
         yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, f"{root}/{CONTROL_DIR_NAME}")

@@ -29,6 +29,7 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import get_fact_from_hosts
 from webha.site.decisions import describe_unmanaged_site
 from webha.site.facts import SiteInstallation
+from webha_node.bricks.model import EXCHANGE_DIR_NAME
 from webha_node.gluster.docroot import ONLY_COPY_DROP_IN
 from webha_node.system.hints import TaskHint
 
@@ -192,10 +193,13 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
 
 
 # The marker is removed last, so that the next run still recognizes the volume as managed after an interruption.
+# A comparison of the bricks may still be writing to its folder, which then stays.
 _ERASE_VOLUME_FILES_SCRIPT = f"""
 cd "$1"
-find . -mindepth 1 -maxdepth 1 ! -name {RELEASE_MARKER} ! -name lost+found -exec rm -rf --one-file-system {{}} +
-rm -f {RELEASE_MARKER}; find . -mindepth 1 -maxdepth 1 -name '.webha-*' -exec rm -rf {{}} +
+find . -mindepth 1 -maxdepth 1 ! -name {RELEASE_MARKER} ! -name lost+found ! -name {EXCHANGE_DIR_NAME} \
+  -exec rm -rf --one-file-system {{}} +
+rm -f {RELEASE_MARKER}; find . -mindepth 1 -maxdepth 1 -name '.webha-*' ! -name {EXCHANGE_DIR_NAME} -exec rm -rf {{}} +
+rm -rf {EXCHANGE_DIR_NAME} 2>/dev/null || :
 """
 
 

@@ -42,6 +42,10 @@ class CommandError(PyinfraError):
 class NodeRefusedError(PyinfraError):
     """The error of a command that a check on the node stopped before it changed anything."""
 
+    def __init__(self, message: str, stdout: str = "") -> None:
+        super().__init__(message)
+        self.stdout = stdout
+
 
 def get_fact_from_hosts(fact: Any, names: Iterable[str], **arguments: Any) -> dict[str, Any]:
     """Read ``fact`` on each named host; the value is None for a host that did not answer.
@@ -138,7 +142,7 @@ def run_or_raise(
         errors = [line for line in output.stderr_lines if not line.startswith("sudo: unable to resolve host")]
         if refusal := next((line for line in errors if line.startswith(REFUSED_PREFIX)), None):
             reason = " ".join(errors[errors.index(refusal) :]).removeprefix(REFUSED_PREFIX)
-            raise NodeRefusedError(f"{node.name}: {reason}")
+            raise NodeRefusedError(f"{node.name}: {reason}", stdout)
         reason = " ".join(errors[-3:]) or " ".join(stdout.split())[-300:] or "a command failed without a message"
         raise CommandError(f"{node.name}: {reason}", stdout)
     return stdout

@@ -57,6 +57,7 @@ SCOPES = {
     "patch.py": Scope((*SOURCE_KEYS, "site_keep")),
     "promote.py": Scope(),
     "recover.py": Scope(_FENCING, is_emergency=True, nodes=NeededNodes.SURVIVOR, reconfigures=True),
+    "repair.py": Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
     "replace.py": _MEMBERSHIP,
     "reset.py": Scope(("*",), reconfigures=True, allows_eviction=True),
     "restart.py": Scope(),

@@ -48,6 +48,7 @@ MANUAL_PAGES = (
     "going-live.md",
     "fencing.md",
     "recovery.md",
+    "power-cuts.md",
     "sites.md",
     "updates.md",
     "web-server.md",

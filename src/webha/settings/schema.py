@@ -69,6 +69,10 @@ class TaskOptions:
     reboot: bool | Literal["needed"] = "needed"
     dry: bool = False
     off: Annotated[str | None, accept_text()] = None  # tasks/recover.py: the lost nodes that are known to be off
+    # Options of tasks/repair.py, with "path" and "dry".
+    prefer: Annotated[str | None, accept_text()] = None
+    contents: bool = False
+    discard: bool = False
     origin: Any = None  # tasks/copy_site.py and promote.py, with "to"
     accept_missing_files: bool = False  # tasks/recover.py: go on with an unverified copy of the files
 

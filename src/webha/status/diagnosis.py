@@ -15,7 +15,7 @@ from webha_node.system.hints import TaskHint
 # A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.
 _LAYERS_BY_CAUSE = ("hosts", "cluster", "galera", "gluster", "apache", "drupal", "vip")
 # These make units and whole layers fail.
-_ROOT_CAUSES = ("disk-full", "inodes-full", "node-certificate-expired")
+_ROOT_CAUSES = ("disk-full", "inodes-full", "node-certificate-expired", "brick-outdated", "file-blank")
 # What the healthy nodes report about a failed one.
 _SYMPTOMS = ("database-size", "node-away", "gluster-peer")
 # These need no line of their own if they concern only nodes that the diagnosis names as absent.
@@ -30,7 +30,7 @@ _INDEPENDENT_OF_ABSENCE = (
     *("node-certificate", "database-unsafe", "unit-disabled", "unit-failed", "code-changed", "restore-space"),
     *("node-certificate-expired", "inodes-full", "disk-low", "inodes-low", "memory-low"),
 )
-_NODES, _RECOVER = TaskHint("nodes"), TaskHint("recover")
+_NODES, _RECOVER, _REPAIR = TaskHint("nodes"), TaskHint("recover"), TaskHint("repair")
 
 
 def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
@@ -50,7 +50,11 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
         step = "switch it on; if lost for good, restore a backup (docs/backup.md)"
         return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, absent)
     if not new:
-        return _diagnose_unreachable_nodes(statuses, unreachable) if unreachable else None
+        return (
+            _diagnose_unreachable_nodes(statuses, unreachable)
+            if unreachable
+            else _diagnose_outdated_bricks(gluster_states)
+        )
     cause = f"the machine of {' and '.join(new)} is new, and has not joined the cluster"
     if len(old_states) == 1:
         return Diagnosis("node-new", cause, f"switch the new machines off, then run {_RECOVER}", _RECOVER.line, absent)
@@ -67,6 +71,12 @@ def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
         cause, command = describe_slow_node(name)
         return Diagnosis("node-slow", cause, f"check its CPU and disk, or shut it out: {command}", command, (name,))
     return None
+
+
+def _diagnose_outdated_bricks(states: identity.GlusterNodeStates) -> Diagnosis | None:
+    names = tuple(name for name, state in states.items() if state and state.needs_repair)
+    cause = f"the disk of {' and '.join(names)} has gone back in time, as after a revert to a snapshot"
+    return Diagnosis("brick-outdated", cause, f"run {_REPAIR}", _REPAIR.line, names) if names else None
 
 
 def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:

@@ -31,6 +31,7 @@ from webha.status.parsers import (
     parse_disk_usage,
     parse_heal_count,
     parse_mac_addresses,
+    parse_node_problems,
     parse_or_none,
     parse_page_response,
 )
@@ -52,6 +53,7 @@ from webha_node.monitor.capacity import MONITORED_DIRS
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import parse_failed_units
 from webha_node.site.model import Site
+from webha_node.system import hints
 from webha_node.system.sites import FIRST_SITE
 
 STATUS_TIMEOUT_SECONDS = 7  # for all queries together; the gluster CLI waits two minutes for a lost peer
@@ -186,7 +188,7 @@ class Status(ParallelProbe[NodeStatus]):
             "cluster": probe.skip_queries(Cluster().command(), "shipped"),
             "gluster": probe.skip_queries(Gluster().command(brick, root), "sealed", "brick holds", "brick site"),
             **site_queries.build_site_queries(Site(root, vip, database, user), backup),
-            "machine": probe.skip_queries(Machine().command(vip, interface), "listeners"),
+            "machine": probe.skip_queries(Machine().command(vip, interface, blank_files=True), "listeners"),
             "bricks": _build_gluster_retry_script(
                 f"gluster --mode=script volume status {quote(volume)} --xml",
                 turn + BRICK_RECONNECT_SECONDS if only else turn / 2,
@@ -230,8 +232,11 @@ class Status(ParallelProbe[NodeStatus]):
         if peers:
             queries["slow node"] = _SLOW_NODE_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
-            # The programs of 0.5.0 lack it.
+            # The programs of earlier releases lack these two.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
+            queries["brick problems"] = (
+                f"{hints.build_style_assignment()} {build_program_command('brick-problems')} || :"
+            )
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -323,7 +328,9 @@ class Status(ParallelProbe[NodeStatus]):
             cluster=parse_nested_fact(Cluster(), answers["cluster"]),
             gluster=parse_nested_fact(Gluster(), answers["gluster"]),
             copies=BrickStatus(
-                parse_or_none(parse_brick_status, answers["bricks"]), parse_or_none(parse_heal_count, answers["heal"])
+                parse_or_none(parse_brick_status, answers["bricks"]),
+                parse_or_none(parse_heal_count, answers["heal"]),
+                parse_or_none(parse_node_problems, answers.get("brick problems", _NOT_ASKED)) or (),
             ),
             apache=ApacheStatus(
                 health=answers["health"].text.replace("\n", "; ") if answers["health"].ok else None,

@@ -84,7 +84,7 @@ def _find_system_problems(status: NodeStatus) -> Iterator[Problem]:
         yield build_problem("disk-read-only", f"{path} is read-only", "dmesg", "look at dmesg")
     if status.machine and status.machine.blank_files:
         text = f"managed files are empty, as after a power cut: {', '.join(status.machine.blank_files)}"
-        yield build_problem("unit-stopped", text, DEPLOY_HINT, f"run {DEPLOY_HINT}, and remove any that stay empty")
+        yield build_problem("file-blank", text, DEPLOY_HINT, f"run {DEPLOY_HINT}, and remove any that stay empty")
     for unit in system.failed or ():
         yield build_problem("unit-failed", f"{unit} has failed", f"journalctl -u {quote(unit)}")
 

@@ -87,3 +87,8 @@ def parse_capacity(text: str) -> Capacity:
     report = json.loads(text)
     shortages = (NodeProblem(**fields) for fields in report["shortages"] if fields["code"] in KINDS)
     return Capacity(tuple(shortages), report["users"])
+
+
+def parse_node_problems(text: str) -> tuple[NodeProblem, ...]:
+    """Parse a node's list of problems, without those that only a newer version knows."""
+    return tuple(NodeProblem(**fields) for fields in json.loads(text) if fields["code"] in KINDS)

@@ -72,6 +72,7 @@ class BrickStatus:
 
     bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
     heal: int | None = None  # the number of files on this node's brick that another brick lacks
+    problems: tuple[NodeProblem, ...] = ()  # what the node itself reports about its brick
 
 
 @dataclass(frozen=True)

@@ -246,21 +246,25 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
             f"the site's release kept changing while its files were copied: run {TaskHint('backup')} again when the "
             "update has finished"
         )
-    backup_record, inconsistency = staging_area.write_metadata(values.cluster, snapshot), snapshot.inconsistency
+    unverified_flags = [
+        flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
+    ]
+    doubt, inconsistency = snapshot.doubt, snapshot.inconsistency
+    if unverified_flags:
+        snapshot = replace(snapshot, doubt="a recovery has used an unverified copy")
+    backup_record = staging_area.write_metadata(values.cluster, snapshot)
     if not tags and (unfinished := replacement.read_marker(staging_area.root)):
         raise BackupError(f"{values.site.message_prefix}{unfinished.describe()}")
     if IMPORT_MARKER_TABLE in backup_record.rows and not tags:
         raise BackupError(f"an import or a copy into the site is unfinished: finish it, then run {TaskHint('backup')}")
-    unverified_flags = [
-        flag for place in (folder, staging.BACKUP_WORK_DIR) if (flag := place / record.UNVERIFIED_FILE_NAME).exists()
-    ]
     all_tags = (
         values.tag,
         *tags,
         f"node={values.name}",
         f"size={backup_record.size}",
         *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
-        *((repository.UNVERIFIED_TAG,) if unverified_flags else ()),
+        *((repository.UNVERIFIED_TAG,) if snapshot.doubt else ()),
+        *((repository.DOUBTED_TAG,) if doubt and not unverified_flags else ()),
     )
     restic_summary = repository.save_snapshot(
         values.stage, values.cluster, all_tags, backup_record.when, values.limit, parent=_find_parent(values)
@@ -275,6 +279,7 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
         "when": backup_record.when,
         "node": values.name,
         "why": inconsistency,
+        "doubt": doubt,
         "tags": list(tags),
         "seconds": round(time.time() - started_at, 1),
         "added": restic_summary.get("data_added_packed", restic_summary.get("data_added")),

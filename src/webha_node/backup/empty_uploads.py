@@ -9,7 +9,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from webha_node.backup.record import BackupRecord
+from webha_node.backup.record import VERIFIED, BackupRecord
 from webha_node.system.hints import OptionHint
 from webha_node.trees.paths import get_parent, has_content, open_folder
 
@@ -18,7 +18,7 @@ _MAX_PATHS_SHOWN = 5
 
 def is_verified(backup_record: BackupRecord) -> bool:
     """Return True if the bricks were compared before the point was made. Up to version 0.6.0, they never were."""
-    return getattr(backup_record, "bricks", "") == "verified"
+    return backup_record.bricks == VERIFIED
 
 
 @dataclass

@@ -11,6 +11,7 @@ from typing import Any
 from webha_node.system.files import write_atomically
 
 UNVERIFIED_FILE_NAME = "unverified"  # a flag from a recovery that may lack files to the next backup
+VERIFIED, UNVERIFIED = "verified", "unverified"
 STATE_FILE_NAME, REQUEST_FILE_NAME = "state.json", "asked"  # in the control directory on the volume
 RECORD_FILE_NAME, DUMP_FILE_NAME, FILES_DIR_NAME, CHECKSUMS_FILE_NAME, MACHINE_DIR_NAME = (
     "record.json",
@@ -50,6 +51,7 @@ class BackupRecord:
     owner: int = 0  # the ID of the site's own user and group; 0 if it ran as Apache's user
     table_bytes: int = 0  # the size of the tables with their indexes; 0 before version 0.6.0
     file_bytes: int = 0  # the space that the files take; 0 before version 0.6.0
+    bricks: str = ""  # VERIFIED if the files agreed with the other bricks; empty up to version 0.6.0
 
 
 def write_record(folder: Path, record: BackupRecord) -> None:
@@ -89,7 +91,7 @@ def read_backup_state(folder: Path) -> dict[str, Any]:
     Its keys include ``last`` (point, when, node, why, seconds, added, files, rows), ``failed`` and ``drill``.
     """
     try:
-        content = json.loads((folder / STATE_FILE_NAME).read_text() or "{}")  # empty on an unverified brick
+        content = json.loads((folder / STATE_FILE_NAME).read_text().strip("\0") or "{}")  # blank on an unverified brick
     except FileNotFoundError:
         return {}
     return dict(content)

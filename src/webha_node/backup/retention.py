@@ -11,7 +11,14 @@ from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
 from webha_node.backup import repository
-from webha_node.backup.repository import BEFORE_COPY_TAG, BINLOG_TAG, RESTORE_POINT_TAG, UNVERIFIED_TAG, RestorePoint
+from webha_node.backup.repository import (
+    BEFORE_COPY_TAG,
+    BINLOG_TAG,
+    DOUBTED_TAG,
+    RESTORE_POINT_TAG,
+    UNVERIFIED_TAG,
+    RestorePoint,
+)
 
 KEEP_ALL_DAYS = 2
 KEEP_UNDO_DAYS = 30  # for the points that were saved before a restore or a copy
@@ -42,7 +49,10 @@ def select_expired_points(points: Sequence[RestorePoint], keep: Mapping[str, str
     regular = [point for point in points if point.is_regular]
     if not regular:
         return []
-    kept = _select_by_period(regular, keep) | _select_around_recoveries(points)
+    trusted = [point for point in points if DOUBTED_TAG not in point.tags]
+    kept = _select_by_period(regular, keep) | _select_around_recoveries(trusted)
+    if good := [point for point in trusted if point.is_regular]:  # points from doubted bricks displace no others
+        kept |= {good[-1], *_select_by_period(good, keep)}
     for point in points:
         days = KEEP_ALL_DAYS if point.is_regular and BEFORE_COPY_TAG not in point.tags else KEEP_UNDO_DAYS
         if point.timestamp > regular[-1].timestamp - days * _DAY_SECONDS:

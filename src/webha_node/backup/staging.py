@@ -1,8 +1,8 @@
 """Staging of a restore point on the local disk: the database, the volume and the node's configuration.
 
 The volume is read from the local brick, which avoids a network round trip per file that would slow down pages. Gluster
-is queried before and afterwards to confirm that the brick is up to date. Everything is copied in advance. While page
-requests are paused, only the paths that have changed in the last moments are copied.
+is queried before and afterwards to confirm that the brick is up to date, and the brick is compared with the others.
+Everything is copied in advance. While page requests are paused, only the latest changes are copied.
 """
 
 import fcntl
@@ -12,13 +12,15 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from webha_node.backup import checksums, consistency, record
+from webha_node.backup import checksums, consistency, record, unsynced_files
 from webha_node.backup.repository import BackupError, LocalBackupError
+from webha_node.bricks import site_check
+from webha_node.bricks.model import EXCHANGE_DIR_NAME
 from webha_node.gluster import healing
 from webha_node.gluster.brick_changes import PROBE_PREFIX, BrickChanges, watch_brick
 from webha_node.gluster.verification import HEARTBEAT_PREFIX, UNFILLED_MARKER_PATH
@@ -36,6 +38,7 @@ from webha_node.web.account import find_account
 BACKUP_WORK_DIR = Path("/var/lib/webha/backup")
 STAGING_DIR = BACKUP_WORK_DIR / "point"
 STAGING_LOCK_FILE = BACKUP_WORK_DIR / "point.lock"  # tells the status what the process that holds it is doing
+UNSYNCED_MARKER_FILE = BACKUP_WORK_DIR / "point.unsynced"
 CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "checksums.db"  # of the staged files
 FORMER_CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "known.json"  # up to version 0.5.0
 # Paths on the volume that are neither backed up nor touched by a restore: Gluster's internal files, temporary state,
@@ -46,6 +49,7 @@ CLUSTER_LOCAL_PATHS = (
     "/.glusterfs-anonymous-inode-*",
     "/.webha-backup",
     "/.webha-faults",
+    f"/{EXCHANGE_DIR_NAME}",
     f"/{sites.FURTHER_SITES_DIR}",
     f"/{state_folders.STATE_DIR}",
     f"/{HEARTBEAT_PREFIX}*",
@@ -121,6 +125,7 @@ class Snapshot:
     inconsistency: str
     release_state: tuple[str | None, str]  # see StagingArea.read_release_state
     totals: checksums.FileTotals
+    doubt: str = ""  # why the files are unverified
 
 
 @dataclass
@@ -166,7 +171,8 @@ class StagingArea:
             Path(lock.name).write_text(activity, encoding="utf-8")
             self._remove_leftovers()
             try:
-                yield
+                with unsynced_files.track_writes(self.files, sites.get_site_path(UNSYNCED_MARKER_FILE, self.root)):
+                    yield
             finally:
                 self._discard_dump()
 
@@ -200,6 +206,7 @@ class StagingArea:
             if self._dump is None:
                 raise BackupError("the backup cannot finish, because no database dump was started")
             release_state = self.read_release_state()
+            check.fetch_good_copies(self.files)
             with ThreadPoolExecutor(1) as pool:
                 totals = pool.submit(self._write_checksums if with_checksums else checksums.FileTotals)
                 try:
@@ -208,12 +215,13 @@ class StagingArea:
                     self._dump_cleanup.close()
             return Snapshot(self._snapshot_time, inconsistency, release_state, totals.result())
 
-        self._wait_for_heals()
+        heal_problem = self._wait_for_heals()
+        check = site_check.check_site(self.brick, self.root, Exclusions(*EXCLUDED_PATHS))
         with watch_brick(Path(self.brick.brick), self._source, self.root, _UNWATCHED_PATHS) as changes:
             self._copy_all_files(dump_bytes)
             snapshot = dumping.repeat_after_schema_change(partial(stage_one_moment, changes))
-        self._wait_for_heals()
-        return snapshot
+        heal_problem = heal_problem or self._wait_for_heals()
+        return replace(snapshot, doubt=check.describe_doubt() or heal_problem)
 
     def _copy_all_files(self, dump_bytes: int) -> None:
         comparison = Comparison(self._source, self.files, Exclusions(*EXCLUDED_PATHS), is_source_live=True)
@@ -295,12 +303,20 @@ class StagingArea:
             owner=ownership.read_own_uid(self.root),
             table_bytes=database.measure_tables(self.database).with_indexes,
             file_bytes=totals.disk_bytes,
+            bricks=record.UNVERIFIED if snapshot.doubt else record.VERIFIED,
         )
         record.write_record(self.stage, backup_record)
         return backup_record
 
-    def _wait_for_heals(self) -> None:
-        healing.wait_until_healed(self.brick, self._describe_incomplete_brick)
+    def _wait_for_heals(self) -> str:
+        """Return why the heals did not finish, or "". Raises LocalBrickError if another node is better suited."""
+        try:
+            healing.wait_until_healed(self.brick, self._describe_incomplete_brick)
+        except healing.LocalBrickError:
+            raise
+        except healing.HealError as error:
+            return str(error)
+        return ""
 
     def _describe_incomplete_brick(self) -> str:
         """Return why the brick lacks files although no connected brick has heals pending, or ""."""

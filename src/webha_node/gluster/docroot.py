@@ -18,6 +18,7 @@ webha-docroot.timer runs the keeper (through :mod:`webha_node.site.docroot_servi
   virtual IP before it remounts, because visitors must not see an empty docroot.
 - It keeps the docroot unmounted while this node's brick is down and the other bricks are still being filled.
 - It counts the files that the other bricks lack (:mod:`webha_node.gluster.heal_report`).
+- It stops Gluster if the brick has gone back in time (:mod:`webha_node.gluster.counters`).
 """
 
 import os
@@ -328,7 +329,7 @@ def _read_deploy_mtimes() -> list[int]:
 
 
 def start_background_checks(values: Values) -> None:
-    arguments = values.name, Path(values.brick), GLUSTERD_VOLUMES_DIR / values.volume
+    arguments = values.name, Path(values.brick), GLUSTERD_VOLUMES_DIR / values.volume, values.root
     threading.Thread(target=heal_report.report_forever, args=arguments, daemon=True).start()
     threading.Thread(
         target=former_port.watch_forever, args=(values.volume, values.name, values.nodes), daemon=True

@@ -2,10 +2,11 @@
 
 import os
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.gluster import verification
+from webha_node.gluster import counters, verification
 from webha_node.system import files
 
 INTERVAL_SECONDS = 2.0
@@ -46,16 +47,17 @@ def count_pending_heals(brick: Path, node_by_brick_id: dict[str, str]) -> dict[s
     return counts
 
 
-def publish_heal_report(brick: Path, volume_dir: Path) -> None:
+def publish_heal_report(brick: Path, volume_dir: Path, known_counters: Mapping[str, int] | None = None) -> None:
     """Write the heal report for the next heartbeat. A node without a readable, filled brick has none."""
     counted_at, pending = time.time(), None
-    if not verification.UNFILLED_MARKER_PATH.exists():
+    if not verification.UNFILLED_MARKER_PATH.exists() and not counters.OUTDATED_MARKER_PATH.exists():
         with suppress(OSError):
             pending = count_pending_heals(brick, read_brick_nodes(volume_dir))
     if pending is None:
         verification.HEAL_REPORT_PATH.unlink(missing_ok=True)
     else:
-        files.write_atomically(verification.HEAL_REPORT_PATH, verification.format_heal_report(counted_at, pending))
+        report = verification.format_heal_report(counted_at, pending, known_counters)
+        files.write_atomically(verification.HEAL_REPORT_PATH, report)
 
 
 def record_filled_brick(name: str, brick: Path) -> None:
@@ -73,18 +75,21 @@ def mark_complete_brick(name: str, brick: Path) -> None:
     since, is_complete = time.time() - verification.MAX_REPORT_AGE_SECONDS, False
     with suppress(OSError):
         is_complete = not verification.describe_copy_problem(name, verification.read_heartbeats(brick), since)
-    if not is_complete:
+    if not is_complete or verification.DOUBT_MARKER_PATH.exists() or counters.OUTDATED_MARKER_PATH.exists():
         verification.COMPLETE_MARKER_PATH.unlink(missing_ok=True)
     elif not verification.COMPLETE_MARKER_PATH.exists():
         verification.COMPLETE_MARKER_PATH.touch()
 
 
-def report_forever(name: str, brick: Path, volume_dir: Path) -> None:
+def report_forever(name: str, brick: Path, volume_dir: Path, root: str) -> None:
     """Keep the heal report current. It has its own thread, because the keeper's checks stall when a node is lost."""
+    counter_keeper = counters.CounterKeeper(name, brick, root)
     while True:
         started_at = time.monotonic()
+        with suppress(OSError):  # the disk is full, or this node has no brick
+            counter_keeper.check_and_advance()
         with suppress(OSError):  # an old report is recognised by its time
             mark_complete_brick(name, brick)
-            publish_heal_report(brick, volume_dir)
+            publish_heal_report(brick, volume_dir, counter_keeper.announced)
             record_filled_brick(name, brick)
         time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.monotonic() - started_at)))

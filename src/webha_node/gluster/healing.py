@@ -19,6 +19,7 @@ RECONNECT_TIMEOUT_SECONDS = 60.0  # time to wait for this node's brick to reconn
 _BRIEF_TIMEOUT_SECONDS = 15.0
 _MAX_INSPECTED_FILES = 2000
 _POLL_SECONDS = 2.0
+_SPLIT_BRAIN = "files of the volume are in split-brain"
 
 
 class HealError(ChangeError):
@@ -32,7 +33,7 @@ class LocalBrickError(HealError):
 def describe_heal_problem(counts_by_brick: Mapping[str, BrickHealCounts]) -> str:
     """Describe any split-brain or pending heals while all bricks are connected; "" if there are none."""
     if split_bricks := [name for name, brick in counts_by_brick.items() if brick.split]:
-        return f"files of the volume are in split-brain on {', '.join(split_bricks)}"
+        return f"{_SPLIT_BRAIN} on {', '.join(split_bricks)}"
     return (
         _describe_pending_heals({name: brick.pending for name, brick in counts_by_brick.items()})
         if any(brick.pending for brick in counts_by_brick.values())
@@ -118,10 +119,11 @@ def wait_until_healed(
         elapsed = time.monotonic() - started_at
         if elapsed > RECONNECT_TIMEOUT_SECONDS and problem == _describe_disconnected_brick(str(brick)):
             raise LocalBrickError(problem)
+        if elapsed > min(timeout, _BRIEF_TIMEOUT_SECONDS) and problem.startswith(_SPLIT_BRAIN):
+            raise HealError(problem)  # neither waiting nor another node would help
         if elapsed > timeout:
             raise (LocalBrickError if brick.is_catching_up() else HealError)(
-                f"{problem}: this brick may be out of date, so no restore point is made from it; see "
-                f"{TaskHint('status')}"
+                f"{problem}: this brick may be out of date; see {TaskHint('status')}"
             )
         time.sleep(_POLL_SECONDS)
 

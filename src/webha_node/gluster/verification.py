@@ -17,6 +17,8 @@ HEAL_REPORT_PATH = Path("/run/webha/pending-heals.json")  # written by the docro
 UNFILLED_MARKER_PATH = Path("/var/lib/webha/gluster-unfilled")
 # Lets Apache serve aggregated CSS and JavaScript from the brick.
 COMPLETE_MARKER_PATH = Path("/run/webha/brick-complete")
+DOUBT_MARKER_PATH = Path("/var/lib/webha/gluster-in-doubt")  # exists while a comparison doubts the brick's copy
+BRICK_STATE_DIR = ".glusterfs/webha"  # in a brick; Gluster neither shows nor replicates it
 MAX_REPORT_AGE_SECONDS = 60.0  # measured against the newest heartbeat
 
 
@@ -28,10 +30,11 @@ class Heartbeat:
     written_at: float
     counted_at: float = 0.0  # 0 if the heartbeat has no heal report, as before version 0.5
     pending: Mapping[str, int] = field(default_factory=dict)  # the files that each brick lacks, by its node
+    counters: Mapping[str, int] = field(default_factory=dict)  # see webha_node.gluster.counters
 
 
-def format_heal_report(counted_at: float, pending: Mapping[str, int]) -> str:
-    return json.dumps({"at": round(counted_at, 1), "pending": dict(pending)})
+def format_heal_report(counted_at: float, pending: Mapping[str, int], counters: Mapping[str, int] | None = None) -> str:
+    return json.dumps({"at": round(counted_at, 1), "pending": dict(pending), "counters": dict(counters or {})})
 
 
 def read_heal_report() -> str:
@@ -50,7 +53,8 @@ def parse_heartbeat(node: str, written_at: float, report: str) -> Heartbeat:
     try:
         fields = json.loads(report)
         pending = {str(name): int(count) for name, count in fields["pending"].items()}
-        return Heartbeat(node, written_at, float(fields["at"]), pending)
+        counters = {str(name): int(value) for name, value in fields.get("counters", {}).items()}
+        return Heartbeat(node, written_at, float(fields["at"]), pending, counters)
     except (ValueError, KeyError, TypeError, AttributeError):
         return Heartbeat(node, written_at)
 

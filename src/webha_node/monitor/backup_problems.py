@@ -13,6 +13,7 @@ CODES = (
     "backup-none",
     "backup-old",
     "backup-inconsistent",
+    "backup-unverified",
     "drill-failed",
     "drill-old",
     "restore-space",
@@ -45,6 +46,8 @@ def _check_backups(record: Mapping[str, Any], ages: Measurements, max_age: float
         yield "backup-old", f"the last restore point is {ages.restore_point_age / 3600:.0f} hours old", "backup"
     if isinstance(last, Mapping) and last.get("why"):
         yield "backup-inconsistent", "the last restore point's database and files are from different moments", "backup"
+    if isinstance(last, Mapping) and last.get("doubt"):
+        yield "backup-unverified", f"the last restore point is unverified ({last['doubt']})", "status"
 
 
 def _check_restores(record: Mapping[str, Any], ages: Measurements) -> Iterator[tuple[str, str, str]]:

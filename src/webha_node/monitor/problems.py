@@ -10,7 +10,7 @@ from typing import Any
 from webha_node.acme.report import AcmeReport
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
-from webha_node.monitor import backup_problems, capacity, insecure_versions, inspection
+from webha_node.monitor import backup_problems, brick_problems, capacity, insecure_versions, inspection
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem
@@ -61,6 +61,7 @@ class MonitorSnapshot:
     - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
     - ``inspected``: the findings of the node's last inspection.
     - ``shortages``: the warnings about disk space, inodes and memory.
+    - ``brick_faults``: an outdated brick, or differences between the bricks.
     - ``insecure``: the sites' insecure versions.
     """
 
@@ -90,6 +91,7 @@ class MonitorSnapshot:
     inspected: tuple[Problem, ...] | None = ()
     insecure: tuple[Problem, ...] | None = ()
     shortages: tuple[Problem, ...] | None = ()
+    brick_faults: tuple[Problem, ...] | None = ()
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -112,6 +114,7 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("site-failing",): facts.failing_sites is None,
         tuple(inspection.MESSAGES): facts.inspected is None,
         (insecure_versions.CODE,): facts.insecure is None,
+        brick_problems.CODES: facts.brick_faults is None,
         capacity.CODES: facts.shortages is None,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
@@ -137,6 +140,7 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     yield from _find_site_problems(facts, now)
     yield from facts.inspected or ()
     yield from facts.shortages or ()
+    yield from facts.brick_faults or ()
     yield from facts.insecure or ()
 
 

@@ -16,7 +16,8 @@ from webha_node.site.model import Site
 from webha_node.site.transfer import importer
 from webha_node.sql import database
 from webha_node.sql.database import DatabaseError
-from webha_node.system.refusal import ChangeError
+from webha_node.system.hints import TaskHint
+from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 
 def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyData) -> None:
@@ -26,7 +27,10 @@ def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.C
     """
     area = StagingArea(Path(source.root), brick, source.database)
     with area.reserve(f"copying to {target.name}"):
-        if why := area.take_snapshot(lambda: True, with_checksums=False).inconsistency:
+        snapshot = area.take_snapshot(lambda: True, with_checksums=False)
+        if snapshot.doubt:
+            raise ChangeRefusedError(f"{snapshot.doubt}: first run {TaskHint('repair')}")
+        if why := snapshot.inconsistency:
             print(f"note: the copy's database and files are from slightly different moments: {why}")
         _replace_data(source, target, area, request)
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from shutil import disk_usage
 
 from webha_node.system import sql
+from webha_node.system.boot import BOOT_ID_FILE
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.files import write_atomically
 from webha_node.upkeep import (
@@ -28,7 +29,7 @@ from webha_node.upkeep import (
 )
 from webha_node.upkeep.values import UpkeepError, Values
 
-OS_RELEASE_FILE, BOOT_ID_FILE = Path("/etc/os-release"), Path("/proc/sys/kernel/random/boot_id")
+OS_RELEASE_FILE = Path("/etc/os-release")
 UPGRADE_RECORD_FILE = Path("/var/lib/webha/upgrade")
 # Debian's unit runs mariadb-upgrade after each start (debian-start). This drop-in disables that until no node runs the
 # old version any more.

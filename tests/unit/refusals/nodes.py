@@ -32,7 +32,16 @@ CONTROL = "@local"
 # The names of the queries in a probe's script. Those of a nested probe are quoted once more, and do not match.
 _QUERY_NAME = re.compile(r"(?<!\")'@@webha-begin ([^']+)'")
 _ANSWER_NAME = re.compile(r"^@@webha-begin (.+)$", re.MULTILINE)
-_NOT_CAPTURED = ("web tier", "site files", "table copies", "slow node", "evicted", "capacity", "updates")  # optional
+_NOT_CAPTURED = (
+    "web tier",
+    "site files",
+    "table copies",
+    "slow node",
+    "evicted",
+    "capacity",
+    "updates",
+    "brick problems",
+)  # optional
 
 Questions = tuple[str, ...]
 AnswersByNode = Mapping[str, Sequence[str]]  # node name to the answers that replace the captured ones

@@ -14,6 +14,7 @@ import pytest
 
 from webha_node import entry, values
 from webha_node.backup import consistency, coordinator, locks, scratch_database, staging
+from webha_node.bricks import comparison, site_check
 from webha_node.gluster import healing
 from webha_node.site import program as site_program
 from webha_node.site.transfer import exporter
@@ -77,6 +78,7 @@ def stub_cluster(monkeypatch: pytest.MonkeyPatch, volume: Path) -> None:
     """Replace Gluster, the virtual IP, the web server and the sites' Unix accounts."""
     monkeypatch.setattr(Path, "is_mount", lambda path: path == volume)
     monkeypatch.setattr(vip, "is_vip_local", lambda _address: True)
+    monkeypatch.setattr(site_check, "compare_bricks", lambda *_arguments: comparison.Comparison())
     monkeypatch.setattr(locks, "MOUNT_CACHE_SECONDS", 0)
     monkeypatch.setattr(coordinator, "ACTIVE_NODE_DELAY_SECONDS", 0)
     monkeypatch.setattr(consistency, "_snapshot_with_local_pause", lambda take_snapshot, _label: take_snapshot())

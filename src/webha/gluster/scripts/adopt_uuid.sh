@@ -21,5 +21,6 @@ while read -r uuid name; do
   printf 'uuid=%s\nstate=3\nhostname1=%s\n' "$uuid" "$name" > "$PEERS_DIR/$uuid"
 done
 printf 'UUID=%s\noperating-version=%s\n' "$1" "$2" > "$INFO_PATH.new"
-sync
+sync --file-system "$REPLACING_MARKER" "$3" "$INFO_PATH.new"
 mv "$INFO_PATH.new" "$INFO_PATH"
+sync "${INFO_PATH%/*}"

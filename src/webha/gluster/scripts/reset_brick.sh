@@ -17,6 +17,8 @@ if systemctl is-active -q "$MOUNT_TIMER"; then
   trap 'systemctl start "$MOUNT_TIMER"' EXIT
 fi
 [ ! -d "$3/lost+found" ] || rmdir "$3/lost+found"
+# The healed files inherit the attribute. The status reports a file system that lacks it.
+chattr +S "$3/." 2>/dev/null || :
 reset_brick() {
   change_gluster volume reset-brick "$1" "$2:$3" start &&
     timeout 120 gluster --mode=script volume reset-brick "$1" "$2:$3" "$2:$3" commit force >&2

@@ -52,6 +52,8 @@ OTHER_DELAY_SECONDS = {
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
     "brick-away": (60.0, 300.0),
+    "brick-outdated": (25.0, 25.0),
+    "brick-differs": (120.0, 300.0),  # the nodes first settle what a power cut has interrupted
     "unit-failed": (120.0, 600.0),
     "galera-donor": (HOUR_SECONDS, HOUR_SECONDS),
     "gluster-heal": (1800.0, 1800.0),  # counted only while the cluster is otherwise healthy
@@ -73,7 +75,7 @@ CLUSTER_WIDE_CODES = (
     *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme", "site-failing"),
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
-    *("gluster-peer", "backup-target", "version-insecure"),
+    *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 

@@ -71,6 +71,12 @@ _TRANSLATIONS = {
     "code disk-full": ("disk full", "disco lleno"),
     "code unit-failed": ("a service has failed", "un servicio ha fallado"),
     "code brick-away": ("does not reach all copies of the files", "no llega a todas las copias de los ficheros"),
+    "code brick-differs": ("the copies of the files differ", "las copias de los ficheros difieren"),
+    "code brick-outdated": ("its copy of the files is outdated", "su copia de los ficheros está desfasada"),
+    "code backup-unverified": (
+        "the last restore point is unverified",
+        "el último punto de restauración no se verificó",
+    ),
     "code gluster-heal": ("files wait to be copied to another node", "hay ficheros por copiar a otro nodo"),
     "code certificate": ("the certificate ends soon", "el certificado caduca pronto"),
     "code acme": ("no new certificate could be ordered", "no se pudo obtener un certificado nuevo"),

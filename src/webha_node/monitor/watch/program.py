@@ -12,7 +12,7 @@ from pathlib import Path
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import capacity, insecure_versions, inspection, metrics, state
+from webha_node.monitor import brick_problems, capacity, insecure_versions, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.backup_problems import compute_record_age
@@ -85,6 +85,7 @@ class NodeMonitor:
         self.disks = PeriodicCheck(lambda: capacity.measure_free_space((*capacity.MONITORED_DIRS, values.brick)), 30)
         self.shortages = PeriodicCheck(lambda: capacity.find_shortages(values.brick), 60)
         self.bricks = PeriodicCheck(lambda: checks.count_connected_bricks(values.root), 30)
+        self.brick_faults = PeriodicCheck(lambda: brick_problems.find_problems(values.brick), 30)
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)
         self.units = PeriodicCheck(checks.list_failed_units, 60)
         self.restore_points = PeriodicCheck(lambda: checks.read_backup_record(values.root), 60)
@@ -113,6 +114,7 @@ class NodeMonitor:
         self.failing_sites.start()
         self.inspection.start()
         self.shortages.start()
+        self.brick_faults.start()
         self.insecure.start()
         self.queue_timeouts.start()
         if self.values.point_age:
@@ -186,6 +188,7 @@ class NodeMonitor:
             failing_sites=self.failing_sites.get_latest_result(),
             inspected=inspected,
             insecure=self.insecure.get_latest_result(),
+            brick_faults=self.brick_faults.get_latest_result(),
             shortages=self.shortages.get_latest_result(),
             further_points=self.further_restore_points.get_latest_result(),
         )

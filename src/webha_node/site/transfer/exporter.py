@@ -8,8 +8,10 @@ import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from webha_node.bricks import site_check
 from webha_node.gluster import healing
 from webha_node.site import apps, layout, own_settings, writable
+from webha_node.site.state_folders import STATE_DIR
 from webha_node.site.transfer.importer import detect_current_app
 from webha_node.site.transfer.upload_staging import UPLOADS_STAGING_DIR
 from webha_node.sql import dumping
@@ -18,11 +20,13 @@ from webha_node.system.disk_space import require_free_space
 from webha_node.system.long_output import run_by_line
 from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
+from webha_node.system.sites import FURTHER_SITES_DIR
 from webha_node.trees.paths import Exclusions, walk_files
 
 CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE = "code.tar.gz", "database.sql.gz", "files.tar.gz"
 EXPORT_DIR_PREFIX = "webha-export."
 _TAR_PATTERN_OPTIONS = ("--anchored", "--no-wildcards-match-slash")  # patterns match whole paths
+_NOT_EXPORTED = Exclusions(f"/{FURTHER_SITES_DIR}", f"/{STATE_DIR}")
 _TAR_TIMEOUT_SECONDS = 24 * 3600
 _CODE_BYTES = 300_000_000  # enough for a large project, before and after its compression
 _LIVE_SITE_MESSAGE = re.compile(
@@ -37,8 +41,10 @@ def create_export_archives(root: Path, database_name: str, brick: healing.LocalB
 
     Managed settings files contain secrets and are left out; a deploy creates them again. The dump is a consistent
     snapshot, so a file uploaded just after it is exported without its database row. The uploads are read from
-    ``brick`` if that is up to date. Raises ChangeError.
+    ``brick`` if that is up to date, and not in doubt. Raises ChangeError.
     """
+    if brick:
+        site_check.check_site(brick, root, _NOT_EXPORTED).require_no_difference()
     folder = Path(tempfile.mkdtemp(prefix=EXPORT_DIR_PREFIX, dir="/var/tmp"))
     try:
         app, current = detect_current_app(root), healing.find_readable_copy(brick, root) if brick else root

@@ -59,7 +59,7 @@ include $app_root . '/' . $site_path . '/settings.webha.php';
 def read_import_checksums(root: Path) -> dict[str, str]:
     """Return the checksums of completed imports, under the keys ``database`` and ``files``."""
     try:
-        record = json.loads((root / IMPORT_RECORD_FILE).read_text())
+        record = json.loads((root / IMPORT_RECORD_FILE).read_text().strip("\0") or "{}")  # blank after a power cut
     except FileNotFoundError:
         return {}
     return {str(key): str(value) for key, value in record.items()}

@@ -1,0 +1,110 @@
+"""Decide whether the copies of a path differ, and which one is right (pure functions).
+
+Two nodes that lost power can outvote the only good copy, so a majority alone decides nothing.
+"""
+
+from collections import Counter
+from collections.abc import Mapping
+from pathlib import PurePosixPath
+
+from webha_node.bricks.listing import UNREADABLE
+from webha_node.bricks.model import FILE, FOLDER, LINK, MISSING, Copy, CopyByNode
+
+_CLOCK_TOLERANCE_NS = 2 * 10**9  # each brick dates a write by its own clock
+
+Differences = Mapping[str, CopyByNode]  # by path
+
+
+def is_equal(copies: CopyByNode) -> bool:
+    return len({copy.version for copy in copies.values()}) <= 1
+
+
+def is_same_file(copies: CopyByNode) -> bool:
+    """Return True if the name leads to the same file on every brick, whatever its content."""
+    return len({(copy.kind, copy.gfid) for copy in copies.values()}) == 1
+
+
+def is_being_written(earlier: CopyByNode, copies: CopyByNode) -> bool:
+    has_changed = any(copy.stamp != earlier[node].stamp for node, copy in copies.items())
+    return has_changed or (is_same_file(copies) and any(copy.is_dirty for copy in copies.values()))
+
+
+def is_healing(copies: CopyByNode) -> bool:
+    """Return True if Gluster knows about the difference, and will remove it."""
+    gfids = {copy.gfid for copy in copies.values() if copy.kind != MISSING}
+    # Gluster only merges a dirty folder, which fails for a name with two IDs (afr-self-heal-entry.c).
+    is_stuck = len(gfids) > 1 and any(copy.is_folder_dirty for copy in copies.values())
+    return is_equal(select_current_copies(copies)) and not is_stuck
+
+
+def select_current_copies(copies: CopyByNode) -> CopyByNode:
+    """Return the copies that Gluster does not know to be stale. In a split-brain, that leaves all of them."""
+    notes = [copy.stale_contents if is_same_file(copies) else copy.stale_names for copy in copies.values()]
+    stale = {node for nodes in notes for node in nodes}
+    return {node: copy for node, copy in copies.items() if node not in stale} or copies
+
+
+def choose_winners(differences: Differences) -> dict[str, str]:
+    """Return a node with the right copy of each path that needs no choice by the owner."""
+    folder_names = Counter(gfid for copies in differences.values() for gfid in _list_folder_ids(copies))
+    winners: dict[str, str] = {}
+    for path, copies in sorted(differences.items()):
+        was_moved = any(folder_names[gfid] > 1 for gfid in _list_folder_ids(copies))
+        parent = str(PurePosixPath(path).parent)
+        is_parent_open = parent in differences and parent not in winners
+        if not was_moved and not is_parent_open and (winner := _choose_winner(select_current_copies(copies))):
+            winners[path] = winner
+    return winners
+
+
+def _choose_winner(copies: CopyByNode) -> str | None:
+    node = find_longest_copy(copies)
+    longest = copies[node]
+    others = [copy for copy in copies.values() if copy.version != longest.version]
+    has_majority = 2 * len(others) < len(copies)
+    return node if all(_is_inferior(other, longest, has_majority=has_majority) for other in others) else None
+
+
+def _is_inferior(copy: Copy, longest: Copy, *, has_majority: bool) -> bool:
+    if copy.kind == MISSING:  # two bricks that lack a file have either deleted it or lost it
+        return has_majority
+    if copy.kind != longest.kind or copy.kind not in (FILE, LINK):
+        return False
+    if not copy.size or (copy.content == UNREADABLE and copy.size <= longest.size):
+        return True
+    tolerance = _CLOCK_TOLERANCE_NS if copy.gfid == longest.gfid else 0
+    return has_majority and copy.size <= longest.size and copy.mtime_ns <= longest.mtime_ns + tolerance
+
+
+def find_longest_copy(copies: CopyByNode) -> str:
+    """Return the node with the longest readable copy. Among equally long ones, the most common wins."""
+    votes = Counter(copy.version for copy in copies.values())
+
+    def rank_node(node: str) -> tuple[int, ...]:
+        copy = copies[node]
+        return copy.kind != MISSING, copy.content != UNREADABLE, copy.size, votes[copy.version], copy.mtime_ns
+
+    return max(sorted(copies), key=rank_node)
+
+
+def choose_after_interruption(differences: Differences) -> dict[str, str]:
+    """Return a winner for each creation, rename or deletion that a power cut has left on only some bricks.
+
+    Nobody was told that such a change had succeeded, so either outcome is right. This holds only for synchronous bricks
+    that were equal before the cut. Folders with entries that differ are left to the owner.
+    """
+    parents = {str(PurePosixPath(path).parent) for path in differences}
+    return {
+        path: find_longest_copy(select_current_copies(copies))
+        for path, copies in differences.items()
+        if not is_same_file(copies) and path not in parents and str(PurePosixPath(path).parent) not in differences
+    }
+
+
+def list_losers(copies: CopyByNode, winner: str | None) -> list[str]:
+    """Return the nodes whose copy differs from the winner's. Without a winner, all of them are in doubt."""
+    return sorted(node for node, copy in copies.items() if winner is None or copy.version != copies[winner].version)
+
+
+def _list_folder_ids(copies: CopyByNode) -> set[str]:
+    return {copy.gfid for copy in copies.values() if copy.kind == FOLDER}

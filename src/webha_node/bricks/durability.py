@@ -1,0 +1,115 @@
+"""Make the brick write synchronously, with the file system's attribute S (chattr(1)).
+
+Applications do not call fsync. Gluster then counts a write as replicated while it is only in memory, and does not
+notice if a power cut takes it from one brick. New files and folders inherit the attribute.
+"""
+
+import errno
+import fcntl
+import os
+import struct
+from contextlib import suppress
+from pathlib import Path
+
+from webha_node.gluster.verification import BRICK_STATE_DIR
+from webha_node.system import files
+from webha_node.system.commands import capture_stdout
+from webha_node.trees.paths import TOP, scan_folder
+
+MARKER_NAME = f"{BRICK_STATE_DIR}/synchronous"  # written after the last attribute; it inherits the attribute too
+_UNSUPPORTED = "unsupported"
+_SIZE_BITS = struct.calcsize("l") << 16
+_GET_FLAGS, _SET_FLAGS, _SYNC_FLAG = 0x80006601 | _SIZE_BITS, 0x40006602 | _SIZE_BITS, 0x8  # ioctl_iflags(2)
+_UNSUPPORTED_ERRORS = (errno.ENOTTY, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOSYS)
+_OPEN_FLAGS = os.O_RDONLY | os.O_NONBLOCK | os.O_NOFOLLOW
+_MAX_PASSES = 3  # a folder that is moved during a pass can escape it
+
+
+def make_synchronous(brick: Path) -> None:
+    """Set the attribute on everything in the brick, or record that the file system lacks it. Raises OSError."""
+    marker = brick / MARKER_NAME
+    marker.parent.mkdir(mode=0o700, exist_ok=True)
+    with marker.with_suffix(".lock").open("a") as lock:  # a deploy and the docroot keeper may both begin
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not needs_attribute(brick):
+            return
+        marker.unlink(missing_ok=True)
+        is_supported = _is_flag_inherited(marker.parent)
+        for _ in range(_MAX_PASSES if is_supported else 0):
+            if not _flag_tree(str(brick.resolve())):
+                break
+        files.sync_file_system(brick)
+        files.write_atomically(marker, "" if is_supported else _UNSUPPORTED)
+
+
+def needs_attribute(brick: Path) -> bool:
+    """Return True if the attribute was never set, or was lost, as when the brick is copied to another disk."""
+    marker = brick / MARKER_NAME
+    if not marker.exists():
+        return True
+    return marker.read_text(encoding="utf-8") != _UNSUPPORTED and not (_has_flag(marker) and _has_flag(brick.resolve()))
+
+
+def describe_risk(brick: Path) -> str:
+    """Return why a power cut can undo acknowledged changes of this brick, or an empty string."""
+    mount = (capture_stdout("findmnt", "-n", "-o", "FSTYPE,OPTIONS", "-T", str(brick)) or "").split()
+    file_system, options = (mount[-2], set(mount[-1].split(","))) if mount else ("its file system", set())
+    if needs_attribute(brick):
+        return f"{brick} does not write synchronously yet"
+    if not _has_flag(brick / MARKER_NAME) and "sync" not in options:
+        return f"{brick} is on {file_system}, which cannot make its files synchronous"
+    # XFS applies the attribute to data only. For names, it checks the mount options (xfs_inode.c, xfs_remove).
+    if file_system == "xfs" and not options & {"wsync", "dirsync"}:
+        return f"{brick} is on XFS without the mount option wsync, which renames and deletions need"
+    return ""
+
+
+def _is_flag_inherited(folder: Path) -> bool:
+    """Try the attribute. Some file systems reject it, and Btrfs does not pass it on to new files."""
+    try:
+        _flag_tree(str(folder))
+    except OSError as error:
+        if error.errno not in _UNSUPPORTED_ERRORS:
+            raise
+        return False
+    trial = folder / "trial"
+    trial.touch()
+    try:
+        return _has_flag(trial)
+    finally:
+        trial.unlink()
+
+
+def _flag_tree(name: str, parent: int | None = None) -> int:
+    """Set the attribute on a file or a tree, and return the number of changes. Links are not followed."""
+    try:
+        descriptor = os.open(name, _OPEN_FLAGS, dir_fd=parent)
+    except OSError as error:
+        if error.errno in (errno.ENOENT, errno.ELOOP):  # the site has just deleted or replaced it
+            return 0
+        raise
+    try:
+        flags, changes = _read_flags(descriptor), 0
+        if not flags & _SYNC_FLAG:  # before the listing, so that later entries inherit it
+            fcntl.ioctl(descriptor, _SET_FLAGS, struct.pack("I", flags | _SYNC_FLAG))
+            changes = 1
+        for entry in scan_folder(Path(f"/proc/self/fd/{descriptor}"), TOP):
+            if entry.is_dir(follow_symlinks=False) or entry.is_file(follow_symlinks=False):
+                changes += _flag_tree(entry.name, descriptor)
+        return changes
+    finally:
+        os.close(descriptor)
+
+
+def _has_flag(path: Path) -> bool:
+    with suppress(OSError):
+        descriptor = os.open(path, _OPEN_FLAGS)
+        try:
+            return bool(_read_flags(descriptor) & _SYNC_FLAG)
+        finally:
+            os.close(descriptor)
+    return False
+
+
+def _read_flags(descriptor: int) -> int:
+    return int(struct.unpack_from("I", fcntl.ioctl(descriptor, _GET_FLAGS, bytes(8)))[0])

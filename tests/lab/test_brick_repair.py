@@ -1,0 +1,108 @@
+"""Bricks that differ, or that went back in time, are noticed and repaired, and spoil no backup.
+
+``WEBHA_LAB_FOLDER`` and ``WEBHA_LAB_CHECKOUT`` work as in test_power_cuts.py.
+"""
+
+import os
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.faults.cluster_folder import ClusterFolder
+from tests.faults.ledger import BRICK
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
+from tests.lab import nodes
+from tests.lab.test_power_cuts import FOLDER, prepare_passive_node
+from webha_node.bricks.model import KEPT_DIR
+from webha_node.gluster.counters import read_counters
+
+pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils]
+
+
+class Uploads:
+    """A folder among the uploads of the cluster's last site, with the files a, b and c."""
+
+    def __init__(self) -> None:
+        checkout = Path(os.environ.get("WEBHA_LAB_CHECKOUT", nodes.ROOT))
+        self.cluster = ClusterFolder(Path(FOLDER or nodes.ROOT), checkout)
+        self.site = self.cluster.sites[-1]
+        self.mounted = f"{self.site.uploads}/repair-{time.time_ns()}"
+        self.stored = self.mounted.replace(nodes.DOCROOT, BRICK, 1)
+        nodes.on("nodoha", f"mkdir {self.mounted}")
+        self.change("for name in a b c; do echo photo > $name; done")
+
+    def change(self, script: str) -> None:
+        nodes.on(nodes.find_active_node(), f"cd {self.mounted} && {script}")
+
+    def damage(self, script: str, *names: str) -> None:
+        for name in names:
+            nodes.on(name, f"cd {self.stored} && {script}")
+
+    def assert_everywhere(self, expected: str) -> None:
+        for folder in (self.stored, self.mounted):
+            contents = nodes.everywhere(f"cd {folder} && for name in *; do echo $name:$(cat $name); done | xargs")
+            assert contents == dict.fromkeys(nodes.ADDRESSES, expected), folder
+
+    def read_kept(self, node: str, name: str) -> str:
+        return nodes.on(node, f"cat {BRICK}/{KEPT_DIR}/*{self.stored.removeprefix(BRICK)}/{name}")
+
+    def run(self, *arguments: str, code: int = 0) -> str:
+        command = self.cluster.start(*arguments)
+        assert command.finish() == code, command.output[-3000:]
+        return " ".join(command.output.split())
+
+
+@pytest.fixture
+def uploads() -> Iterator[Uploads]:
+    folder = Uploads()
+    yield folder
+    nodes.on("nodoha", f"rm -rf {folder.mounted}", check=False)
+
+
+def test_repair_lets_the_owner_choose_before_a_shorter_copy_wins_and_keeps_the_loser(uploads: Uploads) -> None:
+    uploads.damage(": > a; truncate -s 2 b", "nodoha", "nodoha2")
+    uploads.damage("touch -r c /run/time; echo rotte > c; touch -r /run/time c", "nodoha")
+    assert "the bricks differ at 2 paths" in uploads.run("status", "--recheck", code=1)
+    assert "first run webha repair" in uploads.run("replace", "nodoha", code=3)
+    assert "the right copy of 1 path is unclear" in uploads.run("repair", "--contents", code=1)
+    assert nodes.on("nodoha3", f"cat {uploads.stored}/b") == "photo"
+    assert "have the same names and sizes" in uploads.run("repair", "--prefer", "nodoha")
+    uploads.assert_everywhere("a:photo b:ph c:photo")
+    assert (uploads.read_kept("nodoha3", "b"), uploads.read_kept("nodoha", "c")) == ("photo", "rotte")
+
+
+def test_reverted_node_neither_serves_nor_spreads_its_old_files_and_is_refilled(uploads: Uploads) -> None:
+    node = prepare_passive_node()
+    active = nodes.find_active_node()
+    nodes.lab("snapshot", node.name)
+    counter = read_counters(node.root / BRICK.lstrip("/")).get(node.name, 0)
+    uploads.change("echo other > a; rm b; echo new > d")
+    if counter:  # an earlier release has none
+        witness = node.disk.with_name(active) / f"root{BRICK}"
+        nodes.wait_until(lambda: read_counters(witness)[node.name] > counter, 60, "a later heartbeat")
+    nodes.lab("revert", node.name)
+    nodes.lab("boot", node.name)
+    nodes.on(node.name, "timeout 120 systemctl is-system-running --wait", check=False)
+    assert nodes.on(node.name, f"cat {uploads.mounted}/a {uploads.mounted}/b", check=False) == ""
+    assert nodes.on(active, f"cat {uploads.mounted}/b", check=False) == ""
+    assert f"the disk of {node.name} has gone back in time" in uploads.run("status", code=1)
+    assert "first run webha repair" in uploads.run("deploy", "--step", "gluster", code=3)
+    uploads.run("repair")
+    uploads.assert_everywhere("a:other c:photo d:new")
+    assert uploads.read_kept(node.name, "*").split() == ["photo", "photo"]
+    nodes.wait_for_healthy_cluster()
+
+
+def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
+    options = ("--site", uploads.site.name)
+    if not FOLDER:
+        nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
+        nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
+        options += TARGET_OPTIONS
+    uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))
+    assert "unverified" not in uploads.run("backup", *options)
+    uploads.change("rm a")
+    uploads.run("restore", *options, "--part", "files", "--no-before", "--confirm", "hacloud")
+    uploads.assert_everywhere("a:photo b:photo c:photo")

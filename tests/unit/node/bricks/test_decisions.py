@@ -1,0 +1,71 @@
+"""Which copy wins a repair."""
+
+from itertools import product
+
+import pytest
+
+from webha_node.bricks import decisions
+from webha_node.bricks.listing import UNREADABLE
+from webha_node.bricks.model import FILE, FOLDER, Copy
+from webha_node.bricks.repair import select_winners
+from webha_node.protocol import RepairBricks
+
+GONE, EMPTY, SHORT, FULL = Copy(), Copy(FILE, 0, "1"), Copy(FILE, 5, "1", 0, "s"), Copy(FILE, 9, "1", 0, "f")
+ROTTEN, NEWER = FULL._replace(content="r"), Copy(FILE, 9, "2", 60 * 10**9, "n")
+
+
+def by_node(*copies):
+    return dict(zip("abc", copies, strict=False))
+
+
+@pytest.mark.parametrize(
+    ("copies", "winner"),
+    [
+        ((FULL, FULL, EMPTY), "a"),
+        ((EMPTY, EMPTY, FULL), "c"),
+        ((GONE, FULL, FULL), "b"),
+        ((SHORT, FULL, FULL), "b"),
+        ((ROTTEN, FULL, FULL), "b"),
+        ((FULL, NEWER, NEWER), "b"),
+        ((FULL._replace(content=UNREADABLE), FULL), "b"),
+        ((FULL, FULL, NEWER), None),
+        ((GONE, GONE, FULL), None),
+        ((SHORT, SHORT, FULL), None),
+        ((FULL, ROTTEN), None),
+        ((FULL, FULL, Copy(FOLDER)), None),
+    ],
+)
+def test_copy_wins_only_if_the_case_is_clear(copies, winner):
+    assert decisions.choose_winners({"x": by_node(*copies)}).get("x") == winner
+
+
+@pytest.mark.parametrize("choose", [decisions.choose_winners, decisions.choose_after_interruption])
+def test_empty_shorter_or_missing_copy_never_wins_without_the_owner(choose):
+    for copies in product((GONE, EMPTY, SHORT, FULL, ROTTEN, NEWER), repeat=3):
+        if len(set(copies)) > 1 and (node := choose({"x": by_node(*copies)}).get("x")):
+            winner = by_node(*copies)[node]
+            assert winner != GONE
+            assert winner.size == max(copy.size for copy in copies)
+
+
+def test_pending_heal_of_another_name_does_not_disqualify_the_only_good_copy():
+    empty = EMPTY._replace(stale_names=("c",))
+    assert not decisions.is_healing(by_node(empty, empty, FULL))
+    assert decisions.choose_winners({"x": by_node(empty, empty, FULL)}) == {"x": "c"}
+
+
+def test_folder_that_was_renamed_on_some_bricks_is_left_to_the_owner():
+    folder = Copy(FOLDER, gfid="7")
+    differences = {
+        "old": by_node(GONE, GONE, folder),
+        "old/x": by_node(GONE, GONE, FULL),
+        "new": by_node(folder, folder, GONE),
+        "new/x": by_node(FULL, FULL, GONE),
+    }
+    assert decisions.choose_winners(differences) == decisions.choose_after_interruption(differences) == {}
+
+
+def test_preferred_node_overrides_a_clear_case_only_below_a_named_path():
+    differences = {"files/clear": by_node(EMPTY, FULL, FULL), "files-2/open": by_node(GONE, GONE, FULL)}
+    assert select_winners(differences, RepairBricks("a")) == {"files/clear": "b", "files-2/open": "a"}
+    assert select_winners(differences, RepairBricks("a", "/files/")) == {"files/clear": "a"}
