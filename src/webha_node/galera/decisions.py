@@ -215,8 +215,13 @@ def decide_next_action(view: ClusterView) -> Decision:
     return _decide_cluster_recovery(view)
 
 
+def _can_join(state: DatabaseState, uuid: str) -> bool:
+    """Return True if grastate.dat names this cluster or none. After an interrupted copy, InnoDB may name any."""
+    return state.uuid in (NO_HISTORY_UUID, uuid) or bool(state.doubt)
+
+
 def _can_start(state: DatabaseState, uuid: str) -> bool:
-    return state.kind in ("down", "claim") and state.will == "wants" and state.uuid in (NO_HISTORY_UUID, uuid)
+    return state.kind in ("down", "claim") and state.will == "wants" and _can_join(state, uuid)
 
 
 def _decide_join(view: ClusterView) -> Decision:  # noqa: PLR0911 (one return per case)
@@ -235,7 +240,7 @@ def _decide_join(view: ClusterView) -> Decision:  # noqa: PLR0911 (one return pe
         return _decide_no_action(
             f"the database is {own_state.kind} and {', '.join(view.primaries)} primary: waiting for Galera"
         )
-    if own_state.uuid not in (NO_HISTORY_UUID, uuid):
+    if not _can_join(own_state, uuid):
         return _decide_no_action(
             f"the data here belong to the cluster {own_state.uuid or 'none'}, but the primary component is {uuid}: "
             "not joined"

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.unit.stubs import NAMES
+from webha_node.galera.decisions import ClusterView, DatabaseState, decide_next_action
 from webha_node.galera.grastate import NO_HISTORY_UUID
 
 from .simulated_cluster import Node, SimulatedCluster
@@ -39,3 +40,8 @@ def test_no_node_bootstraps_if_the_most_advanced_one_may_be_inconsistent():
     cluster = run_cluster(0, (SUSPECT, INTERRUPTED, INTACT), (9, 8, 8))
     assert not cluster.bootstraps
     assert any("may be incomplete or inconsistent" in node.last_reason for node in cluster.nodes.values())
+
+
+def test_node_without_a_saved_cluster_joins_although_innodb_names_a_former_one():
+    states = {"a": DatabaseState("down", "01d", 7, will="wants", doubt="suspect"), "b": DatabaseState("primary", "fe")}
+    assert decide_next_action(ClusterView("a", ("a", "b", "c"), frozenset("ab"), states)).action == "start"
