@@ -36,8 +36,8 @@ MARK = f"{DOCROOT}/sites/default/files/upgraded.txt"
 # Lists the brick's files with their inodes, so a renamed or rewritten file changes its line. Uploads and backups are
 # excluded.
 FILES = (
-    "cd /gluster; find . \\( -name .glusterfs -o -name .webha-backup -o -path ./sites/default/files \\) -prune -o "
-    "-printf '%i %p\\n'"
+    "cd /gluster; find . \\( -name .glusterfs -o -name .webha-backup -o -name .webha-bricks "
+    "-o -path ./sites/default/files \\) -prune -o -printf '%i %p\\n'"
 )
 SECONDS, CLIENTS = 5, 4
 

@@ -65,7 +65,8 @@ GLUSTERD = Component(
         RELEASED_MARKER_PATH,
         DOUBT_MARKER_PATH,
     ),
-    stop=f"systemctl -q disable --now glusterd.service || :; rm -f /usr/lib/*/glusterfs/*/filter/webha {PUBLISHED_PATH}",
+    stop=f"systemctl -q disable --now glusterd.service || :; "
+    f"rm -f /usr/lib/*/glusterfs/*/filter/webha {PUBLISHED_PATH}",
     folders=(GLUSTERD_DROP_IN.rpartition("/")[0], str(PUBLISHED_PATH.parent)),
 )
 PORTS = (

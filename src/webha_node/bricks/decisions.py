@@ -107,4 +107,4 @@ def list_losers(copies: CopyByNode, winner: str | None) -> list[str]:
 
 
 def _list_folder_ids(copies: CopyByNode) -> set[str]:
-    return {copy.gfid for copy in copies.values() if copy.kind == FOLDER}
+    return {copy.gfid for copy in copies.values() if copy.kind == FOLDER and copy.gfid}

@@ -188,7 +188,7 @@ def test_plain_php_site_counts_as_installed_without_database_tables():
     (problem,) = list_messages(
         find_site_problems(build_site_state(tables=12, app="wordpress", writable=("index.php",)), "/srv/www")
     )
-    assert "-path /srv/www/.webha-site -prune" in problem
+    assert re.search(r"'\(' -path /srv/www/.webha-site [^)]*'\)' -prune", problem)
 
 
 @pytest.mark.parametrize(

@@ -79,3 +79,10 @@ def test_points_saved_before_restores_never_change_which_regular_points_expire(i
 def test_named_point_that_is_later_than_the_requested_time_is_refused_as_such():
     with pytest.raises(BackupRefusedError, match="is later than the time"):
         selection.select_restore_point([make_point(1), make_point(3)], "a0000003", START + 2 * HOUR)
+
+
+def test_points_from_doubted_bricks_expire_but_the_last_good_point_stays_and_is_restored():
+    good = [make_point(24 * day) for day in range(3)]
+    doubted = [make_point(24 * day + 1, "unverified", "bricks-in-doubt") for day in range(2, 40)]
+    assert list_expired([*good, *doubted], {"daily": "2"}) == [good[0], *doubted[:-2]]
+    assert choose([*good, *doubted]) == good[-1]
