@@ -37,6 +37,7 @@ MODULES = (
     ),
     *(
         "power_cuts",
+        "brick_repair",
         "torn_state_files",
         "web_tier",
         "failover",
@@ -58,7 +59,6 @@ MODULES = (
         "outcomes",
         "upkeep",
         "reboots",
-        "torn_state_files",
         "alerts",
         "metrics",
         "status_page",
