@@ -14,7 +14,9 @@ from webha_node.bricks.model import Copy, CopyByNode, Values
 from webha_node.system.reachability import GLUSTERD_PORT, probe_tcp_port
 from webha_node.trees.paths import TOP
 
-PAUSE_SECONDS = 2.0
+PAUSE_SECONDS = 1.0
+# A heal can end between two nodes' answers. One then shows the stale copy, and the other no note about it.
+_INSPECTIONS = 2
 _LISTING_TIMEOUT_SECONDS, _READING_TIMEOUT_SECONDS = 1800, 2 * 86400  # for a node whose disk hangs
 
 
@@ -64,9 +66,12 @@ def compare_bricks(
     suspects: list[str] = []
     if folders or known:
         listed = _group_by_path(ask("list", folders=folders, paths=known, with_contents=with_contents))
-        if suspects := [path for path, copies in listed.items() if not decisions.is_equal(copies)]:
-            time.sleep(PAUSE_SECONDS)
-            _add_differences(result, listed, _group_by_path(ask("inspect", paths=suspects)))
+        result.differences = {path: copies for path, copies in listed.items() if not decisions.is_equal(copies)}
+        suspects = list(result.differences)
+        for _ in range(_INSPECTIONS):
+            if result.differences:
+                time.sleep(PAUSE_SECONDS)
+                _confirm_differences(result, _group_by_path(ask("inspect", paths=list(result.differences))))
     result.boots = {node: summary["boot"] for node, summary in summaries.items() if node not in result.absent}
     result.is_durable = all(summary["is_durable"] for summary in summaries.values())
     with record.edit_record(values.exchange_dir) as stored:
@@ -88,7 +93,8 @@ def _group_by_path(entries_by_node: Mapping[str, Mapping[str, Any]]) -> dict[str
     return {path: {node: Copy(*entries.get(path, ())) for node, entries in entries_by_node.items()} for path in paths}
 
 
-def _add_differences(result: Comparison, earlier: decisions.Differences, inspected: decisions.Differences) -> None:
+def _confirm_differences(result: Comparison, inspected: decisions.Differences) -> None:
+    earlier, result.differences = result.differences, {}
     for path, copies in inspected.items():
         if decisions.is_equal(copies) or decisions.is_being_written(earlier[path], copies):
             continue

@@ -49,6 +49,7 @@ _FIXED_ANSWERS = (
 )
 # What a command prints that contains these words.
 _OUTPUTS = {
+    '"do": "repair"': "The bricks have the same names and sizes.",
     "date +%s.%N > ": "1\n{}",
     "systemctl is-active webha-backup": f"inactive\n{json.dumps({'last': _POINT | {'why': ''}})}",
     '"do": "save"': _POINT["point"],

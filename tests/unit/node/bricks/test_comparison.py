@@ -66,6 +66,19 @@ def test_file_that_grows_during_the_comparison_is_no_difference(bricks, monkeypa
     assert bricks.compare().differences == {}
 
 
+def test_heal_that_ends_between_the_answers_of_two_nodes_is_no_difference(bricks, monkeypatch):
+    def inspect_and_heal(values, paths):
+        answer = worker.inspect_paths(values, paths)
+        if values.name == "c":
+            bricks.write("x", "photo", "c")
+        return answer
+
+    bricks.write("x", "photo", "ab")
+    bricks.write("x", "", "c")
+    monkeypatch.setitem(worker.JOBS, "inspect", inspect_and_heal)
+    assert bricks.compare().differences == {}
+
+
 def test_what_gluster_is_healing_is_no_difference_but_a_split_brain_is(bricks):
     bricks.write("files/new/x", "photo", "ab")
     (bricks.folder / "c/files").mkdir()
