@@ -18,7 +18,7 @@ from pathlib import Path
 
 from lab import file_flags
 from lab.cgroup import list_mount_points
-from lab.layout import LabError, Node, run_command
+from lab.layout import LabError, Node, run_command, unmount
 from lab.node import is_on, move_to_trash, switch_off
 
 _MKFS_COMMANDS = {"ext4": ("mkfs.ext4", "-q", "-F", "-i", "8192"), "xfs": ("mkfs.xfs", "-q", "-f")}
@@ -146,7 +146,7 @@ def create_own_disk(node: Node, file_system: str, size_mb: int = _DEFAULT_SIZE_M
         run_command("sync", "--file-system", str(new_disk.mount_point))
     finally:
         new_disk.unmount()
-    run_command("umount", str(node.root))
+    unmount(node.root)
     node.root.rmdir()
     move_to_trash(node.disk / "upper")
     new_disk.image.replace(node.disk_image)

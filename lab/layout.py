@@ -3,6 +3,8 @@
 import os
 import re
 import subprocess
+import time
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -122,3 +124,13 @@ def run_command(*command: str, stdin: str | None = None) -> str:
         ]
         raise LabError(f"`{' '.join(command)}` failed: {last_line}")
     return result.stdout
+
+
+def unmount(path: Path | str) -> None:
+    """Unmount a file system. Any process on the host that inspects all mounts can keep it busy for a moment."""
+    for _ in range(20):
+        with suppress(LabError):
+            run_command("umount", str(path))
+            return
+        time.sleep(0.25)
+    run_command("umount", str(path))

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from lab import access, network, vm
 from lab.cgroup import Cgroup
-from lab.layout import DOMAIN, RUN_DIR, STATE_DIR, LabError, Node, run_command
+from lab.layout import DOMAIN, RUN_DIR, STATE_DIR, LabError, Node, run_command, unmount
 from lab.patience import scale_timeout
 
 _HOSTS_TEMPLATE = """\
@@ -90,7 +90,7 @@ def discard_disk(node: Node) -> None:
         Path(f"/run/systemd/nspawn/locks/inode-{root_stat.st_dev}:{root_stat.st_ino}").unlink(missing_ok=True)
     for mount in (str(node.root), str(node.new_disk_mount), str(node.brick), *nspawn_dirs):
         if mount in mounts:
-            run_command("umount", mount)
+            unmount(mount)
     for leftover in map(Path, nspawn_dirs):
         if leftover.exists():
             leftover.rmdir()

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from lab import disk, file_flags, node, vm
-from lab.layout import NODES, STATE_DIR, LabError, Node, run_command
+from lab.layout import NODES, STATE_DIR, LabError, Node, run_command, unmount
 
 SAVES_DIR = STATE_DIR / "saves"
 MAX_SAVES = 2  # older saves are deleted
@@ -89,7 +89,7 @@ def _save_node_disk(lab_node: Node, folder: Path) -> list[str]:
     for path in existing_dirs:  # opaque directories hide the contents of the lower layers
         os.setxattr(folder / "data" / path, "trusted.overlay.opaque", b"y")
     lower_images = node.list_mounted_images(lab_node)
-    run_command("umount", str(lab_node.root))
+    unmount(lab_node.root)
     (lab_node.disk / "upper").rename(folder / "layer-0")
     for path in existing_dirs:
         node.move_to_trash(folder / "layer-0" / path)
