@@ -22,6 +22,9 @@ FINAL_STEPS = ["Nodes: all files healed", "Nodes: new machines are ready to serv
 def test_adding_or_replacing_a_node_runs_a_full_deploy_and_then_waits_until_it_is_ready(monkeypatch, task, data):
     monkeypatch.setattr(preflight, "make_node_change_check", lambda *_: lambda _places: [])
     operations = prepare(f"tasks/{task}.py", **data).operations
+    if task == "replace":  # only that run has a new node
+        comparison, *operations = operations
+        assert comparison == "Nodes: the remaining bricks are equal"
     assert [name for name in operations if name in NODE_CHANGE_STEPS] == NODE_CHANGE_STEPS
     assert [name for name in operations[:-2] if name not in NODE_CHANGE_STEPS] == get_cached_plan(
         "deploy.py"
