@@ -127,7 +127,7 @@ def run_command(*command: str, stdin: str | None = None) -> str:
 
 
 def unmount(path: Path | str) -> None:
-    """Unmount a file system. Any process on the host that inspects all mounts can keep it busy for a moment."""
+    """Unmount a file system. It may be busy for a moment, as when gevent has deferred closing a descriptor."""
     for _ in range(20):
         with suppress(LabError):
             run_command("umount", str(path))

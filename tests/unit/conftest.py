@@ -4,9 +4,11 @@ Hypothesis draws a few examples, the same on every run. A test that needs more s
 """
 
 import gc
+import os
 
 import pyinfra_cli  # noqa: F401
 import pytest
+from gevent import monkey
 from hypothesis import settings
 
 from tests.unit.publisher import private_cache, publisher  # noqa: F401 (fixtures)
@@ -20,6 +22,12 @@ settings.load_profile("unit")
 def pytest_collection_finish() -> None:
     """Exempt the collected modules and tests from garbage collection, because they live until the end."""
     gc.freeze()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionfinish() -> None:
+    """Undo gevent's deferred os.close, or pytest runs out of descriptors while it removes old temporary folders."""
+    os.close = monkey.get_original("os", "close")
 
 
 @pytest.fixture(scope="session", autouse=True)
