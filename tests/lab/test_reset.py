@@ -22,6 +22,7 @@ def list_unowned_paths(name: str, paths: set[str]) -> list[str]:
         "/var/cache/debconf/",
         "/var/cache/ldconfig/",
         "/etc/inputrc",
+        "/lost+found",  # mkfs creates it when a test gives the node its own disk
         "/root/",  # crm stores its command history here
         "/etc/systemd/system/multi-user.target.wants/e2scrub",
         "/etc/systemd/system/timers.target.wants/e2scrub",
