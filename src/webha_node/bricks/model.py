@@ -38,7 +38,7 @@ class Values:
 
 
 class Copy(NamedTuple):
-    """What one brick stores at a path, and what Gluster has noted there about the other bricks."""
+    """One brick's entry at a path, with Gluster's notes about the other bricks."""
 
     kind: str = MISSING
     size: int = 0

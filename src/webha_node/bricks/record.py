@@ -15,7 +15,7 @@ from webha_node.bricks import exchange
 
 @dataclass
 class Record:
-    """What is known about the bricks. Times are seconds since the epoch, and 0 means never."""
+    """The stored results of the comparisons. Times are seconds since the epoch, and 0 means never."""
 
     differences: dict[str, list[str]] = field(default_factory=dict)  # the nodes whose copy is in doubt, by path
     compared_at: float = 0.0  # the last comparison of the whole volume on all bricks

@@ -20,7 +20,7 @@ _SEND_TIMEOUT_SECONDS = 3600
 
 @dataclass
 class SiteCheck:
-    """What is wrong with the local brick's copy of a site. Paths are relative to the site's folder ``top``."""
+    """The faults of the local brick's copy of a site. Paths are relative to the site's folder ``top``."""
 
     values: Values
     top: str
