@@ -40,10 +40,11 @@ class LoopDisk:
     mount_point: Path
 
     def create(self, file_system: str, size_mb: int) -> None:
-        """Create an empty file system and mount it."""
+        """Create an empty file system, and mount it without wsync, which would slow down filling it."""
         run_command("truncate", "-s", f"{size_mb}M", str(self.image))
         run_command(*_MKFS_COMMANDS[file_system], str(self.image))
-        self.mount()
+        self.mount_point.mkdir(exist_ok=True)
+        run_command("mount", "-o", "loop", str(self.image), str(self.mount_point))
 
     def mount(self) -> None:
         """Mount the image, which replays its journal."""
