@@ -178,10 +178,10 @@ def replace_node(lab_node: Node, kind: str | None) -> None:
     print(f"lab: {lab_node.name} is another machine, and bare, after {time.monotonic() - start_time:.1f} s")
 
 
-def copy_site_to_reference() -> None:
+def copy_site_to_reference(site: str) -> None:
     if not node.is_on(reference.SERVER):
         replace_node(reference.SERVER, None)
-    served_dir = reference.copy_site()
+    served_dir = reference.copy_site(site)
     print(f"lab: {reference.SERVER.name} serves a copy of the site at {reference.SERVER.address}, from {served_dir}")
 
 
@@ -303,7 +303,10 @@ def _parse_arguments() -> argparse.Namespace:
     subparser = subparsers.add_parser("topology", help="rewire the network; all nodes lose power and boot again")
     subparser.add_argument("name", choices=topology.TOPOLOGIES)
     subparsers.add_parser("forward", help="forward the floating IP that the lab's OpenStack has associated")
-    subparsers.add_parser("reference", help="copy the deployed site to a single stock Debian server, nodoha5")
+    subparser = subparsers.add_parser(
+        "reference", help="copy the deployed site to a single stock Debian server, nodoha5"
+    )
+    subparser.add_argument("site", nargs="?", default="main", metavar="SITE")
     subparser = subparsers.add_parser(
         "run", help="run a command in the lab's network with the project's virtual environment"
     )
@@ -358,7 +361,7 @@ def _dispatch_subcommand(arguments: argparse.Namespace) -> int:
         case "down" | "reset" | "forward":
             {"down": stop_lab, "reset": reset_lab, "forward": forward_floating_ip}[arguments.verb]()
         case "reference":
-            copy_site_to_reference()
+            copy_site_to_reference(arguments.site)
         case "status":
             return print_status()
         case "save" | "load" | "topology":

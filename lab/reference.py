@@ -4,6 +4,7 @@ It has Apache with mod_php and ``AllowOverride All``, one MariaDB, and code that
 PHP modules and the size limits follow the cluster.
 """
 
+import json
 import subprocess
 from pathlib import Path
 from shlex import quote
@@ -36,13 +37,17 @@ cd sites/default
 """
 
 
-def copy_site() -> str:
-    """Replace the reference server's site with a copy of the cluster's, and return its served directory.
+def copy_site(site: str = "main") -> str:
+    """Replace the reference server's site with a copy of one of the cluster's, and return its served directory.
 
     The server must be on. Raises LabError.
     """
     source = NODES[0]
-    served = _run(source.name, f'dirname "$(readlink -e {_DOCROOT}/index.php)"')
+    root, database, user = _DOCROOT, _DATABASE, _DATABASE
+    if site != "main":
+        description = json.loads(_run(source.name, f"cat /etc/webha/sites/{quote(site)}/site.json"))["site"]
+        root, database, user = description["root"], description["database"], description["user"]
+    served = _run(source.name, f'dirname "$(readlink -e {root}/index.php)"')
     project = served if _run(source.name, f"[ ! -e {served}/../vendor ] || echo yes") != "yes" else f"{served}/.."
     target = SITE_DIR if project == served else f"{SITE_DIR}/{Path(served).name}"
     _pipe(
@@ -55,13 +60,13 @@ def copy_site() -> str:
     setup = Path(__file__).with_suffix(".sh").read_text()
     _run(SERVER.name, f"sh -c {quote(setup)} reference {target} {quote(packages)}")
     _pipe(
-        f"mariadb-dump --single-transaction --add-drop-database --databases {_DATABASE}; "
-        f"mariadb -NBre 'SHOW GRANTS FOR {_DATABASE}@localhost' | sed 's/$/;/'",
+        f"mariadb-dump --single-transaction --add-drop-database --databases {database}; "
+        f"mariadb -NBre 'SHOW GRANTS FOR {user}@localhost' | sed 's/$/;/'",
         "mariadb",
     )
     # Drupal's caches contain the paths of the cluster's code.
-    caches = _run(SERVER.name, f"mariadb -NB {_DATABASE} -e \"SHOW TABLES LIKE 'cache%'\"").split()
-    _run(SERVER.name, f"mariadb {_DATABASE} -e '{''.join(f'TRUNCATE {table}; ' for table in caches)}DO 0'")
+    caches = _run(SERVER.name, f"mariadb -NB {database} -e \"SHOW TABLES LIKE 'cache%'\"").split()
+    _run(SERVER.name, f"mariadb {database} -e '{''.join(f'TRUNCATE {table}; ' for table in caches)}DO 0'")
     names = _run(source.name, r"sed -n 's/^127\.0\.80\.1 //p' /etc/hosts").split()
     _run(SERVER.name, f"echo 127.0.0.1 localhost {' '.join(names)} >> /etc/hosts")
     return target

@@ -2,7 +2,6 @@
 
 import argparse
 import os
-import re
 import sys
 import tempfile
 import time
@@ -12,13 +11,14 @@ from pathlib import Path
 from statistics import median
 
 from lab import disk, lifecycle
-from lab.layout import NODES, LabError
+from lab.layout import NODES
 from lab.node import switch_off
 from tests.faults.cluster_folder import ClusterFolder, add_folder_arguments
 from tests.faults.comparison import run_benchmark
 from tests.faults.ledger import BRICK
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import install_page
+from tests.faults.site_client import SiteClient
 from tests.lab import nodes
 
 DEFAULT_NAMES = ("upload", "large-upload", "logged-in-page", "session-page", "import", "heal")
@@ -33,7 +33,8 @@ class CostBenchmark:
     def __init__(self, cluster: ClusterFolder, work_dir: Path) -> None:
         self._cluster, self._site, self._work_dir = cluster, cluster.sites[0], work_dir
         self._folder = f"{self._site.uploads}/write-cost"
-        self._is_logged_in = self._has_first_backup = False
+        self._client = SiteClient(self._site, work_dir / "cookies")
+        self._has_first_backup = False
 
     def prepare(self) -> None:
         nodes.on("nodoha", f"mkdir -p {self._folder} && chown --reference={self._site.uploads} {self._folder}")
@@ -43,43 +44,17 @@ class CostBenchmark:
     def clear(self) -> None:
         nodes.on("nodoha", f"rm -rf {self._folder} {self._site.root}/{_PAGE}")
 
-    def _request(self, path: str, *options: str) -> str:
-        cookies, target = str(self._work_dir / "cookies"), ("--connect-to", f"::{nodes.VIP}")
-        url = f"https://{self._site.host}/{path}"
-        return nodes.lab("run", "curl", "-sk", "-m", "60", "-b", cookies, "-c", cookies, *target, *options, url)
-
-    def _time_requests(self, path: str, count: int, *options: str) -> float:
-        """Return the median time of consecutive requests on one connection."""
-        output = self._request(f"{path}#[1-{count}]", "-o", "/dev/null", "-w", "%{http_code} %{time_total}\n", *options)
-        statuses, times = output.split()[::2], output.split()[1::2]
-        if set(statuses) != {"200"}:
-            raise LabError(f"/{path} answered {', '.join(sorted(set(statuses)))}, expected 200")
-        return median(map(float, times))
-
     def time_upload(self, size: int, count: int) -> float:
         file = self._work_dir / "upload.bin"
         file.write_bytes(os.urandom(size))
-        return self._time_requests(_PAGE, count, "-H", "Expect:", "-F", f"upload=@{file}")
+        return self._client.time_requests(_PAGE, count, "-H", "Expect:", "-F", f"upload=@{file}")
 
     def time_session_page(self) -> float:
-        return self._time_requests(_PAGE, 50)
+        return self._client.time_requests(_PAGE, 50)
 
     def time_logged_in_page(self) -> float:
-        if not self._is_logged_in:
-            self._log_in()
-        return self._time_requests("admin/content" if self._site.app == "drupal" else "wp-admin/edit.php", 30)
-
-    def _log_in(self) -> None:
-        password = (self._cluster.path / "secrets/drupal_admin_password").read_text().strip()
-        path, fields = "wp-login.php", ["log=admin", f"pwd={password}"]
-        if self._site.app == "drupal":
-            path = "user/login"
-            form = re.search(r'name="form_build_id" value="([^"]+)"', self._request(path))
-            if form is None:
-                raise LabError("/user/login shows no form: a logged-in page needs a real Drupal or WordPress")
-            fields = ["name=admin", f"pass={password}", "form_id=user_login_form", f"form_build_id={form[1]}"]
-        self._request(path, *(word for field in fields for word in ("--data-urlencode", field)))
-        self._is_logged_in = True
+        self._client.log_in(self._cluster.path)
+        return self._client.time_requests("admin/content" if self._site.app == "drupal" else "wp-admin/edit.php", 30)
 
     def _time_command(self, *arguments: str) -> float:
         started_at = time.monotonic()

@@ -30,16 +30,16 @@ return fetch('/wp-admin/admin-ajax.php?action=rest-nonce').then(response => resp
 
 
 class Browser(Chrome):
-    """A headless Chromium that can reach only the virtual IP."""
+    """A headless Chromium that by default can reach only the virtual IP."""
 
-    def __init__(self) -> None:
+    def __init__(self, resolver_rules: str = f"MAP * ~NOTFOUND, EXCLUDE {VIP}") -> None:
         options = ChromeOptions()
         options.accept_insecure_certs = True
         for argument in (
             "headless",
             "no-sandbox",
             "no-proxy-server",
-            f"host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE {VIP}",
+            f"host-resolver-rules={resolver_rules}",
         ):
             options.add_argument(f"--{argument}")
         super().__init__(options, ChromeService(shutil.which("chromedriver")))

@@ -1,0 +1,1 @@
+"""The benchmark of whole page views: ``script/bench page-views``."""
