@@ -9,7 +9,7 @@ from typing import ClassVar
 from webha.apache import folder_guards, limits, manifest
 from webha.apache.handler import WebTier
 from webha.apache.networks import format_networks, list_direct_networks
-from webha.apache.owner_rules import add_auth_merging, translate_cache_exclusions
+from webha.apache.owner_rules import add_auth_merging, find_mount_rule, translate_cache_exclusions
 from webha.ground.inventory import Node, get_cluster_subnet
 from webha.proxy.files import list_services
 from webha.secrets import certificates, keys
@@ -20,11 +20,16 @@ from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
 from webha_node.site import htaccess
 from webha_node.site.apps import App
+from webha_node.site.brick_root import (
+    BRICK_ROOT_SUFFIX,
+    MOUNT_REASON_COMMENT,
+    MOUNT_REASON_FILE,
+    RELATIVE_RULE_FILE,
+    get_brick_root,
+)
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.web import proxy
-
-_AGGREGATE_PATTERN = r"^/sites/\w[\w.-]*/files/(css|js)/\1_[\w-]+\.\1$"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -52,16 +57,19 @@ class Folders:
     """The places from which a site's files are served."""
 
     webroot: Path
+    brick_root: Path
     volume: str
-    brick: str
-    writable_dirs: Sequence[str]
+    writable_folders: Sequence[str]
     writable_pattern: str
-    aggregate_pattern: str | None  # matches Drupal's CSS and JavaScript aggregates, which are read from the brick
+    mount_reason: str  # the part of apache_rules that keeps Apache from reading uploads in the brick root, or ""
     applies_htaccess: bool
 
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
     harmless_pattern: ClassVar = folder_guards.HARMLESS_PATTERN
-    redirects_only_header: ClassVar = htaccess.REDIRECTS_ONLY_HEADER
+    brick_suffix: ClassVar = BRICK_ROOT_SUFFIX
+    mount_reason_file: ClassVar = MOUNT_REASON_FILE
+    mount_reason_prefix: ClassVar = MOUNT_REASON_COMMENT
+    relative_rule_file: ClassVar = RELATIVE_RULE_FILE
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -113,18 +121,14 @@ def build_folders(data: Settings, tier: WebTier, rules: str) -> Folders:
     """Return the site's folders. ``rules`` is the text of apache_rules."""
     webroot = get_document_root(data.site.root)
     writable_folders = list_writable_folders(data)
-    writable_dirs = [f"{webroot}/{folder}" for folder in writable_folders]
-    is_drupal = data.site.app.family == "drupal"
-    if is_drupal:
-        writable_dirs.append(f"{data.site_brick}/sites/*/files")
-    has_directory_rules = re.search(r"(?im)^\s*(<Directory|Include)", rules)  # they would not apply to the brick
+    rule = find_mount_rule(rules, str(webroot), writable_folders)
     return Folders(
         webroot=webroot,
+        brick_root=get_brick_root(webroot),
         volume=data.volume_mount,
-        brick=data.site_brick,
-        writable_dirs=writable_dirs,
+        writable_folders=writable_folders,
         writable_pattern=build_folder_pattern(writable_folders),
-        aggregate_pattern=_AGGREGATE_PATTERN if is_drupal and not has_directory_rules else None,
+        mount_reason=f"apache_rules has the rule {rule}" if rule else "",
         applies_htaccess=tier.htaccess == "all",
     )
 

@@ -6,8 +6,12 @@ denied directory.
 """
 
 import re
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from posixpath import normpath
+
+from webha_node.site import brick_rules
 
 _SECTION_START = re.compile(r"\s*<(\w+)\s*(.*?)\s*>\s*$", re.DOTALL)
 _LOGICAL_LINE = re.compile(r"(?:.*\\\n)*.*\n?")
@@ -15,6 +19,11 @@ _PATH_SECTIONS = ("location", "locationmatch", "directory", "directorymatch", "f
 _SCOPE_SECTIONS = (*_PATH_SECTIONS, "if", "elseif", "else")
 # No real rule names these files, so a section that matches one of them is a general rule.
 _SAMPLE_FILES = ("webha-sample/webha-sample.php", "webha-sample/webha-sample.txt")
+# These directives choose files or their rules in ways that find_mount_rule cannot follow.
+_OPAQUE_DIRECTIVES = (
+    *("<directorymatch", "aliasmatch", "scriptaliasmatch", "aliaspreservepath", "documentroot", "virtualdocumentroot"),
+    *("include", "includeoptional", "use", "accessfilename"),
+)
 
 _GENERAL_RULE_DIRECTIVE = "    AuthMerging And\n"
 # Apache merges all matching Location sections before it applies them. A later "And" therefore also restores the rule
@@ -70,6 +79,29 @@ def translate_cache_exclusions(rules: str) -> str:
         return f'{match[1]}SetEnvIf Request_URI "^{re.escape(path)}" no-cache'
 
     return re.sub(r"(?im)^([ \t]*)CacheDisable[ \t]+(\S.*?)[ \t\r]*$", translate, rules)
+
+
+def find_mount_rule(rules: str, webroot: str, writable_folders: Sequence[str]) -> str | None:
+    """Return a line that might not apply to uploads in the brick root (decision 0049), or None."""
+    for line, name, (first, second, *_) in brick_rules.parse_directives(rules):
+        if name == "<directory":
+            is_pattern = re.search(r"[~*?\[$]", first) is not None
+            path = normpath(first)
+            is_in_webroot = f"{path}/".startswith(f"{webroot}/")
+            if is_pattern or (is_in_webroot and _overlaps_folder(path.removeprefix(webroot), writable_folders)):
+                return line
+        elif name in ("alias", "scriptalias"):
+            if not second or "$" in first or _overlaps_folder(first, writable_folders):
+                return line
+        elif name in _OPAQUE_DIRECTIVES:
+            return line
+    return brick_rules.find_path_dependent_rule(rules)
+
+
+def _overlaps_folder(url: str, folders: Iterable[str]) -> bool:
+    """Return True if the URL is above, at or below one of the folders, in which "*" stands for any name."""
+    names = [name for name in url.split("/") if name]
+    return any(all(map(fnmatchcase, names, folder.split("/"))) for folder in folders)
 
 
 def _choose_extra_directive(section: _Section) -> str:

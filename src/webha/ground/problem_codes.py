@@ -494,6 +494,11 @@ KINDS_BY_AREA = {
         "htaccess-rules": Kind(
             Severity.INFO, "This note lists which `.htaccess` rules Apache applies, and which it ignores.", "Nothing."
         ),
+        "uploads-slow": Kind(
+            Severity.NOTE,
+            "A rule makes Apache read uploads through the shared volume instead of from the node's disk.",
+            "[Change the rule](uploads.md#rules-that-slow-uploads-down) that the message names.",
+        ),
         "slow-checks": Kind(
             Severity.INFO,
             "One of two checks timed out: the search for `.htaccess` files, or the comparison of tables between nodes.",

@@ -16,6 +16,7 @@ def build_daemon_unit(
     urgent: bool = False,
     docroot: str = "",
     watchdog: int = 0,
+    marker: str = "",
     unit_rights: rights.UnitRights | None = None,
 ) -> File:
     """Return the unit file for ``unit``, which runs the node program ``name``.
@@ -23,6 +24,7 @@ def build_daemon_unit(
     + urgent: whether the daemon must run even on an overloaded node (high CPU priority, spared by the OOM killer)
     + docroot: the docroot, which the sandbox must not hide, wherever it is
     + watchdog: seconds without a keep-alive after which systemd restarts the daemon; 0 if it sends none
+    + marker: a file that is valid only while the daemon runs
     + unit_rights: the unit's privileges, if they differ from the program's usual ones
     """
     return File(
@@ -37,6 +39,7 @@ def build_daemon_unit(
             rights=unit_rights or rights.get_program_rights(name),
             docroot=docroot,
             watchdog=watchdog,
+            marker=marker,
         ),
         at_boot=True,
     )

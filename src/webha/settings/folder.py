@@ -49,6 +49,7 @@ MANUAL_PAGES = (
     "fencing.md",
     "recovery.md",
     "power-cuts.md",
+    "uploads.md",
     "sites.md",
     "updates.md",
     "web-server.md",

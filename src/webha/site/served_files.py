@@ -17,10 +17,11 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.settings.schema import Settings
-from webha_node.site import htaccess, writable
+from webha_node.site import brick_root, brick_rules, htaccess, writable
 from webha_node.site.apps import App
 from webha_node.site.webroot import get_document_root
 from webha_node.system.hints import TaskHint
+from webha_node.system.sites import get_site_path
 
 _USER_INI = ".user.ini"
 _INCOMPLETE = "incomplete"
@@ -31,6 +32,8 @@ served=${{index%/*}}; case $served/ in {root}/*) served={brick}${{served#{root}}
 _PACK = """{{ timeout {seconds} find {arguments} -size -256k -print0 2>/dev/null
 [ $? != 124 ] || echo {incomplete} >&4; }} |
 head -z -n 5000 | tar --null --hard-dereference -T - -cz 2>/dev/null | base64 -w0 | sed 's/^/tar /'"""
+_PRINT_MOUNT_REASONS = """{{ sed 's/^/mount /' {reason_file}; sed 's/^/relative /' {rule_file}
+sed -n 's/^ *{comment}/mount /p' {virtual_host}; }} 2>/dev/null | LC_ALL=C tr -c ' -~\\n' '?' | cut -c -300"""
 # Database tools and installers that are dangerous in any site.
 _TOOL_PATTERN = r"(?i)(adminer|phpminiadmin|phpinfo|info|installer).*"
 
@@ -48,6 +51,8 @@ class ServedFiles(JsonSerializable):
     user_ini_files: tuple[str, ...] = ()
     scripts: tuple[str, ...] = ()
     is_complete: bool = True  # False if the time for the search ran out
+    mount_reasons: tuple[str, ...] = field(default=(), repr=False)  # why Apache does not read uploads from the brick
+    relative_rule: str = field(default="", repr=False)  # such a reason for the folders that inherit this rule
 
 
 class SiteFiles(Probe[ServedFiles]):
@@ -77,17 +82,25 @@ class SiteFiles(Probe[ServedFiles]):
             for arguments in (code, uploads)
         )
         names = "; ".join(f"echo folder {served} {stored}" for served, stored in folders)
+        twin = brick_root.get_brick_root(get_document_root(root))
+        reasons = _PRINT_MOUNT_REASONS.format(
+            reason_file=twin / brick_root.MOUNT_REASON_FILE,
+            rule_file=twin / brick_root.RELATIVE_RULE_FILE,
+            comment=brick_root.MOUNT_REASON_COMMENT,
+            virtual_host=get_site_path(brick_root.APACHE_DIR / "sites-enabled/webha.conf", root),
+        )
+        search_brick = f"cd {quote(brick)} 2>/dev/null || exit 0; {names}; {reasons}; {pack_uploads}"
         return probe.build_script(
             {
                 "scripts": f"ls {webroot}/ 2>/dev/null | grep -E '[.]ph(p|ar|tml)$' || :",
                 "code": f"{_ENTER_CODE.format(webroot=webroot, root=quote(root), brick=quote(brick))}; {pack_code}",
-                "writable": f"cd {quote(brick)} 2>/dev/null || exit 0; {names}; {pack_uploads}" if folders else "true",
+                "writable": search_brick if folders else "true",
             }
         )
 
     def answer(self, answers: probe.Answers) -> ServedFiles:
         code, stored_files = _unpack_files(answers["code"]), _unpack_files(answers["writable"])
-        folders = [line.split()[1:] for line in answers["writable"].lines if line.startswith("folder ")]
+        folders = [value.split() for value in _list_values(answers["writable"], "folder")]
         return ServedFiles(
             code={dirname(path) or ".": text for path, text in code.items() if basename(path) == htaccess.FILE_NAME},
             writable={
@@ -100,7 +113,13 @@ class SiteFiles(Probe[ServedFiles]):
             user_ini_files=tuple(sorted(path for path in code if basename(path) == _USER_INI)),
             scripts=tuple(answers["scripts"].lines),
             is_complete=_INCOMPLETE not in (*answers["code"].lines, *answers["writable"].lines),
+            mount_reasons=tuple(dict.fromkeys(_list_values(answers["writable"], "mount"))),
+            relative_rule="".join(_list_values(answers["writable"], "relative")),
         )
+
+
+def _list_values(answer: probe.Answer, key: str) -> list[str]:
+    return [line.removeprefix(f"{key} ") for line in answer.lines if line.startswith(f"{key} ")]
 
 
 def _unpack_files(answer: probe.Answer) -> dict[str, bytes]:
@@ -145,6 +164,18 @@ def describe_code_files(files: ServedFiles, app: App) -> list[Problem]:
         text = f"Apache ignores rules in {', '.join(ignored[:10])}"
         notes.append(build_problem("htaccess-rules", text, "", "use php_settings or apache_rules for them"))
     return notes
+
+
+def describe_slow_uploads(files: ServedFiles) -> list[Problem]:
+    """Name the rules that make Apache read uploads through the mount."""
+    reasons = list(files.mount_reasons)
+    for folder, content in sorted(files.writable.items()):
+        if files.relative_rule and brick_rules.has_rewrite_options(content.decode("latin-1")):
+            reasons.append(f"{folder}/{htaccess.FILE_NAME} inherits the rule {files.relative_rule}")
+    return [
+        build_problem("uploads-slow", f"uploads are served slowly, because {reason}", "", "see docs/uploads.md")
+        for reason in reasons[:3]
+    ]
 
 
 def _is_foreign_script(name: str, app: App) -> bool:

@@ -7,7 +7,7 @@ from webha.apache import folder_guards
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_interruption, find_site_problems
-from webha.site.served_files import describe_code_files
+from webha.site.served_files import describe_code_files, describe_slow_uploads
 from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
 from webha.status.updates import find_update_notes
 from webha.status.web_server import OVERLOAD_ADVICE
@@ -131,6 +131,7 @@ def _find_notes(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     searches = [status.site.files for status in statuses.values() if status.site.files]
     for files in searches:
         yield from describe_code_files(files, expected.data.site.app)
+        yield from describe_slow_uploads(files)
         descriptions = (
             folder_guards.describe_closed_folders(files.writable),
             folder_guards.describe_restricted_folders(files.writable),

@@ -15,6 +15,7 @@ from webha.run import context
 from webha.settings.schema import Settings
 from webha.vip import files, manifest
 from webha.vip.operations import assert_public_link, support_files
+from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 
 
 def run_services(data: Settings, nodes: Sequence[Node]) -> None:
@@ -32,6 +33,7 @@ def run_services(data: Settings, nodes: Sequence[Node]) -> None:
                 task="vip",
                 description="Whether this node can serve the site",
                 docroot=data.volume_mount,
+                marker=str(COMPLETE_MARKER_PATH),
                 unit_rights=rights.PUBLIC_LINK_RIGHTS if data.vip_interface else None,
             ),
             build_daemon_unit(

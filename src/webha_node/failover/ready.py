@@ -5,7 +5,7 @@ check has its own thread, because a process that waits for a dead file system ca
 the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
 least broken one keeps serving.
 
-It also answers the page cache's stall probe, and looks for a slow node.
+It also answers the page cache's stall probe, looks for a slow node, and tells Apache whether it may read the brick.
 """
 
 import http.client
@@ -22,7 +22,7 @@ from pathlib import Path, PurePosixPath
 
 from webha_node.failover import hangs, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
-from webha_node.gluster import verification
+from webha_node.gluster import freshness, verification
 from webha_node.site import layout, webroot
 from webha_node.system import attributes, readiness, sql
 from webha_node.system.commands import run
@@ -63,6 +63,8 @@ class Values:
     vip: str | None = None
     peers: dict[str, str] = field(default_factory=dict)  # Node name to address, including this node.
     evicts: int = 0  # 1 if a slow node is evicted automatically.
+    volume: str = ""
+    brick: str = ""
 
 
 class CheckFailedError(Exception):
@@ -326,6 +328,10 @@ def main(values: Values) -> None:
     }
     statuses = {name: CheckStatus(values.patience) for name in checks_by_name}
     policy = TimeoutPolicy(values, statuses)
+    heartbeat_seconds = WRITE_TEST_INTERVAL_SECONDS + values.interval
+    brick_watcher = freshness.BrickWatcher(
+        values.name, values.peers, values.volume, Path(values.brick), Path(values.root), heartbeat_seconds
+    )
 
     def is_volume_slow() -> bool:
         return checks.write_seconds > slow_node.SLOW_WRITE_SECONDS or "volume" in policy.list_overdue_checks()
@@ -333,6 +339,8 @@ def main(values: Values) -> None:
     tasks: list[Callable[[], None]] = [
         *(partial(run_check_forever, check, statuses[name], values.interval) for name, check in checks_by_name.items()),
         policy.shared.exchange_forever,
+        brick_watcher.mark_forever,
+        brick_watcher.probe_forever,
         partial(slow_node.watch_forever, values.root, values.peers, is_volume_slow, may_evict=bool(values.evicts)),
         partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
     ]

@@ -9,6 +9,7 @@ the client then asks for the new port (client_dump_version_cbk in client-handsha
 import time
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node.system import files
@@ -21,12 +22,20 @@ RELAY_SECONDS = 60  # a client retries every three seconds
 POLL_SECONDS = 2.0
 
 
-def read_brick_port(volume: str) -> str | None:
-    """Return the port of the volume's running brick on this node, or None."""
+@dataclass(frozen=True)
+class BrickProcess:
+    pid: int
+    port: str
+    started_at: float  # seconds since the epoch
+
+
+def find_brick_process(volume: str) -> BrickProcess | None:
+    """Return the volume's running brick on this node, or None."""
     for pid_file in (PID_FILES_DIR / volume).glob("*.pid"):
         with suppress(OSError, ValueError, IndexError):
-            words = Path("/proc", str(int(pid_file.read_text())), "cmdline").read_text(errors="replace").split("\0")
-            return words[words.index("--brick-port") + 1]
+            pid = int(pid_file.read_text())
+            words = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
+            return BrickProcess(pid, words[words.index("--brick-port") + 1], pid_file.stat().st_mtime)
     return None
 
 
@@ -48,9 +57,9 @@ def start_relay(port: str, address: str, node_addresses: Iterable[str]) -> None:
 def relay_if_changed(volume: str, name: str, nodes: dict[str, str]) -> None:
     """Record the brick's port, and start the relay if it had another one before. Raises OSError."""
     former = PORT_PATH.read_text(encoding="utf-8") if PORT_PATH.exists() else None
-    port = read_brick_port(volume)
-    if port is not None and port != former:
-        files.write_atomically(PORT_PATH, port)
+    process = find_brick_process(volume)
+    if process is not None and process.port != former:
+        files.write_atomically(PORT_PATH, process.port)
         if former:
             start_relay(former, nodes[name], nodes.values())
 

@@ -70,17 +70,6 @@ def record_filled_brick(name: str, brick: Path) -> None:
             print("the new brick is filled")
 
 
-def mark_complete_brick(name: str, brick: Path) -> None:
-    """Tell Apache whether it may read the local brick: only while the other nodes confirm that it lacks nothing."""
-    since, is_complete = time.time() - verification.MAX_REPORT_AGE_SECONDS, False
-    with suppress(OSError):
-        is_complete = not verification.describe_copy_problem(name, verification.read_heartbeats(brick), since)
-    if not is_complete or verification.DOUBT_MARKER_PATH.exists() or counters.OUTDATED_MARKER_PATH.exists():
-        verification.COMPLETE_MARKER_PATH.unlink(missing_ok=True)
-    elif not verification.COMPLETE_MARKER_PATH.exists():
-        verification.COMPLETE_MARKER_PATH.touch()
-
-
 def report_forever(name: str, brick: Path, volume_dir: Path, root: str) -> None:
     """Keep the heal report current. It has its own thread, because the keeper's checks stall when a node is lost."""
     counter_keeper = counters.CounterKeeper(name, brick, root)
@@ -89,7 +78,6 @@ def report_forever(name: str, brick: Path, volume_dir: Path, root: str) -> None:
         with suppress(OSError):  # the disk is full, or this node has no brick
             counter_keeper.check_and_advance()
         with suppress(OSError):  # an old report is recognised by its time
-            mark_complete_brick(name, brick)
             publish_heal_report(brick, volume_dir, counter_keeper.announced)
             record_filled_brick(name, brick)
         time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.monotonic() - started_at)))

@@ -15,7 +15,7 @@ HEARTBEAT_PREFIX = ".webha-ready."  # followed by the node's name; the file has 
 HEAL_REPORT_PATH = Path("/run/webha/pending-heals.json")  # written by the docroot keeper
 # Exists from the moment that an empty brick joins the volume until the other nodes report that it is filled.
 UNFILLED_MARKER_PATH = Path("/var/lib/webha/gluster-unfilled")
-# Lets Apache serve aggregated CSS and JavaScript from the brick.
+# Lets Apache serve uploads from the brick (webha_node.gluster.freshness).
 COMPLETE_MARKER_PATH = Path("/run/webha/brick-complete")
 DOUBT_MARKER_PATH = Path("/var/lib/webha/gluster-in-doubt")  # exists while a comparison doubts the brick's copy
 BRICK_STATE_DIR = ".glusterfs/webha"  # in a brick; Gluster neither shows nor replicates it

@@ -6,7 +6,6 @@ access rules, and only below the top (templates/apache/webha-protection.conf.j2)
 
 import os
 import re
-from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from posixpath import dirname
@@ -17,7 +16,6 @@ from webha_node.system.hints import TaskHint
 FILE_NAME = ".htaccess"
 METADATA_KEY = "unread"  # JSON key in a release's metadata
 DRUPAL_TEMPLATE = "core/assets/scaffold/files/htaccess"  # Drupal's template for the top-level .htaccess
-REDIRECTS_ONLY_HEADER = "#webha-adds-only-redirects"  # begins a copy that Drupal's aggregates may bypass
 UNREAD_DIRS = ("core", "vendor", "wp-includes")  # Apache never looks for .htaccess files in these
 # Allowed in the site's code, besides the override classes AuthConfig, Limit and Indexes.
 CODE_DIRECTIVES = (
@@ -34,10 +32,6 @@ _ACCESS_DIRECTIVE_PATTERN = re.compile(r"auth\w*|require|satisfy|order|allow|den
 # Directives that change no page, or whose effect the cluster's configuration already has.
 _HARMLESS_DIRECTIVE_PATTERN = re.compile(
     r"options|rewriteengine|rewritebase|directoryindex|indexignore|addtype|adddefaultcharset|addcharset|fileetag|serversignature|expires\w*",
-    re.IGNORECASE,
-)
-_REDIRECT_PATTERN = re.compile(
-    r"rewritecond |rewriterule .*\[(.*,)?r(=30\d)?[],]|redirect\w* (?![45]\d\d |gone )|errordocument |php_",
     re.IGNORECASE,
 )
 # An application's standard rules, which send requests for missing files to index.php.
@@ -111,12 +105,10 @@ def adapt_top_level_file(text: str, template: str, app: App) -> str | None:
     request. Any other rewrite rules replace the virtual host's, so its last rules are added where they end.
     ``template`` is the content of :data:`DRUPAL_TEMPLATE`, if the site has that file.
     """
-    lines = _split_lines(text)
+    lines = split_lines(text)
     rules = [line for line in lines if not line.lower().startswith(("<ifmodule mod_rewrite.c>", "</ifmodule>"))]
-    if lines == _split_lines(template) or rules == [line for line in _WORDPRESS_LINES if line in rules]:
+    if lines == split_lines(template) or rules == [line for line in _WORDPRESS_LINES if line in rules]:
         return None
-    if template and _adds_only_redirects(text, template):
-        text = f"{REDIRECTS_ONLY_HEADER}\n{text}"
     if not any(line.lower().startswith("rewrite") for line in lines):
         return text
     index_rule = build_cache_rule(r"^index\.php$")
@@ -125,17 +117,9 @@ def adapt_top_level_file(text: str, template: str, app: App) -> str | None:
     return f"{text}\n\n{build_image_rules(app)}{cache_rule}\n"
 
 
-def _adds_only_redirects(text: str, template: str) -> bool:
-    """Return True if a .htaccess file denies nothing and sets no header beyond those in ``template``."""
-    added = Counter(_parse_directive_lines(text)) - Counter(_parse_directive_lines(template))
-    return all(
-        _REDIRECT_PATTERN.match(line) or _HARMLESS_DIRECTIVE_PATTERN.fullmatch(line.split()[0]) for line in added
-    )
-
-
 def has_access_rules(text: str) -> bool:
     """Return True if a .htaccess file denies access to anything, or asks for a password."""
-    return any(re.match(r"deny |require (?!all granted)", line, re.IGNORECASE) for line in _split_lines(text))
+    return any(re.match(r"deny |require (?!all granted)", line, re.IGNORECASE) for line in split_lines(text))
 
 
 def list_ignored_in_code(text: str, template: str = "") -> list[str]:
@@ -212,11 +196,11 @@ def _find_htaccess_files(served_dir: Path, app: App) -> Iterator[Path]:
 
 def _parse_directive_lines(text: str) -> list[str]:
     """Return the directive lines, without comments, section tags and standard application rules."""
-    lines = _split_lines(_WORDPRESS_BLOCK_PATTERN.sub("", text))
+    lines = split_lines(_WORDPRESS_BLOCK_PATTERN.sub("", text))
     return [line for line in lines if line[0] != "<" and not _FRONT_CONTROLLER_PATTERN.match(line)]
 
 
-def _split_lines(text: str) -> list[str]:
+def split_lines(text: str) -> list[str]:
     """Return the lines that are not empty or comments, with continuations joined and single spaces."""
     lines = (" ".join(line.split()) for line in re.sub(r"\\\r?\n", " ", text).split("\n"))
     return [line for line in lines if line and line[0] != "#"]

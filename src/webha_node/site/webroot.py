@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import htaccess, layout, writable
+from webha_node.site import brick_root, htaccess, layout, writable
 from webha_node.system.files import write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -28,7 +28,7 @@ def get_document_root(root: str | Path = "") -> Path:
 
 
 def update_document_root(root: Path) -> None:
-    """Point the DocumentRoot at the current release.
+    """Point the DocumentRoot and the brick root at the current release.
 
     Raises LayoutError if that is a local-disk release that this node does not have.
     """
@@ -38,14 +38,15 @@ def update_document_root(root: Path) -> None:
     link_dirs.mkdir(parents=True, exist_ok=True)
     with (layout.get_local_dir(root) / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        target = root
+        target, app = root, None
         if release is not None and release.endswith(layout.LOCAL_SUFFIX):
-            target = link_dirs / release
+            target, app = link_dirs / release, layout.detect_app(layout.get_release_dir(root, release))
             with suppress(layout.LayoutError):  # a deploy or update reports this, and the site must still be served
                 writable.link_folders(root, release)
             _sync_symlinks(target, _adapt_htaccess(root, release, dict(list_link_targets(root, release))))
         if not get_document_root(root).is_symlink() or get_document_root(root).readlink() != target:
             layout.replace_symlink(get_document_root(root), str(target))
+        brick_root.update_brick_root(root, get_document_root(root), app)
         for link_dir in link_dirs.iterdir():
             if link_dir != target:
                 _remove_link_directory(link_dir, target)

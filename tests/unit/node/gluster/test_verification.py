@@ -120,17 +120,3 @@ def test_new_gluster_brick_counts_as_synced_only_after_a_peer_reports_no_pending
     (brick / ".webha-ready.web1").write_text(f"1\n{verification.format_heal_report(now - age, {'web3': lacking})}\n")
     heal_report.record_filled_brick("web3", brick)
     assert marker.exists() is not is_filled
-
-
-@pytest.mark.parametrize(("lacking", "age", "is_marked"), [(0, 5, True), (1, 5, False), (0, 600, False)])
-def test_gluster_brick_is_marked_as_a_complete_copy_only_if_a_peer_recently_reported_no_pending_heals(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lacking: int, age: float, is_marked: bool
-) -> None:
-    marker = tmp_path / "complete"
-    monkeypatch.setattr(verification, "COMPLETE_MARKER_PATH", marker)
-    if not is_marked:
-        marker.touch()
-    report = verification.format_heal_report(time.time() - age, {"web3": lacking})
-    (tmp_path / f"{verification.HEARTBEAT_PREFIX}web1").write_text(f"0\n{report}\n")
-    heal_report.mark_complete_brick("web3", tmp_path)
-    assert marker.exists() is is_marked
