@@ -24,6 +24,8 @@ _OPAQUE_DIRECTIVES = (
     *("<directorymatch", "aliasmatch", "scriptaliasmatch", "aliaspreservepath", "documentroot", "virtualdocumentroot"),
     *("include", "includeoptional", "use", "accessfilename"),
 )
+# After this flag, the alias of the uploads would be applied to the rewritten URL (translate_alias_redir in mod_alias.c).
+_PASSTHROUGH_FLAG = re.compile(r"[\[,](PT|passthrough)[,\]]", re.IGNORECASE)
 
 _GENERAL_RULE_DIRECTIVE = "    AuthMerging And\n"
 # Apache merges all matching Location sections before it applies them. A later "And" therefore also restores the rule
@@ -83,7 +85,7 @@ def translate_cache_exclusions(rules: str) -> str:
 
 def find_mount_rule(rules: str, webroot: str, writable_folders: Sequence[str]) -> str | None:
     """Return a line that might not apply to uploads in the brick root (decision 0049), or None."""
-    for line, name, (first, second, *_) in brick_rules.parse_directives(rules):
+    for line, name, (first, second, *flags) in brick_rules.parse_directives(rules):
         if name == "<directory":
             is_pattern = re.search(r"[~*?\[$]", first) is not None
             path = normpath(first)
@@ -93,7 +95,7 @@ def find_mount_rule(rules: str, webroot: str, writable_folders: Sequence[str]) -
         elif name in ("alias", "scriptalias"):
             if not second or "$" in first or _overlaps_folder(first, writable_folders):
                 return line
-        elif name in _OPAQUE_DIRECTIVES:
+        elif name in _OPAQUE_DIRECTIVES or (name == "rewriterule" and _PASSTHROUGH_FLAG.search("".join(flags))):
             return line
     return brick_rules.find_path_dependent_rule(rules)
 

@@ -59,6 +59,11 @@ def _plan_entries(root: Path, document_root: Path, app: App | None) -> Entries:
     for path in {parent / entry.name for parent in parents for entry in (document_root / parent).iterdir()} - parents:
         source = document_root / path
         if path.name == htaccess.FILE_NAME:
+            if not source.resolve().is_relative_to(document_root.parent.resolve()) or (
+                path.parent.name and source.is_symlink()
+            ):
+                # Root must not copy a file that the site can choose or change.
+                return {PurePosixPath(MOUNT_REASON_FILE): f"{path} is a link, or is stored on the volume\n"}
             texts[path] = source.read_text(encoding="utf-8", errors="surrogateescape")
         elif path in folders and (stored := source.resolve()).is_relative_to(volume):
             links[path] = brick / stored.relative_to(volume)

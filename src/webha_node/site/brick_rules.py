@@ -14,7 +14,7 @@ _FILE_PATH = r"%\{(?:REQUEST|SCRIPT)_FILENAME\}"
 _ANY_FILE_PATH = r"(?:REQUEST|SCRIPT)_FILENAME"
 _DOCUMENT_ROOT = r"%\{(?:CONTEXT_)?DOCUMENT_ROOT\}"
 _FILE_TEST = r"!?-[dfs]"
-_ROOT_NAME_PATTERN = re.compile(r"www|webha|brick")
+_ROOT_NAME_PATTERN = re.compile(r"\b(www|webha|brick)\b|^!?[=^]/")
 _URL_PATTERN = re.compile(r"-$|/|https?[:%]|%\{REQUEST_(URI|SCHEME)\}", re.IGNORECASE)
 _WORD_PATTERN = re.compile(r""""([^"]*)"|'([^']*)'|((?:\\ |\S)+)""")
 

@@ -299,6 +299,7 @@ def test_script_that_guards_the_uploads_runs_in_the_document_root(wordpress: Sit
         "RewriteRule \\.jpg$ /guard.php [E=FILE:%{SCRIPT_FILENAME},L]",
         "RewriteCond %{REQUEST_FILENAME} (.*)jpg$\nRewriteRule . /guard.php?file=%1 [L]",
         "RewriteCond %{REQUEST_FILENAME} /www/wp-content/\nRewriteRule . - [F]",
+        "RewriteCond %{REQUEST_FILENAME} ^/.*/site/[^/-]+/wp-content\nRewriteRule . - [F]",
         "RewriteRule \\.jpg$ %{DOCUMENT_ROOT}/guard.php [L]",
         '<If "%{REQUEST_FILENAME} =~ m#/www/#">\nRequire all denied\n</If>',
         "<Files a.jpg>\nRewriteRule /www/ - [F]\n</Files>",
@@ -309,6 +310,14 @@ def test_rule_that_depends_on_the_path_of_the_file_selects_the_mount_and_is_name
     reason = wordpress.set_rules(f"RewriteEngine On\n{rules}")
     assert reason.strip().removeprefix(".htaccess has the rule ") in rules.splitlines()
     assert wordpress.compare(wordpress.image)[1] != "photo"
+
+
+def test_linked_htaccess_is_not_copied_and_selects_the_mount(wordpress: Site) -> None:
+    wordpress.upload("rules", "Require all denied")
+    (wordpress.server.root / "wp-content/.htaccess").symlink_to("uploads/rules")
+    assert wordpress.set_rules("").startswith("wp-content/.htaccess is a link")
+    assert not (brick_root.get_brick_root(wordpress.server.root) / "wp-content/.htaccess").exists()
+    assert wordpress.compare(wordpress.image)[0] == 403
 
 
 def test_hand_made_configuration_for_the_document_root_selects_the_mount(wordpress: Site) -> None:
@@ -329,6 +338,11 @@ def test_hand_made_configuration_for_the_document_root_selects_the_mount(wordpre
         (f"Alias /docs /srv/docs\n<Directory {WEBROOT}/wp-admin>\nRequire all denied\n</Directory>", 200, False),
         (f"<Directory {WEBROOT}/wp-content/uploads/2027/>\nRequire all denied\n</Directory>", 403, True),
         ('<DirectoryMatch "/www/.*/2027">\nRequire all denied\n</DirectoryMatch>', 403, True),
+        (
+            f"RewriteRule /a.jpg$ /members/a.jpg [PT]\n<Directory {WEBROOT}/members>\nRequire all denied\n</Directory>",
+            403,
+            True,
+        ),
         ("Alias /wp-content/uploads/2027 /srv/archive", 403, True),
     ],
 )
@@ -336,6 +350,8 @@ def test_apache_rules_apply_to_uploads(tmp_path: Path, rules: str, status: int, 
     assert find_mount_rule(rules, WEBROOT, ["wp-content/uploads"]) == (rules.splitlines()[0] if needs_mount else None)
     (tmp_path / "rules.conf").write_text(rules)
     with serve_site(apache_rules=str(tmp_path / "rules.conf")) as site:
+        site.server.publish("members/a.jpg", "secret")
+        site.set_rules("")
         assert (site.compare if needs_mount else site.compare_without_mount)(site.image)[0] == status
 
 
