@@ -7,17 +7,21 @@ file too, unless the bricks were compared first.
 import os
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 
 from webha_node.backup.record import VERIFIED, BackupRecord
+from webha_node.bricks.model import EXCHANGE_DIR_NAME
+from webha_node.bricks.record import read_record
 from webha_node.system.hints import OptionHint
+from webha_node.system.sites import get_volume_mount
 from webha_node.trees.paths import get_parent, has_content, open_folder
 
 _MAX_PATHS_SHOWN = 5
 
 
 def is_verified(backup_record: BackupRecord) -> bool:
-    """Return True if the bricks were compared before the point was made. Up to version 0.6.0, they never were."""
+    """Return True if all bricks were compared before the point was made. Up to version 0.6.0, they never were."""
     return backup_record.bricks == VERIFIED
 
 
@@ -30,8 +34,12 @@ class EmptyUploadGuard:
     kept: set[str] = field(default_factory=set)
 
     def keep_if_filled(self, path: str, brick_status: os.stat_result | None = None) -> bool:
-        """Record and return whether the upload has content, either on the local brick or through the mount."""
-        if path.startswith(f"{self.shared}/") and (has_content(brick_status) or has_content(self._read_status(path))):
+        """Record and return whether the upload has content, or may have it on another node's brick."""
+        if path.startswith(f"{self.shared}/") and (
+            self.root / path in self._differing_paths
+            or has_content(brick_status)
+            or has_content(self._read_status(path))
+        ):
             self.kept.add(path)
         else:
             self.kept.discard(path)
@@ -44,6 +52,11 @@ class EmptyUploadGuard:
             f"point's. To empty them too, repeat this restore with {OptionHint('empty_files', True)}"
         )
         return [note] if self.kept else []
+
+    @cached_property
+    def _differing_paths(self) -> set[Path]:
+        volume = get_volume_mount(self.root)
+        return {volume / path for path in read_record(volume / EXCHANGE_DIR_NAME).differences}
 
     def _read_status(self, path: str) -> os.stat_result | None:
         try:

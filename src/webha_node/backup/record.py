@@ -51,7 +51,7 @@ class BackupRecord:
     owner: int = 0  # the ID of the site's own user and group; 0 if it ran as Apache's user
     table_bytes: int = 0  # the size of the tables with their indexes; 0 before version 0.6.0
     file_bytes: int = 0  # the space that the files take; 0 before version 0.6.0
-    bricks: str = ""  # VERIFIED if the files agreed with the other bricks; empty up to version 0.6.0
+    bricks: str = ""  # VERIFIED if the files agreed with all other bricks; empty up to version 0.6.0
 
 
 def write_record(folder: Path, record: BackupRecord) -> None:

@@ -126,6 +126,7 @@ class Snapshot:
     release_state: tuple[str | None, str]  # see StagingArea.read_release_state
     totals: checksums.FileTotals
     doubt: str = ""  # why the files are unverified
+    has_all_bricks: bool = True  # False if a brick was missing from the comparison
 
 
 @dataclass
@@ -221,7 +222,7 @@ class StagingArea:
             self._copy_all_files(dump_bytes)
             snapshot = dumping.repeat_after_schema_change(partial(stage_one_moment, changes))
         heal_problem = heal_problem or self._wait_for_heals()
-        return replace(snapshot, doubt=check.describe_doubt() or heal_problem)
+        return replace(snapshot, doubt=check.describe_doubt() or heal_problem, has_all_bricks=check.has_all_bricks)
 
     def _copy_all_files(self, dump_bytes: int) -> None:
         comparison = Comparison(self._source, self.files, Exclusions(*EXCLUDED_PATHS), is_source_live=True)
@@ -303,7 +304,7 @@ class StagingArea:
             owner=ownership.read_own_uid(self.root),
             table_bytes=database.measure_tables(self.database).with_indexes,
             file_bytes=totals.disk_bytes,
-            bricks=record.UNVERIFIED if snapshot.doubt else record.VERIFIED,
+            bricks=record.VERIFIED if snapshot.has_all_bricks and not snapshot.doubt else record.UNVERIFIED,
         )
         record.write_record(self.stage, backup_record)
         return backup_record

@@ -25,6 +25,7 @@ class SiteCheck:
     values: Values
     top: str
     failure: str = ""  # why the bricks could not be compared
+    has_all_bricks: bool = False
     doubted: set[str] = field(default_factory=set)  # the paths whose local copy is wrong, or may be
     replaceable: dict[str, tuple[str, CopyByNode]] = field(default_factory=dict)  # with the node that has a good copy
 
@@ -68,6 +69,7 @@ def check_site(brick: LocalBrick, root: Path, excluded: Exclusions) -> SiteCheck
     except (OSError, ValueError) as error:
         result, stored = Comparison(), record.read_record(values.local_exchange_dir)
         check.failure = f"the bricks could not be compared: {error}"
+    check.has_all_bricks = bool(result.boots) and not result.absent
     # A missing node may have the only good copy, unless all bricks were compared earlier.
     can_do_without = bool(stored.compared_at) and (result.is_durable or len(result.boots) > 1)
     if brick.name in result.absent or (result.absent and not can_do_without):
