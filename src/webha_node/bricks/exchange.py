@@ -67,7 +67,7 @@ def answer_question(question: Path, run_job: Callable[[str, dict[str, Any]], obj
 
 def write_message(path: Path, content: object) -> None:
     """Write JSON to a new file, which appears only when it is complete."""
-    partial = path.with_suffix(".part")
+    partial = path.with_name(f"{path.name}.part")
     partial.write_text(json.dumps(content), encoding="utf-8")
     partial.rename(path)
 
