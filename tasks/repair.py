@@ -21,7 +21,7 @@ from webha.gluster.state import get_mount_unit_name
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
-from webha.run import context, survey
+from webha.run import context, summary, survey
 
 tolerate_absent_nodes()
 
@@ -31,6 +31,8 @@ if context.is_cluster_node():
     names = [node.name for node in nodes]
     volume, brick, root = data.gluster_volume, data.gluster_brick, data.volume_mount
     plan = context.call_or_abort(plan_repair, survey.query_all_nodes(Gluster(), brick=brick, root=root), names, data)
+    if plan.note and host.name == plan.leader:
+        summary.add_final_note(plan.note)
 
     machine.managed_files(name="Repair: programs on the nodes", files=build_program_files(nodes))
 

@@ -73,6 +73,14 @@ def test_repair_lets_the_owner_choose_before_a_shorter_copy_wins_and_keeps_the_l
     assert (uploads.read_kept("nodoha3", "b"), uploads.read_kept("nodoha", "c")) == ("photo", "rotte")
 
 
+def test_file_that_a_repair_removes_is_no_longer_read_from_any_cache(uploads: Uploads) -> None:
+    uploads.assert_everywhere("a:photo b:photo c:photo")
+    uploads.damage("rm b", "nodoha", "nodoha2")
+    uploads.run("repair", "--prefer", "nodoha")
+    assert set(nodes.everywhere(f"cat {uploads.mounted}/b 2>/dev/null || echo gone").values()) == {"gone"}
+    assert uploads.read_kept("nodoha3", "b") == "photo"
+
+
 def test_reverted_node_neither_serves_nor_spreads_its_old_files_and_is_refilled(uploads: Uploads) -> None:
     node = prepare_passive_node()
     active = nodes.find_active_node()
@@ -89,20 +97,42 @@ def test_reverted_node_neither_serves_nor_spreads_its_old_files_and_is_refilled(
     assert nodes.on(active, f"cat {uploads.mounted}/b", check=False) == ""
     assert f"the disk of {node.name} has gone back in time" in uploads.run("status", code=1)
     assert "first run webha repair" in uploads.run("deploy", "--step", "gluster", code=3)
+    assert "deletes its old files" in uploads.run("repair", "--dry", "--discard")
     uploads.run("repair")
     uploads.assert_everywhere("a:other c:photo d:new")
     assert uploads.read_kept(node.name, "*").split() == ["photo", "photo"]
     nodes.wait_for_healthy_cluster()
 
 
-def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
+def enable_backups(uploads: Uploads) -> tuple[str, ...]:
+    """Return the options of the backup commands."""
     options = ("--site", uploads.site.name)
     if not FOLDER:
         nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
         nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
         options += TARGET_OPTIONS
+    return options
+
+
+def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
+    options = enable_backups(uploads)
     uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))
     assert "unverified" not in uploads.run("backup", *options)
     uploads.change("rm a")
     uploads.run("restore", *options, "--part", "files", "--no-before", "--confirm", "hacloud")
+    uploads.assert_everywhere("a:photo b:photo c:photo")
+
+
+def test_restore_keeps_the_only_good_copy_if_its_node_was_down_during_the_backup(uploads: Uploads) -> None:
+    options, node = enable_backups(uploads), prepare_passive_node()
+    uploads.run("repair", "--dry")
+    nodes.lab("cut", node.name)
+    uploads.damage(": > a", *(set(nodes.ADDRESSES) - {node.name}))
+    uploads.run("backup", *options)
+    nodes.lab("boot", node.name)
+    nodes.wait_for_healthy_cluster()
+    uploads.run("repair", "--dry")
+    path = f"{uploads.mounted.removeprefix(f'{uploads.site.root}/')}/a"
+    assert "files were kept" in uploads.run("restore", *options, "--path", path, "--no-before", "--confirm", "hacloud")
+    uploads.run("repair")
     uploads.assert_everywhere("a:photo b:photo c:photo")

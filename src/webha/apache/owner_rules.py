@@ -24,7 +24,7 @@ _OPAQUE_DIRECTIVES = (
     *("<directorymatch", "aliasmatch", "scriptaliasmatch", "aliaspreservepath", "documentroot", "virtualdocumentroot"),
     *("include", "includeoptional", "use", "accessfilename"),
 )
-# After this flag, the alias of the uploads would be applied to the rewritten URL (translate_alias_redir in mod_alias.c).
+# After this flag, the alias of the uploads would apply to the rewritten URL (translate_alias_redir in mod_alias.c).
 _PASSTHROUGH_FLAG = re.compile(r"[\[,](PT|passthrough)[,\]]", re.IGNORECASE)
 
 _GENERAL_RULE_DIRECTIVE = "    AuthMerging And\n"

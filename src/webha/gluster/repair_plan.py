@@ -16,6 +16,7 @@ class RepairPlan:
     refilled: str = ""  # its brick is emptied, and filled from the others
     released: tuple[str, ...] = ()  # their bricks are started as they are, because only one other is left
     is_filling: bool = False  # an interrupted repair has begun to fill a brick
+    note: str = ""  # what a dry run leaves out
 
 
 def plan_repair(states: GlusterNodeStates, names: Sequence[str], options: Settings) -> RepairPlan:
@@ -37,7 +38,9 @@ def plan_repair(states: GlusterNodeStates, names: Sequence[str], options: Settin
             )
         return RepairPlan(leader, released=outdated)
     if options.dry:
-        return RepairPlan(leader)
+        old_files = "deletes its old files" if options.discard else "keeps the old files that differ"
+        note = f"The brick of {''.join(outdated)} has gone back in time. A repair fills it again, and {old_files}."
+        return RepairPlan(leader, note=note if outdated else "")
     if not outdated:
         return RepairPlan(leader, is_filling=any(state.refilling for state in members.values()))
     if options.path or options.prefer in outdated:

@@ -12,7 +12,7 @@ from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
-from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
 from webha.site import copy_decisions, staging_notes
@@ -86,6 +86,8 @@ def copy_site(
         )
         try:
             output = call_with_progress(all_nodes, active_node, data_request)
+        except NodeRefusedError:
+            raise
         except PyinfraError:
             add_final_note(f"If the copy is incomplete, {target.name} answers 503 until you run {command}")
             raise

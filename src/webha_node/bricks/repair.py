@@ -13,6 +13,7 @@ from webha_node.bricks.model import FILE, KEPT_DIR, MISSING, Copy, Values
 from webha_node.gluster.healing import run_heal_command
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
+from webha_node.trees.paths import get_parent
 
 _MAX_LISTED_PATHS = 20
 _HEAL_WAIT_SECONDS = 90.0
@@ -53,11 +54,14 @@ def select_winners(differences: Differences, request: protocol.RepairBricks) -> 
 def replace_losers(values: Values, differences: Differences, winners: Mapping[str, str]) -> None:
     """Replace the losing copies, after every node has kept its own. Raises ChangeError or OSError."""
     label = time.strftime("%Y-%m-%d_%H-%M-%S")
-    losing, conflicting, winning = (defaultdict[str, dict[str, Copy]](dict) for _ in range(3))
+    losing, deleted, conflicting, winning = (defaultdict[str, dict[str, Copy]](dict) for _ in range(4))
     for path, winner in winners.items():
         copies = differences[path]
+        file_nodes = [node for node, copy in copies.items() if copy.kind == FILE]
         if copies[winner].kind != MISSING:
             winning[winner][path] = copies[winner]
+        elif file_nodes and get_parent(path) not in differences:  # a lookup would spread a folder that differs
+            deleted[file_nodes[0]][path] = copies[file_nodes[0]]
         for node in decisions.list_losers(copies, winner):
             if copies[node].kind != MISSING:
                 losing[node][path] = copies[node]
@@ -67,6 +71,7 @@ def replace_losers(values: Values, differences: Differences, winners: Mapping[st
     print_differences({path: differences[path] for path in winners}, winners, _MAX_LISTED_PATHS)
     if losing:
         print(f"The replaced copies are in {values.brick}/{KEPT_DIR}/{label} on {' and '.join(sorted(losing))}.")
+    _run_job(values, "delete", deleted)
     _run_job(values, "remove", conflicting, label=label)
     _run_job(values, "spread", winning)
     run_heal_command(values.volume)

@@ -46,6 +46,14 @@ def remove_copies(brick: Path, copies: Mapping[str, Copy], kept_dir: Path) -> No
         _remove_entry(brick, path, pinned, kept_dir)
 
 
+def delete_files(values: Values, copies: Mapping[str, Copy]) -> None:
+    """Delete kept files through the volume, so that the clients drop them from their caches."""
+    with _mount_without_cache(values) as mount:
+        for path, _ in iterate_unchanged(Path(values.brick), copies):
+            with suppress(OSError), listing.pin_path(mount, path) as target:  # remove_copies handles what is left
+                target.unlink()
+
+
 def _remove_entry(brick: Path, path: str, pinned: Path, kept_dir: Path) -> None:
     copy = listing.read_copy(pinned)
     if not os.path.lexists(kept_dir / path):

@@ -58,6 +58,10 @@ def keep_copies(values: Values, copies: EncodedCopies, label: str) -> None:
     replacement.keep_copies(Path(values.brick), _decode_copies(copies), _get_kept_dir(values, label))
 
 
+def delete_files(values: Values, copies: EncodedCopies) -> None:
+    replacement.delete_files(values, _decode_copies(copies))
+
+
 def remove_copies(values: Values, copies: EncodedCopies, label: str) -> None:
     replacement.remove_copies(Path(values.brick), _decode_copies(copies), _get_kept_dir(values, label))
 
@@ -80,6 +84,7 @@ JOBS: dict[str, Callable[..., object]] = {
     "inspect": inspect_paths,
     "send": send_files,
     "keep": keep_copies,
+    "delete": delete_files,
     "remove": remove_copies,
     "spread": spread_copies,
 }
