@@ -40,6 +40,7 @@ MODULES = (
         "brick_repair",
         "torn_state_files",
         "web_tier",
+        "uploads",
         "failover",
         "load_balancer",
         "acme_on_nodes",

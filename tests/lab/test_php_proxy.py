@@ -16,6 +16,7 @@ from tests.lab.restorepoints import CONFIRM
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.proxy.files import ClientLimits
 from webha.proxy.manifest import CONFIG_PATH, UNIT
+from webha_node.gluster.verification import DOUBT_MARKER_PATH
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 
@@ -171,9 +172,9 @@ def test_php_is_closed_to_clients_without_a_nodes_certificate() -> None:
             id="another release",
         ),
         pytest.param(
-            "systemctl stop webha-docroot.timer webha-docroot; rm /run/webha/brick-complete",
-            "systemctl start webha-docroot.timer",
-            id="healing",
+            f"systemctl stop webha-docroot.timer webha-docroot; touch {DOUBT_MARKER_PATH}",
+            f"rm {DOUBT_MARKER_PATH}; systemctl start webha-docroot.timer",
+            id="brick in doubt",
         ),
         pytest.param("crm_standby -v on", "crm_standby -D", id="out of service"),
     ],
