@@ -45,6 +45,7 @@ class VirtualHost:
     error_log: str
     access_log: str
     rules: str  # the owner's apache_rules
+    has_asset_rules: bool  # they may name style sheets or scripts, and would then miss the compressed copies
     image_rules: str
     staging_users: str | None  # the password file of a staging site
     status_page: Path | None
@@ -111,6 +112,7 @@ def build_virtual_host(data: Settings, nodes: Sequence[Node], rules: str) -> Vir
         error_log=site.get_path("error.log"),
         access_log=site.get_path("access.log"),
         rules=add_auth_merging(translate_cache_exclusions(rules), webroot, site.app.uploads_url),
+        has_asset_rules=re.search(r"(?im)\b(css|js|gz|gzip)\b|^\s*Include", rules) is not None,
         image_rules=htaccess.build_image_rules(site.app),
         staging_users=add_label(manifest.STAGING_HTPASSWD_PATH, site.account.label) if site.staging_of else None,
         status_page=live.STATUS_PAGE_PATH if data.status_page and is_first else None,

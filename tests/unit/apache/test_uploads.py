@@ -168,6 +168,17 @@ def test_public_uploads_with_any_name_are_served_without_the_mount(any_site: Sit
         assert any_site.compare_without_mount(any_site.url + spelling)[:2] == (200, "photo")
 
 
+@pytest.mark.parametrize(("kind", "content_type"), [("css", "text/css"), ("js", "text/javascript")])
+def test_drupal_aggregate_is_sent_as_its_compressed_copy(any_site: Site, kind: str, content_type: str) -> None:
+    url = any_site.upload(f"{kind}/{kind}_a-1.{kind}", "plain")
+    any_site.upload(f"{kind}/{kind}_a-1.{kind}.gz", "packed")
+    _, body, headers = any_site.compare_without_mount(f"{url}?delta=0", Accept_Encoding="gzip, br")
+    is_drupal = any_site.app.name == "drupal"
+    assert (body, dict(headers)["Content-Type"]) == ("packed" if is_drupal else "plain", content_type)
+    assert ({("Content-Encoding", "gzip"), ("Vary", "Accept-Encoding")} <= set(headers)) is is_drupal
+    assert any_site.compare(url, Accept_Encoding="br, gzip;q=0")[1] == "plain"
+
+
 def test_ranges_and_conditional_requests_get_the_same_answers_from_the_brick(any_site: Site) -> None:
     headers = dict(any_site.request(any_site.image)[2])
     for options, expected in [

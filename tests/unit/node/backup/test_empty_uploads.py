@@ -8,6 +8,8 @@ from types import SimpleNamespace
 import pytest
 
 from webha_node.backup import drill, file_restore, restore
+from webha_node.bricks import record
+from webha_node.bricks.model import EXCHANGE_DIR_NAME
 from webha_node.gluster.healing import LocalBrick
 from webha_node.protocol import Restore
 from webha_node.site import replacement
@@ -114,3 +116,10 @@ def test_drill_fails_for_an_empty_upload_unless_the_site_has_written_it_since(ro
     (problem,) = drill._check_empty_uploads(files, build_record(), root)
     assert problem.startswith(f"1 upload is empty in the restore point, but not on the site: '{UPLOADS}/photo.jpg'")
     assert list(drill._check_empty_uploads(files, build_record("verified"), root)) == []
+
+
+def test_restore_keeps_an_upload_that_looks_empty_here_while_the_bricks_differ(root, run_restore, tmp_path):
+    with record.edit_record(tmp_path / "www" / EXCHANGE_DIR_NAME) as stored:
+        stored.differences[f"{root.relative_to(tmp_path / 'www') / UPLOADS}/empty.txt"] = ["web1", "web2"]
+    (note,) = run_restore("unverified", path=f"{UPLOADS}/empty.txt")
+    assert "empty.txt'. The site's files were kept" in note
