@@ -7,7 +7,7 @@ Options:
     --data contents=True    also compare the files' contents, which reads every file
     --data prefer=NODE      the node whose copy wins where the right one is unclear
     --data path=PATH        repair only this file or folder; there, the preferred node always wins
-    --data discard=True     delete the old files of a node that went back in time, if they do not fit
+    --data discard=True     delete the old files of a node that went back in time, instead of keeping them
 """
 
 from pyinfra.context import host
@@ -70,7 +70,7 @@ if context.is_cluster_node():
         )
 
     if not data.dry:
-        brick_operations.finish_refill(name="Repair: only the old files that differ are kept", brick=brick, root=root)
+        brick_operations.finish_refill(name="Repair: old files are cleared away", brick=brick, root=root)
 
     brick_operations.repair_bricks(
         name="Repair: bricks are compared" if data.dry else "Repair: all bricks are equal",

@@ -76,7 +76,11 @@ def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
 def _diagnose_outdated_bricks(states: identity.GlusterNodeStates) -> Diagnosis | None:
     names = tuple(name for name, state in states.items() if state and state.needs_repair)
     cause = f"the disk of {' and '.join(names)} has gone back in time, as after a revert to a snapshot"
-    return Diagnosis("brick-outdated", cause, f"run {_REPAIR}", _REPAIR.line, names) if names else None
+    command = _REPAIR
+    if len(names) > 1:
+        cause = f"the disks of {' and '.join(names)} have gone back in time, as after a revert to snapshots"
+        command = TaskHint("repair", prefer=next((name for name in states if name not in names), "NODE"))
+    return Diagnosis("brick-outdated", cause, f"run {command}", command.line, names) if names else None
 
 
 def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:

@@ -52,6 +52,8 @@ def require_equal_bricks(values: Values, without: Sequence[str]) -> None:
     paths = [path for path, nodes in known.items() if sources.intersection(nodes)]
     with suppress(OSError):
         result = comparison.compare_bricks(values, without=without)
+        if outvoted := repair.list_outvoted_paths(values, result):
+            raise ChangeRefusedError(repair.describe_outvoted_paths(outvoted, result))
         if result.differences or result.boots.keys() >= sources:
             paths = list(result.differences)
     if paths:

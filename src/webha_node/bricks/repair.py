@@ -2,7 +2,7 @@
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from webha_node import protocol
@@ -36,7 +36,28 @@ def repair_bricks(values: Values, request: protocol.RepairBricks) -> None:
         if result.is_complete and not result.differences:
             with record.edit_record(values.exchange_dir) as stored:
                 stored.was_equal = True
+        outvoted = [path for path in list_outvoted_paths(values, result) if _is_selected(path, request)]
+        if outvoted and request.dry:
+            print(f"Note: {describe_outvoted_paths(outvoted, result)}.")
+        elif outvoted and not request.prefer:
+            raise (ChangeError if has_changed else ChangeRefusedError)(describe_outvoted_paths(outvoted, result))
+        elif outvoted:
+            _forget_paths(values, outvoted)
     _report_outcome(result, request, has_changed=has_changed)
+
+
+def list_outvoted_paths(values: Values, result: Comparison) -> list[str]:
+    """Return the paths at which the compared bricks agree, although an absent one was known to differ from them all."""
+    known = record.read_record(values.exchange_dir).differences if result.absent and result.boots else {}
+    return sorted(path for path in known.keys() - result.differences.keys() if result.boots.keys() <= set(known[path]))
+
+
+def describe_outvoted_paths(paths: Sequence[str], result: Comparison) -> str:
+    return (
+        f"{' and '.join(sorted(result.absent))} may have the only good copy of {format_path_count(len(paths))}: "
+        f"{', '.join(map(format_path, paths[:_MAX_LISTED_PATHS]))}. Bring that node back, or save those files from its "
+        f"brick. To go on with the other nodes' copies, run {TaskHint('repair', prefer=min(result.boots))}"
+    )
 
 
 def select_winners(differences: Differences, request: protocol.RepairBricks) -> dict[str, str]:
@@ -70,7 +91,7 @@ def replace_losers(values: Values, differences: Differences, winners: Mapping[st
     _run_job(values, "keep", losing, label=label)
     print_differences({path: differences[path] for path in winners}, winners, _MAX_LISTED_PATHS)
     if losing:
-        print(f"The replaced copies are in {values.brick}/{KEPT_DIR}/{label} on {' and '.join(sorted(losing))}.")
+        print(f"The replaced copies are in {values.brick}/{KEPT_DIR}/{label} on {', '.join(sorted(losing))}.")
     _run_job(values, "delete", deleted)
     _run_job(values, "remove", conflicting, label=label)
     _run_job(values, "spread", winning)
@@ -85,6 +106,8 @@ def print_differences(differences: Differences, winners: Mapping[str, str], limi
         versions = [f"{' and '.join(nodes)}: {_describe_copy(copies[nodes[0]])}" for nodes in groups.values()]
         right_nodes = groups[copies[winners[path]].version] if path in winners else []
         outcome = f"the copy of {' and '.join(right_nodes)} wins" if right_nodes else "undecided"
+        if right_nodes and copies[right_nodes[0]].kind == MISSING:
+            outcome = "it is removed"
         print(f"{format_path(path)} ({'; '.join(versions)}): {outcome}")
     if len(differences) > limit:
         print(f"... and {len(differences) - limit} more")
@@ -137,7 +160,9 @@ def _require_valid_choice(result: Comparison, request: protocol.RepairBricks) ->
     if request.prefer and request.prefer not in result.boots:
         raise ChangeRefusedError(f"{request.prefer} has no brick that answers: prefer {' or '.join(result.boots)}")
     if result.differences and not any(_is_selected(path, request) for path in result.differences):
-        raise ChangeRefusedError(f"nothing differs at {request.path}: {TaskHint('repair', dry=True)} lists the paths")
+        raise ChangeRefusedError(
+            f"no differing path begins with {request.path}: {TaskHint('repair', dry=True)} lists the paths"
+        )
 
 
 def _report_outcome(result: Comparison, request: protocol.RepairBricks, *, has_changed: bool) -> None:
@@ -155,7 +180,7 @@ def _report_outcome(result: Comparison, request: protocol.RepairBricks, *, has_c
             f"add {OptionHint('path', 'PATH')}"
         )
     if result.differences:
-        print(f"The bricks differ at {format_path_count(len(result.differences))}.")
+        print(f"The bricks {'still ' if has_changed else ''}differ at {format_path_count(len(result.differences))}.")
     elif result.healing:
         raise ChangeError(f"Gluster is still healing {format_path_count(result.healing)}: run this again later")
     else:

@@ -4,8 +4,9 @@ import shutil
 
 import pytest
 
-from webha_node.bricks import exchange, listing, record, replacement, site_check, worker
+from webha_node.bricks import exchange, listing, program, record, repair, replacement, site_check, worker
 from webha_node.gluster.healing import LocalBrick
+from webha_node.protocol import RepairBricks
 from webha_node.system.refusal import ChangeRefusedError
 from webha_node.trees.paths import Exclusions
 
@@ -150,3 +151,17 @@ def test_repair_keeps_what_it_removes_and_skips_changed_files_and_links(bricks):
     assert (kept / "folder/inner/x").read_text() == "old"
     assert (brick / "changed").read_text() == "newer"
     assert (bricks.folder / "outside/y").exists()
+
+
+def test_brick_with_the_only_good_copy_is_not_refilled_until_the_owner_chooses(bricks):
+    bricks.write("x", "photo")
+    bricks.write("x", "", "ab")
+    bricks.compare()
+    bricks.offline.add("c")
+    values, refusal = bricks.get_values(), "c may have the only good copy of 1 path: x"
+    with pytest.raises(ChangeRefusedError, match=refusal):
+        program.require_equal_bricks(values, ["c"])
+    with pytest.raises(ChangeRefusedError, match=refusal):
+        repair.repair_bricks(values, RepairBricks("", "", contents=False, dry=False))
+    repair.repair_bricks(values, RepairBricks("a", "", contents=False, dry=False))
+    assert read_differences(bricks) == {}
