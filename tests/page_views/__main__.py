@@ -62,7 +62,8 @@ class ViewBenchmark:
         options = ["--connect-to", client.address, "--h1" if server == REFERENCE else "-m100"]
         if role == "admin":
             options += ["-H", f"cookie: {client.log_in(self.arguments.folder)}"]
-        page = content.read_page(client, self.page.path)
+        # The firewall lets only the node itself reach nginx.
+        page = self.page if server == NGINX else content.read_page(client, self.page.path)
 
         def send(count: int) -> float:
             views = [page.draw_view(self.generator) for _ in range(servers.VISITORS * count)]
