@@ -1,5 +1,6 @@
 """Render Apache's configuration files."""
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -15,7 +16,7 @@ from webha.run.context import call_or_abort, get_current_node
 from webha.secrets import certificates
 from webha.settings.schema import Settings
 from webha_node.site import htaccess, writable
-from webha_node.site.brick_root import get_brick_root
+from webha_node.site.brick_root import BRICK_ROOT_SUFFIX
 from webha_node.site.webroot import get_document_root
 
 
@@ -93,10 +94,14 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         php=build_site_php(data, is_fpm=tier.is_fpm),
         threads_per_process=THREADS_PER_PROCESS,
     )
-    webroot = get_document_root(data.site.root)
+    webroot = str(get_document_root(data.site.root))
     protection = render.render(
         "apache/webha-protection.conf.j2",
-        docroots=(webroot, get_brick_root(webroot), data.site.root),
+        # Each request is matched against the sections of all sites, so the brick root shares those of the web root.
+        docroots={
+            f"{webroot}*": f"{re.escape(webroot)}(?:{BRICK_ROOT_SUFFIX})?",
+            data.site.root: re.escape(data.site.root),
+        },
         app=data.site.app.family,
         core=data.site.app.core_dir,
         applies_htaccess=tier.htaccess == "all",

@@ -36,7 +36,6 @@ _environment = Environment(
 )
 _environment.globals["archive_check"] = build_archive_check()
 _environment.filters["phpquote"] = _quote_php_string
-_environment.filters["regexquote"] = lambda value: re.escape(str(value))
 _environment.filters["shellquote"] = shlex.quote
 _environment.filters["iniquote"] = _quote_ini_value
 
