@@ -38,6 +38,8 @@ _HARMLESS_PARTS = (
 )
 # The lookahead prevents backtracking. A possessive quantifier would too, but those are broken in Python 3.11.2.
 HARMLESS_PATTERN = rf"(?i)\A(?=((?:{'|'.join(_HARMLESS_PARTS)})*))\1\Z"
+# A much cheaper test. A file without a match, such as Drupal's own, is harmless.
+SUSPECT_PATTERN = rf"(?im)^{_GUARD}"
 _MAX_LISTED = 10
 
 

@@ -66,6 +66,7 @@ class Folders:
     applies_htaccess: bool
 
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
+    suspect_pattern: ClassVar = folder_guards.SUSPECT_PATTERN
     harmless_pattern: ClassVar = folder_guards.HARMLESS_PATTERN
     brick_suffix: ClassVar = BRICK_ROOT_SUFFIX
     mount_reason_file: ClassVar = MOUNT_REASON_FILE

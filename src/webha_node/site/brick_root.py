@@ -107,7 +107,7 @@ def _replace_entries(brick_root: Path, entries: Entries) -> None:
     """Switch to a directory with these entries. The previous one stays for the requests that are using it."""
     digest = hashlib.sha256(ascii(sorted(entries.items())).encode()).hexdigest()[:16]
     version = brick_root.with_name(_VERSIONS_DIR) / digest
-    previous = brick_root.readlink() if brick_root.is_dir() else None
+    previous = brick_root.parent / brick_root.readlink() if brick_root.is_dir() else None
     if version == previous:
         return
     for unused in set(version.parent.glob("*")) - {previous}:
@@ -118,4 +118,4 @@ def _replace_entries(brick_root: Path, entries: Entries) -> None:
             (version / name).symlink_to(content)
         else:
             write_atomically(version / name, content)
-    layout.replace_symlink(brick_root, str(version))
+    layout.replace_symlink(brick_root, f"{_VERSIONS_DIR}/{digest}")  # a relative link is quicker to follow
