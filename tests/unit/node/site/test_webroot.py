@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha_node.site import first_release, layout, release_store, webroot
+from webha_node.site import brick_root, first_release, layout, release_store, webroot
 
 from .volume import CODE, NEW, OLD, write_archive
 
@@ -39,6 +39,21 @@ def test_document_root_serves_code_from_the_local_disk_and_uploads_from_the_shar
     assert resolve_served_path("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
     assert resolve_served_path("sites/default/files/a.png") == root / "sites/default/files/a.png"
     assert not [path.name for path in webroot.get_document_root().iterdir() if path.name.startswith(".webha")]
+
+
+def test_brick_root_follows_the_rules_of_the_document_root_or_is_removed(root, tmp_path, monkeypatch):
+    monkeypatch.setattr(brick_root, "read_brick_path", lambda: tmp_path / "brick")
+    twin = brick_root.get_brick_root(webroot.get_document_root())
+    (root / ".htaccess").unlink(missing_ok=True)
+    for number in range(4):
+        (root / ".htaccess").write_text(f"Require ip 192.0.2.{number}")
+        webroot.update_document_root(root)
+        assert (twin / ".htaccess").read_text() == f"Require ip 192.0.2.{number}"
+    assert (twin / "sites").resolve() == tmp_path / "brick/sites"
+    assert len(list(twin.resolve().parent.iterdir())) == 2
+    monkeypatch.setattr(brick_root, "read_brick_path", (tmp_path / "missing").readlink)
+    webroot.update_document_root(root)
+    assert not twin.exists()
 
 
 def test_user_added_file_in_the_docroot_is_served_and_overrides_the_deployed_file_of_the_same_name(root):
