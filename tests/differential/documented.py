@@ -34,7 +34,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule("body", "", r"((<meta name=.generator.|<generator>|<!-- generator)[^\n]*\n?)+"),
     ),
     "Browser caching": (
-        Rule("cache-control", "max-age=1209600"),
+        Rule("cache-control", "max-age=(1209600|0)"),
         Rule("expires", "present", "", r"\.(js|png)|\{|/wp-admin$"),
     ),
     "Cached pages": (

@@ -297,6 +297,12 @@ def test_denials_and_redirects_above_the_uploads_apply_without_the_mount(
     assert wordpress.compare_without_mount(wordpress.image)[0] == status
 
 
+def test_browsers_do_not_keep_a_temporary_redirect_of_an_upload(wordpress: Site) -> None:
+    wordpress.set_rules("RewriteEngine On\nRewriteRule \\.jpg$ /wp-login.php [R=302,L]")
+    status, _, headers = wordpress.compare(wordpress.image)
+    assert (status, dict(headers)["Cache-Control"]) == (302, "max-age=0")
+
+
 def test_script_that_guards_the_uploads_runs_in_the_document_root(wordpress: Site) -> None:
     wordpress.server.publish("guard.php", "<?php echo getcwd(), ' ', $_GET['file'];")
     wordpress.set_rules("RewriteEngine On\nRewriteRule ^wp-content/uploads/(.*) guard.php?file=$1 [L]")
