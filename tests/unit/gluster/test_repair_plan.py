@@ -24,7 +24,9 @@ def test_single_outdated_brick_is_refilled_from_every_point_of_interruption():
     emptied, filling = replace(GOOD, refilling=True, replacing=True), replace(GOOD, refilling=True)
     assert plan(OUTDATED, GOOD, GOOD) == plan(emptied, GOOD, GOOD) == RepairPlan(SECOND, refilled=FIRST)
     assert plan(filling, GOOD, GOOD).is_filling
-    assert plan(OUTDATED, GOOD, GOOD, dry=True) == RepairPlan(SECOND)
+    dry_plan = plan(OUTDATED, GOOD, GOOD, dry=True)
+    assert dry_plan == RepairPlan(SECOND, note=dry_plan.note)
+    assert "A repair fills it again, and keeps the old files that differ" in dry_plan.note
 
 
 @pytest.mark.parametrize("first", [OUTDATED, RELEASED])

@@ -171,6 +171,8 @@ def run_readiness(monkeypatch):
         monkeypatch.setattr(daemon.ReadinessChecks, "describe_galera_minority", lambda _self, now: minority(now))
         monkeypatch.setattr(daemon.hangs.SharedStallMonitor, "exchange_forever", lambda _self: None)
         monkeypatch.setattr(daemon.slow_node, "watch_forever", lambda *_, **_options: None)
+        for loop in ("mark_forever", "probe_forever"):
+            monkeypatch.setattr(daemon.freshness.BrickWatcher, loop, lambda _self: None)
         monkeypatch.setattr(daemon.stall_probe, "serve_forever", lambda *_: None)
         for name, fake in (
             ("CheckStatus", CheckStatus),
