@@ -26,6 +26,7 @@ def count_uploads() -> int:
 def test_recovering_the_cluster_from_an_outdated_node_warns_of_missing_files_that_a_backup_restores() -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
+    nodes.converge("tasks/repair.py", *TARGET_OPTIONS)  # until the first comparison, a backup needs all bricks
     nodes.lab("cut", "nodoha3")
     folder = f"{nodes.DOCROOT}/{UPLOADS}"
     nodes.on("nodoha", f"mkdir {folder}; cd {folder}; for i in $(seq {UPLOAD_COUNT}); do echo $i > $i.txt; done")

@@ -9,7 +9,7 @@ from webha_node import protocol
 from webha_node.bricks import decisions, exchange, record
 from webha_node.bricks.comparison import Comparison, compare_bricks
 from webha_node.bricks.decisions import Differences
-from webha_node.bricks.model import FILE, KEPT_DIR, MISSING, Copy, Values
+from webha_node.bricks.model import FILE, KEPT_DIR, LINK, MISSING, Copy, Values
 from webha_node.gluster.healing import run_heal_command
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
@@ -129,6 +129,8 @@ def _forget_paths(values: Values, paths: Iterable[str]) -> None:
 
 
 def _describe_copy(copy: Copy) -> str:
+    if copy.kind == LINK:
+        return f"link to {format_path(copy.content)}"
     if copy.kind != FILE:
         return copy.kind
     return f"{copy.size} bytes, {time.strftime('%Y-%m-%d %H:%M:%S', time.localtime(copy.mtime_ns / 1e9))}"

@@ -23,10 +23,12 @@ def find_problems(brick: str) -> tuple[Problem, ...]:
     if OUTDATED_MARKER_PATH.exists():
         text = "its brick has gone back in time, as after a revert to a snapshot, and is kept offline"
         return (Problem("brick-outdated", "gluster", text, command),)
-    paths = record.read_record(Path(brick, EXCHANGE_DIR_NAME)).differences
+    stored = record.read_record(Path(brick, EXCHANGE_DIR_NAME))
+    paths = stored.differences
     if not paths:
         return ()
     text = f"the bricks differ at {format_path_count(len(paths))}, such as {format_path(min(paths))}"
+    text += f" (in doubt: {', '.join(stored.doubted_nodes)})"
     return (Problem("brick-differs", "gluster", text, command),)
 
 
