@@ -4,18 +4,23 @@ import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 from urllib.parse import quote
 
 import pytest
 
+from webha.apache import host_values, virtual_hosts
+from webha.apache.manifest import STATUS_HTPASSWD_PATH
 from webha.apache.owner_rules import find_mount_rule
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.site import brick_root, htaccess, writable
 from webha_node.site.apps import APPS
+from webha_node.web.account import Account
 
-from .real_server import BRICK, VOLUME, Server, needs_apache, run_apache
+from ..prepared import SECRETS
+from .real_server import BRICK, VOLUME, WWW_DATA, Server, needs_apache, run_apache
 
 pytestmark = needs_apache
 Response = tuple[int, str, list[tuple[str, str]]]
@@ -378,3 +383,30 @@ def test_owner_can_choose_the_mount_for_a_path(tmp_path: Path) -> None:
         site.server.publish(f"{site.url}/live/a.json", "new")
         site.server.write(f"{BRICK}/{site.app.uploads}/live/a.json", "old")
         assert site.compare(f"{site.url}/live/a.json")[1] == "new"
+
+
+def test_staging_password_and_the_check_of_links_apply_on_the_brick(monkeypatch: pytest.MonkeyPatch) -> None:
+    # The test server has one site, so give it the rules of a staging site with its own account.
+    build_host, build_php = host_values.build_virtual_host, virtual_hosts.build_site_php
+    monkeypatch.setattr(
+        host_values,
+        "build_virtual_host",
+        lambda *values: replace(build_host(*values), staging_users=STATUS_HTPASSWD_PATH),
+    )
+    monkeypatch.setattr(
+        virtual_hosts,
+        "build_site_php",
+        lambda data, **options: replace(build_php(data, **options), account=Account("test")),
+    )
+    password = SECRETS["WEBHA_STATUS_PAGE_PASSWORD"]
+    with serve_site(server_name="staging.example.org") as site:
+        site.upload(".htaccess", "Require all granted")
+        assert site.compare_without_mount(site.image)[0] == 401
+        assert site.compare_without_mount(site.image, password=password)[:2] == (200, "photo")
+        secret = site.server.write("/other-site/secret.jpg", "secret")
+        for root in (site.volume, site.brick):
+            for name, target in (("file.jpg", secret), ("folder", secret.parent)):
+                (link := root / site.app.uploads / name).symlink_to(target)
+                os.lchown(link, WWW_DATA.pw_uid, WWW_DATA.pw_gid)
+        for name in ("file.jpg", "folder/secret.jpg"):
+            assert site.compare(f"{site.url}/{name}", password=password)[0] == 403
