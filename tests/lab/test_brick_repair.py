@@ -30,11 +30,11 @@ class Uploads:
         self.site = self.cluster.sites[-1]
         self.mounted = f"{self.site.uploads}/repair-{time.time_ns()}"
         self.stored = self.mounted.replace(nodes.DOCROOT, BRICK, 1)
-        nodes.on("nodoha", f"mkdir {self.mounted}")
+        nodes.on("nodoha", f"mkdir -m 755 {self.mounted}")
         self.change("for name in a b c; do echo photo > $name; done")
 
     def change(self, script: str) -> None:
-        nodes.on(nodes.find_active_node(), f"cd {self.mounted} && {script}")
+        nodes.on(nodes.find_active_node(), f"umask 022; cd {self.mounted} && {script}")
 
     def damage(self, script: str, *names: str) -> None:
         for name in names:

@@ -56,7 +56,7 @@ def test_upload_is_served_while_the_mount_hangs(uploads: ServedUploads) -> None:
 
 @pytest.mark.core
 def test_next_request_sees_a_file_that_any_node_has_replaced_denied_or_deleted(uploads: ServedUploads) -> None:
-    script = f"""cd {uploads.mounted}; get() {{ {uploads.curl}/$round -f || echo refused; }}
+    script = f"""umask 022; cd {uploads.mounted}; get() {{ {uploads.curl}/$round -f || echo refused; }}
     for round in $(seq -f "$(hostname)-%g" 5); do
       echo one > $round; get; echo two > $round; get; echo six > new; mv new $round; get
       echo 'Require all denied' > .htaccess; get; rm .htaccess; get

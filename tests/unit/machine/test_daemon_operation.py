@@ -152,6 +152,7 @@ def on_disk(tmp_path):
         urgent=False,
         rights=rights.get_program_rights("handover"),
         watchdog=0,
+        marker="",
     )
     (units / UNIT).write_text(unit)
     with zipfile.ZipFile(io.BytesIO(build_zipapp())) as archive, zipfile.ZipFile(path, "w") as relocated:
