@@ -11,13 +11,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
 from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
+from tests import history
 from tests.lab import rotation
-from tests.lab.priority import GREEN
 from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
 ROOT = Path(__file__).parents[1]
@@ -31,16 +31,27 @@ LAB_SELF_TESTS = ("tests/lab/test_lab.py", "tests/lab/test_lab_saves.py", "tests
 
 def main(arguments: list[str]) -> int:
     """Run the tests that the arguments select, and return the exit code."""
-    obstacles = subprocess.run(
-        [ROOT / "script/can-lab"], capture_output=True, text=True, check=False
-    ).stdout.splitlines()
     if arguments == ["--fast"]:
         return run_fast_checks()
     if arguments == ["--no-lab"]:
         return run_all_checks()
-    if arguments not in ([], ["--all"]):
-        arguments = ["tests/vm", "-m", "vm", "-rP", *arguments[1:]] if arguments[0] == "--vm" else arguments
-        return run_program("pytest", "-q", *arguments)
+    if arguments == ["--save-history"]:
+        history.save_entries()
+        return 0
+    if arguments in ([], ["--all"]):
+        return run_suite(run_all=bool(arguments))
+    if arguments[0] == "--vm":
+        arguments = ["tests/vm", "-m", "vm", "-rP", *arguments[1:]]
+    elif arguments[0].startswith("--since"):
+        arguments = ["tests/lab", "-q", *arguments]
+    return run_program("pytest", "-q", *arguments)
+
+
+def run_suite(*, run_all: bool) -> int:
+    """Run the unit tests and the lab tests, and return the exit code."""
+    obstacles = subprocess.run(
+        [ROOT / "script/can-lab"], capture_output=True, text=True, check=False
+    ).stdout.splitlines()
     if obstacles:
         return run_without_lab(obstacles)
     speed = (
@@ -56,21 +67,16 @@ def main(arguments: list[str]) -> int:
         end = begin + (STARVED_MINUTES if is_cpu_starved() else MINUTES) * 60
         if is_cpu_starved():
             unit.process.wait()
-        passed_earlier = rotation.read_passed_tests()
-        codes = run_lab_tests(run_all=bool(arguments), skipped_file=skipped_file, end=end)
+        codes = run_lab_tests(run_all=run_all, skipped_file=skipped_file, end=end)
         postponed = json.loads(skipped_file.read_text())
         codes.append(unit())
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
     print(
         f"Drupal: all of this ran with {'the STAND-IN, not with a real release' if 'stand-in' in release else release}"
     )
-    if not arguments:
-        print_omitted_tests(passed_earlier, postponed)
-        if not postponed and not any(codes):
-            rotation.begin_round()
+    if not run_all:
+        print_omitted_tests(postponed)
     print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
-    if not any(codes):
-        record_passed_commit()
     print(f"{'FAILED' if any(codes) else 'passed'} after {(time.monotonic() - begin) / 60:.0f} minutes; {speed}")
     return max(codes)
 
@@ -81,11 +87,10 @@ def run_program(program: str, *arguments: str) -> int:
     return 0 if (program, code) == ("pytest", 5) else code
 
 
-def print_omitted_tests(passed_earlier: frozenset[str], postponed: list[str]) -> None:
+def print_omitted_tests(postponed: list[str]) -> None:
     """Name the lab tests that a run with a time limit has left out."""
-    for reason, tests in (("passed earlier in this round", passed_earlier), ("left for the next runs", postponed)):
-        if tests:
-            print(f"not run, {reason}: {len(tests)} tests, in {rotation.summarize_tests(sorted(tests))}")
+    if postponed:
+        print(f"not run, left for the next runs: {len(postponed)} tests, in {rotation.summarize_tests(postponed)}")
     if is_cpu_starved():
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
     print("not run: the rest of the sequence test's pairs (WEBHA_SEQUENCE_SEED=1), and script/bench sequence")
@@ -102,7 +107,7 @@ def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]
 
     def run_part(suite: tuple[str, ...], *options: str) -> int:
         markers = f"not {get_slow_marker()}" + (" and not any_release" if suite == BOOKWORM else "")
-        ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS]
+        ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS] if suite == BOOKWORM else []
         selection = ("tests/lab", *suite, *ignored, "-m", "" if run_all else markers)
         return run_program("pytest", "-q", "--durations=10", *selection, *options)
 
@@ -111,11 +116,23 @@ def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]
         if not is_cpu_starved():
             end = max(end, time.monotonic() + MINIMUM_ROTATION_MINUTES * 60)
         until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
-        codes += [run_part(suite, "--part=rest", *until) for suite in (TRIXIE, BOOKWORM)]
-        codes.append(run_program("pytest", "-q", "--durations=5", *LAB_SELF_TESTS, *until))
+        codes += [run_part(suite, "--part=rest", *until) for suite in order_suites(history.read_entries())]
     finally:
         subprocess.run([BIN / "python", "-P", "-m", "lab", "down"], stdout=subprocess.DEVNULL, check=False)
     return codes
+
+
+def order_suites(entries: Mapping[str, history.Entry]) -> list[tuple[str, ...]]:
+    """Return the Debian releases in the order of their turns. Only the first is likely to get any time."""
+
+    def find_last_turn(suite: tuple[str, ...]) -> int:
+        ending = f" on {suite[0].removeprefix('--suite=')}"
+        turns = [entry for name, entry in entries.items() if name.endswith(ending) and " core " not in name]
+        if any(turn.has_failed for turn in turns):
+            return -1
+        return max((turn.at for turn in turns), default=0)
+
+    return sorted((TRIXIE, BOOKWORM), key=find_last_turn)
 
 
 @contextmanager
@@ -155,14 +172,6 @@ def run_without_lab(obstacles: list[str]) -> int:
     count = sum("::" in line for line in listed.splitlines())
     print(f"NOT RUN: the {count} tests on real nodes, for this machine cannot have the lab: {'; '.join(obstacles)}")
     return max(code, int(os.environ.get("CI") == "true"))
-
-
-def record_passed_commit() -> None:
-    """Record the commit if the working tree is clean. The next run first tests what has changed since."""
-    changes = subprocess.run(["git", "status", "--porcelain"], cwd=ROOT, capture_output=True, text=True, check=False)
-    if changes.returncode == 0 and not changes.stdout:
-        commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=True)
-        GREEN.write_text(commit.stdout)
 
 
 if __name__ == "__main__":

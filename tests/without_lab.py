@@ -6,24 +6,14 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests import history
 from tests.lab import change_distance
 
 BIN = Path(sys.executable).parent
 UNIT = change_distance.ROOT / "tests/unit"
 CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",), ("shellcheck",))
 SHELL_SCRIPTS = ("*.sh", "script/*", ".ci/run")  # git pathspecs
-# These start MariaDB, restic, pip or whole runs, wait for real seconds, or simulate days: more than half of the time.
-SLOW = (
-    *("cloud/test_without_openstack.py", "lock/test_runs.py", "machine/test_clocks.py", "site/test_tables.py"),
-    *("node/monitor/alerts/test_events.py", "node/galera/test_keeper.py"),
-    *("node/monitor/alerts/test_delivery.py", "node/monitor/alerts/test_notifier.py", "node/test_archive.py"),
-    *("node/backup/test_drill.py", "node/backup/test_gate.py", "node/backup/test_repository.py"),
-    *("node/backup/test_restic.py", "node/backup/test_point_in_time_mariadb.py"),
-    *("node/site/test_import.py", "node/site/test_dump_loading.py", "node/site/test_program.py"),
-    *("run/test_fact_cache.py", "run/test_user_files.py", "run/test_real_command_line.py", "run/test_status_login.py"),
-    *("status/test_status_fact.py", "status/test_status_slow.py", "test_setup.py", "test_wheel.py"),
-    *("cli/test_outcomes.py", "sequence/test_sequences.py"),
-)
+FAST_SHARE = 0.25  # the part of the unit tests' total duration that --fast spends on the quickest files
 MAX_IMPORT_DISTANCE = 2  # imports between a slow test and an edited file
 
 
@@ -44,8 +34,15 @@ def run_fast_checks() -> int:
 
 
 def list_unaffected_slow_files(changed: frozenset[Path]) -> list[str]:
-    """Return the slow test files that none of the ``changed`` files affects."""
-    return [name for name in SLOW if change_distance.distance(UNIT / name, changed) > MAX_IMPORT_DISTANCE]
+    """Return the slow test files that none of the ``changed`` files affects. A failed file is never skipped."""
+    entries = [entry for name, entry in history.read_entries().items() if (history.ROOT / name).is_file()]
+    remaining_seconds, skipped = FAST_SHARE * sum(entry.seconds for entry in entries), []
+    for entry in sorted(entries, key=lambda entry: entry.seconds):
+        remaining_seconds -= entry.seconds
+        path, is_slow = history.ROOT / entry.name, remaining_seconds < 0
+        if is_slow and not entry.has_failed and change_distance.distance(path, changed) > MAX_IMPORT_DISTANCE:
+            skipped.append(str(path.relative_to(UNIT)))
+    return sorted(skipped)
 
 
 def list_shell_scripts() -> list[str]:

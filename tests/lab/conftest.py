@@ -15,6 +15,7 @@ import pytest
 from testinfra.host import Host
 
 from lab.variant import PLAIN, VARIANTS
+from tests import history
 from tests.lab import nodes, patching, priority, rotation
 from tests.lab.standin import write
 from tests.lab.states import Machines
@@ -32,7 +33,7 @@ patching.prevent()
 
 MACHINES = pytest.StashKey[Machines]()
 _SKIPPED = pytest.StashKey[list[str]]()
-_TURN = pytest.StashKey[rotation.Turn]()
+_IS_LATE = pytest.StashKey[dict[Path, bool]]()  # by module
 _SPOIL_REASONS = pytest.StashKey[set[str]]()
 
 
@@ -41,11 +42,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--variant", choices=tuple(VARIANTS), default=PLAIN, help="what kind of machines they are")
     parser.addoption("--part", choices=("core", "rest"), help="only what always runs, or only the rest")
     parser.addoption("--until", type=float, help="continue the rotation until this second of the monotonic clock")
+    parser.addoption("--since", metavar="COMMIT", help="only list the modules that have not passed since this commit")
     parser.addoption("--left", type=Path, help="a file that takes the names of what there was no time for")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.stash[_SKIPPED] = []
+    config.stash[_IS_LATE] = {}
+    recorder = history.Recorder(config.rootpath / "tests/lab", rotation.format_history_name, records_commit=True)
+    config.pluginmanager.register(recorder)
     config.stash[_SPOIL_REASONS] = set()
     for marker in (
         "needs(state): what the nodes have to be: bare, deployed, or any cluster (tests/lab/states.py)",
@@ -60,32 +65,36 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     has_unit_tests = any(item.path.is_relative_to(nodes.ROOT / "tests/unit") for item in items)
     if has_unit_tests and not config.getoption("--collect-only"):  # see patching.py
         raise pytest.UsageError("tests/unit and tests/lab cannot run in one process. Name one, or run script/test")
+    if commit := config.getoption("--since"):
+        _list_modules_not_passed(config, items, commit)
     part = config.getoption("--part")
     selected = [item for item in items if part is None or (part == "core") == priority.is_core(item)]
-    if config.getoption("--until"):
-        passed = rotation.read_passed_tests()
-        due = {item.path for item in selected if priority.format_test_id(item) not in passed}
-        selected = [item for item in selected if item.path in due]
     selected_set = set(selected)
     if deselected := [item for item in items if item not in selected_set]:
         config.hook.pytest_deselected(items=deselected)
-    lab_folder = nodes.ROOT / "tests/lab"
-    lab_tests = [item for item in selected if item.path.is_relative_to(lab_folder)]
-    other_tests = [item for item in selected if not item.path.is_relative_to(lab_folder)]
-    items[:] = sorted(lab_tests, key=priority.get_sort_key) + other_tests
+    core = sorted(filter(priority.is_core, selected), key=priority.get_core_position)
+    rest = [item for item in selected if not priority.is_core(item)]
+    items[:] = core + (rotation.sort_by_urgency(rest) if config.getoption("--until") else rest)
+
+
+def _list_modules_not_passed(config: pytest.Config, items: list[pytest.Item], commit: str) -> None:
+    """Print the modules and end pytest, with exit code 1 if there are any."""
+    if history.run_git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}") is None:
+        raise pytest.UsageError(f"--since {commit}: this repository has no such commit; git log lists them")
+    lines = rotation.describe_modules_not_passed(items, commit)
+    for line in lines:
+        config.get_terminal_writer().line(line)
+    count = f"{len(lines)} of {len({item.path for item in items})}"
+    pytest.exit(f"{count} modules have not passed on {config.getoption('--suite')} since {commit}", int(bool(lines)))
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Put the nodes into the state that the test needs. Skip a module whose turn comes after the time is up."""
-    if until := item.config.getoption("--until"):
-        turn = item.config.stash.get(_TURN, None)
-        if turn is None or turn.module != item.path:
-            turn = item.config.stash[_TURN] = rotation.Turn(item.path, is_late=time.monotonic() > until)
-        turn.tests.append(priority.format_test_id(item))
-        if turn.is_late:
-            item.config.stash[_SKIPPED].append(priority.format_test_id(item))
-            pytest.skip("no time left")
+    until = item.config.getoption("--until")
+    if until and item.config.stash[_IS_LATE].setdefault(item.path, time.monotonic() > until):
+        item.config.stash[_SKIPPED].append(f"{item.nodeid} on {item.config.getoption('--suite')}")
+        pytest.skip(history.NO_TIME_LEFT)
     needs = item.get_closest_marker("needs")
     if needs:
         _get_machines(item.config).ensure_state(needs.args[0])
@@ -94,15 +103,13 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
-    if turn := item.config.stash.get(_TURN, None):
-        turn.has_failed |= report.failed
-        if report.when == "teardown" and item is [test for test in item.session.items if test.path == item.path][-1]:
-            turn.finish()
     if report.when == "teardown":  # reported after pytest_runtest_teardown has checked
         if report.failed and MACHINES in item.config.stash:
             item.config.stash[MACHINES].spoil(failed=True)
-    elif report.failed or item.get_closest_marker("spoils"):
-        item.config.stash[_SPOIL_REASONS].add("failed" if report.failed else "spoils")
+    elif report.failed or item.path.stem.startswith("test_lab"):  # the lab's own tests replace the nodes
+        item.config.stash[_SPOIL_REASONS].add("failed")
+    elif item.get_closest_marker("spoils"):
+        item.config.stash[_SPOIL_REASONS].add("spoils")
     return report
 
 

@@ -1,52 +1,67 @@
-"""The rotation of the lab tests that do not fit into one run.
+"""The rotation of the lab tests that do not fit into one run, derived from tests/history.py.
 
-A round lasts for several runs on the same machine. Each run continues with the modules that have not passed in this
-round. When none is left, the next round begins. A module is never split, because its tests may build on each other.
+A module that has failed comes first. The others follow by the time since their last pass, which counts more if they are
+close to the files that have changed since. A module is never split, because its tests may build on each other.
 """
 
-import subprocess
+import time
 from collections import Counter
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
 from functools import cache
 from pathlib import Path
 
-from lab.layout import STATE_DIR
-from tests.lab.change_distance import ROOT
+import pytest
 
-ROUND_FILE = STATE_DIR / "round"  # the tests that have passed in this round, one per line
+from tests import history
+from tests.lab import change_distance, priority
 
-
-def read_passed_tests() -> frozenset[str]:
-    return frozenset(ROUND_FILE.read_text().splitlines()) if ROUND_FILE.exists() else frozenset()
+_list_changed_files = cache(change_distance.changed_since)
 
 
-@dataclass
-class Turn:
-    """One module's run."""
-
-    module: Path
-    is_late: bool
-    has_failed: bool = False
-    tests: list[str] = field(default_factory=list)
-
-    def finish(self) -> None:
-        """Record the module's tests if they have all passed."""
-        if not (self.is_late or self.has_failed):
-            ROUND_FILE.parent.mkdir(parents=True, exist_ok=True)
-            with ROUND_FILE.open("a") as file:
-                file.writelines(f"{test_id}\n" for test_id in self.tests)
+def format_history_name(item: pytest.Item) -> str:
+    """Return the test's name in the history: its module, the markers by which runs select it, and the release."""
+    parts = ["core"] if priority.is_core(item) else []
+    parts += filter(item.get_closest_marker, ("long", "any_release"))
+    return " ".join((history.get_module_name(item), *parts, "on", item.config.getoption("--suite")))
 
 
-def begin_round() -> None:
-    ROUND_FILE.unlink(missing_ok=True)
+def find_entry(item: pytest.Item, entries: Mapping[str, history.Entry]) -> history.Entry:
+    name = format_history_name(item)
+    return entries.get(name, history.Entry(name))
 
 
-@cache
-def count_commits() -> int:
-    """Return the number of commits. It selects the first module, so that runs on new machines differ too."""
-    command = ["git", "rev-list", "--count", "HEAD"]
-    return int(subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout or 0)
+def sort_by_urgency(items: list[pytest.Item]) -> list[pytest.Item]:
+    """Return the tests in the order of their modules' turns."""
+    entries, now = history.read_entries(), time.time()
+    urgencies: dict[Path, float] = {}
+    for item in items:
+        urgency = compute_urgency(item.path, find_entry(item, entries), now)
+        urgencies[item.path] = max(urgency, urgencies.get(item.path, 0))
+    return sorted(items, key=lambda item: (-urgencies[item.path], item.path))
+
+
+def compute_urgency(module: Path, entry: history.Entry, now: float) -> float:
+    if entry.has_failed:
+        return float("inf")
+    changed = _list_changed_files(entry.commit) if entry.commit else frozenset()
+    return (now - entry.at) / (1 + change_distance.distance(module, changed))
+
+
+def describe_modules_not_passed(items: Iterable[pytest.Item], commit: str) -> list[str]:
+    """Return a line for each module with tests that have passed neither at ``commit`` nor at a descendant of it."""
+    entries, lines = history.read_entries(), {}
+    is_recent = cache(lambda passed: history.run_git("merge-base", "--is-ancestor", commit, passed) is not None)
+    for item in items:
+        entry = find_entry(item, entries)
+        if is_recent(entry.commit) and not entry.has_failed:
+            continue
+        remarks = [f"last passed at {entry.commit}" if entry.commit else "no pass recorded"]
+        if entry.has_failed:
+            remarks.append("its last run failed")
+        if item.get_closest_marker("very_long"):
+            remarks.append("very_long")
+        lines[item.path] = f"{history.get_module_name(item)}: {', '.join(remarks)}"
+    return sorted(lines.values())
 
 
 def summarize_tests(test_ids: Iterable[str]) -> str:

@@ -11,12 +11,17 @@ import pytest
 from gevent import monkey
 from hypothesis import settings
 
+from tests import history
 from tests.unit.publisher import private_cache, publisher  # noqa: F401 (fixtures)
 from webha.run import summary
 from webha.secrets import credentials
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(history.Recorder(config.rootpath / "tests/unit", history.get_module_name))
 
 
 def pytest_collection_finish() -> None:

@@ -2,12 +2,29 @@
 
 from pathlib import Path
 
-from tests import without_lab
-from tests.without_lab import SLOW, UNIT, list_unaffected_slow_files
+import pytest
+
+from tests import history, without_lab
+from tests.without_lab import list_unaffected_slow_files
+
+SLOW = ["node/backup/test_restic.py", "node/monitor/alerts/test_delivery.py", "test_wheel.py"]
+
+
+@pytest.fixture(autouse=True)
+def entries(monkeypatch):
+    seconds = {"test_docs.py": 1, "test_removed.py": 900, **dict.fromkeys(SLOW, 60)}
+    entries = {f"tests/unit/{name}": history.Entry(f"tests/unit/{name}", seconds[name]) for name in seconds}
+    monkeypatch.setattr(history, "read_entries", lambda: entries)
+    return entries
 
 
 def test_quick_test_run_skips_all_slow_test_files_if_nothing_was_edited():
-    assert list_unaffected_slow_files(frozenset()) == [name for name in SLOW if (UNIT / name).is_file()]
+    assert list_unaffected_slow_files(frozenset()) == SLOW
+
+
+def test_quick_test_run_includes_a_slow_test_file_that_has_failed(entries):
+    entries["tests/unit/test_wheel.py"] = history.Entry("tests/unit/test_wheel.py", 60, has_failed=True)
+    assert list_unaffected_slow_files(frozenset()) == SLOW[:-1]
 
 
 def test_quick_test_run_includes_a_slow_test_file_if_it_or_a_module_it_imports_was_edited():

@@ -8,16 +8,18 @@ from pathlib import Path
 
 import pytest
 
+from tests.history import Entry
 from tests.lab.rotation import summarize_tests
+from tests.run import BOOKWORM, TRIXIE, order_suites
 from tests.unit.stubs import ROOT
 
 CONFTEST = """
 from pathlib import Path
 
-from tests.lab import priority, rotation
+from tests import history
 
-rotation.ROUND_FILE = Path(__file__).with_name("round")
-priority.GREEN = Path(__file__).with_name("green")
+history.ROOT = Path(__file__).parent
+history.SAVED_FILE, history.LOCAL_FILE = history.ROOT / "saved", history.ROOT / ".git/local"
 """
 # Each module's first test uses up the run's time.
 MODULE = """
@@ -25,7 +27,7 @@ from pathlib import Path
 
 def test_that_takes_long(pytestconfig):
     pytestconfig.option.until = 1
-    assert not Path(__file__).with_name("broken").exists()
+    assert not Path("broken").exists()
 
 def test_that_builds_on_it():
     print(f"RAN {__name__}")
@@ -36,16 +38,35 @@ NAMES = ["test_alerts", "test_lock", "test_status"]
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     (tmp_path / "conftest.py").write_text(CONFTEST)
+    (tmp_path / ".gitignore").write_text("__pycache__\nbroken\n")
+    (tmp_path / "tests/lab").mkdir(parents=True)
     for name in NAMES:
-        (tmp_path / f"{name}.py").write_text(MODULE)
+        (tmp_path / f"tests/lab/{name}.py").write_text(MODULE)
+    subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
+    commit_files(tmp_path)
     return tmp_path
 
 
-def run_next_tests(folder: Path) -> list[str]:
-    """Run pytest with a time limit, and return the modules whose test ran."""
-    command = [sys.executable, "-m", "pytest", "-qs", "-p", "tests.lab.conftest", f"--until={time.monotonic() + 3600}"]
+def commit_files(folder: Path) -> None:
+    git = ["git", "-c", "user.name=Test", "-c", "user.email=test@example.org"]
+    subprocess.run([*git, "add", "."], cwd=folder, check=True)
+    subprocess.run([*git, "commit", "-qm", "Change the tests"], cwd=folder, check=True)
+
+
+def run_pytest(folder: Path, *arguments: str) -> str:
+    command = [sys.executable, "-P", "-m", "pytest", "-qs", "-p", "tests.lab.conftest", *arguments]
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
-    output = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False).stdout
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False).stdout
+
+
+def list_not_passed(folder: Path, commit: str) -> list[str]:
+    output = run_pytest(folder, f"--since={commit}")
+    return [name for name in NAMES if f"{name}.py: " in output]
+
+
+def run_next_tests(folder: Path, *arguments: str) -> list[str]:
+    """Run pytest with a time limit, and return the modules whose test ran."""
+    output = run_pytest(folder, f"--until={time.monotonic() + 3600}", *arguments)
     return [name for name in NAMES if f"RAN {name}\n" in output]
 
 
@@ -56,6 +77,22 @@ def test_every_module_gets_a_whole_turn_and_a_failed_module_keeps_it(folder: Pat
     turns = [run_next_tests(folder) for _ in NAMES]
     assert turns[0] == failed
     assert sorted(turns) == [[name] for name in NAMES]
+
+
+def test_a_module_counts_as_passed_only_if_all_its_tests_ran_at_that_commit_or_a_later_one(folder: Path) -> None:
+    assert run_next_tests(folder, "-k", "builds_on_it") == NAMES
+    assert run_next_tests(folder) == NAMES[:1]
+    (folder / "uncommitted").touch()
+    assert run_next_tests(folder) == NAMES[1:2]
+    commit_files(folder)
+    assert list_not_passed(folder, "HEAD~") == NAMES[1:]
+    assert list_not_passed(folder, "HEAD") == NAMES
+
+
+def test_the_debian_releases_take_turns_unless_a_module_has_failed() -> None:
+    entries = {"a.py on trixie": Entry("", at=2), "a.py on bookworm": Entry("", at=1)}
+    assert order_suites(entries | {"a.py core on bookworm": Entry("", at=3)}) == [BOOKWORM, TRIXIE]
+    assert order_suites(entries | {"b.py on trixie": Entry("", at=3, has_failed=True)}) == [TRIXIE, BOOKWORM]
 
 
 def test_omitted_tests_are_counted_by_module_and_debian_release() -> None:
