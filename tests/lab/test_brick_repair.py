@@ -108,7 +108,7 @@ def enable_backups(uploads: Uploads) -> tuple[str, ...]:
     """Return the options of the backup commands."""
     options = ("--site", uploads.site.name)
     if not FOLDER:
-        nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
+        nodes.on("nodoha", f"rm -rf {TARGET} {nodes.DOCROOT}/.webha-backup; mkdir {TARGET}")
         nodes.converge("tasks/backups.py", *TARGET_OPTIONS)
         options += TARGET_OPTIONS
     return options
