@@ -79,7 +79,7 @@ class Section:
 def convert_class_to_assignments(source: str) -> str:
     """Return the fields of a settings class as top-level assignments without type annotations."""
     fields = dedent(source.partition("# fmt: off\n")[2]).replace(" environ.", " _environ.")
-    return re.sub(r"^(\w+): .+? = ", r"\1 = ", fields, flags=re.MULTILINE)
+    return re.sub(r"^(\w+): .+? = ", r"\1 = ", fields, flags=re.MULTILINE | re.DOTALL)
 
 
 def render_group_data() -> str:

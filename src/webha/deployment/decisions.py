@@ -9,26 +9,16 @@ from webha.deployment.record import Author, Record
 from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
 from webha.ground.version import is_newer
-from webha.settings.commands import INVENTORY_FIELDS, SOURCE_KEYS
+from webha.settings.declaration import Trait
 from webha.settings.schema import Settings
-from webha_node.system.hints import OptionHint
-
-# The steps' own checks compare these with the nodes, to recognise the folder of another cluster.
-_IDENTITY_PATHS = (
-    *("cluster_name", "galera_cluster_name", "gluster_volume", "gluster_brick"),
-    *("app", "drupal_root", "drupal_db", "drupal_db_user"),
+from webha.settings.tables import (
+    CONTROL_KEYS,
+    FILE_KEYS,
+    INVENTORY_FIELDS,
+    SOURCE_KEYS,
+    has_trait,
 )
-_RISKS = {
-    "turn off or redirect the backups": ("backup_target", "backup_host_key", "galera_binlog"),
-    "turn off or redirect the alerts": ("alert_*", "site_mail_relay", "site_mail_user"),
-    "turn off fencing": ("fencing", "sbd_nodes", "stonith_enabled"),
-    "take a site offline": (
-        *("server_name", "server_aliases", "drupal_trusted_hosts", "staging_of", "https", "address", "floating_ip"),
-        *("vip", "vip6", "vip_interface", "vip*_gateway", "web_sources", "trusted_proxies", "proxy_protocol*"),
-        "active_port",
-    ),
-}
-_HARMFUL_WHEN_SET = ("staging_of", "proxy_protocol*", "vip", "vip_interface")
+from webha_node.system.hints import OptionHint
 
 
 @dataclass(frozen=True)
@@ -65,9 +55,9 @@ class Comparison:
 
     def find_risks(self) -> dict[str, str]:
         """Return the harm that each outdated value of the folder would do, by the name that confirms it."""
-        risks = {}
+        risks: dict[str, str] = {}
         for path in self.list_outdated():
-            risk = _find_risk(path)
+            risk = flat.get_declaration(path).risk
             if risk is None:
                 continue
             if not self._is_site_added_or_removed(path):
@@ -83,7 +73,7 @@ class Comparison:
         deployed, desired = self.record.values.get(path, default), self.folder.get(path, default)
         if isinstance(deployed, list):
             return any(item not in desired for item in deployed)
-        return bool(deployed) or flat.has_key(path, _HARMFUL_WHEN_SET)
+        return bool(deployed) or Trait.HARMFUL_WHEN_SET in flat.get_declaration(path).traits
 
     def _is_site_added_or_removed(self, path: str) -> bool:
         name_path = flat.build_site_path(flat.get_site(path), "server_name")
@@ -124,9 +114,9 @@ class Comparison:
         return path not in self.folder and flat.has_key(path, ("backup_*", "alert_*"))
 
     def can_use_deployed_value(self, path: str) -> bool:
-        if path in _IDENTITY_PATHS or flat.has_key(path, (*flat.CONTROL_KEYS, *INVENTORY_FIELDS)):
+        if has_trait(path, Trait.IDENTITY) or flat.has_key(path, (*CONTROL_KEYS, *INVENTORY_FIELDS)):
             return False
-        return flat.has_key(path, flat.FILE_KEYS) or not has_hidden_part(self.record.values.get(path))
+        return flat.has_key(path, FILE_KEYS) or not has_hidden_part(self.record.values.get(path))
 
     def is_applied(self, path: str, is_finished_by_step: Mapping[str, bool]) -> bool:
         """Return True if a run had steps that apply the setting, and has finished them all."""
@@ -134,13 +124,6 @@ class Comparison:
         steps = scopes.list_steps(changed_path)
         results = [is_finished_by_step[step] for step in steps if step in is_finished_by_step]
         return bool(results) and all(results)
-
-
-def _find_risk(path: str) -> str | None:
-    for risk, keys in _RISKS.items():
-        if flat.has_key(path, keys):
-            return risk
-    return None
 
 
 def describe_outdated_package(own_version: str, cluster_versions: Collection[str]) -> str:

@@ -11,8 +11,12 @@ from webha.deployment import values as flat
 from webha.deployment.values import Values
 from webha.run import context
 from webha.settings import further_sites
-from webha.settings.commands import INVENTORY_FIELDS
 from webha.settings.schema import VALIDATORS, Settings
+from webha.settings.tables import (
+    FILE_KEYS,
+    INVENTORY_FIELDS,
+    SITE_KEYS,
+)
 
 
 def read_folder_values() -> dict[str, Any]:
@@ -29,7 +33,7 @@ def list_given_paths() -> list[str]:
     """Return the paths of the settings on the command line."""
     site, paths = context.get_site_option(), []
     for key in context.get_command_line_data():
-        if key in further_sites.SITE_KEYS and site not in (None, further_sites.ALL_SITES):
+        if key in SITE_KEYS and site not in (None, further_sites.ALL_SITES):
             paths.append(flat.build_site_path(str(site), key))
         else:
             paths += [key, *(f"{flat.NODES}/{node.name}/{key}" for node in context.get_cluster_hosts())]
@@ -53,9 +57,9 @@ def use_values(values: Values, paths: list[str]) -> None:
 def _is_usable(path: str, values: Values) -> bool:
     """Return False for a setting or a value that only a later version knows."""
     key = flat.get_key(path)
-    if path.startswith(f"{flat.SITES}/") and key not in further_sites.SITE_KEYS:
+    if path.startswith(f"{flat.SITES}/") and key not in SITE_KEYS:
         return False
-    return path not in values or key not in VALIDATORS or key in flat.FILE_KEYS or VALIDATORS[key].fits(values[path])
+    return path not in values or key not in VALIDATORS or key in FILE_KEYS or VALIDATORS[key].fits(values[path])
 
 
 def _build_further_sites(values: Values, paths: list[str]) -> dict[str, dict[str, Any]] | None:
@@ -74,7 +78,7 @@ def _build_further_sites(values: Values, paths: list[str]) -> dict[str, dict[str
 
 
 def _load_value(path: str, values: Values) -> Any:
-    if not flat.has_key(path, flat.FILE_KEYS) or values[path] is None:
+    if not flat.has_key(path, FILE_KEYS) or values[path] is None:
         return values[path]
     file = Path(_get_scratch_directory().name, flat.compute_digest(values, path))
     file.write_bytes(str(values[path]).encode(errors="surrogateescape"))

@@ -19,18 +19,22 @@ from webha.deployment.values import Values
 from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.version import get_package_version
 from webha.secrets import credentials, keys, mail
-from webha.settings import folder, further_sites
-from webha.settings.commands import INVENTORY_FIELDS, SOURCE_KEYS
+from webha.settings import folder
+from webha.settings.declaration import Trait
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import VALIDATORS, Settings, find_invalid_value_problems
-
-_FILE_NAMES = {"apache_rules": "files/apache-rules{}.conf", "mariadb_repository_key": "files/mariadb-key{}.pgp"}
-_MACHINE_KEYS = ("fencing", "sbd_nodes", "stonith_enabled")  # on other machines, these would switch off the wrong ones
-_LOCAL_PATH_KEYS = ("site_source", "drupal_archive", "wp_cli_phar", "https_certificate", "https_key")
-_DESTINATION_KEYS = (
-    *INVENTORY_FIELDS,
-    *("backup_target", "alert_*", "site_mail_relay", "acme_directory", "mariadb_repository", "fencing", "floating_ip"),
+from webha.settings.tables import (
+    CONTROL_KEYS,
+    DECLARATIONS,
+    FILE_KEYS,
+    INVENTORY_FIELDS,
+    SITE_KEYS,
+    SOURCE_KEYS,
+    has_trait,
+    list_keys,
 )
+
+_DESTINATION_KEYS = (*INVENTORY_FIELDS, *list_keys(Trait.DESTINATION | Trait.WEBHOOK))
 
 
 @dataclass(frozen=True)
@@ -64,17 +68,17 @@ def plan_folder(record: Record, overrides: Values, new_nodes: Sequence[Inventory
     files, tasks = {}, []
     for path, value in {**record.values, **overrides}.items():
         _require_known_path(path)
-        if new_nodes and (path.startswith(f"{flat.NODES}/") or path in _MACHINE_KEYS):
+        if new_nodes and (path.startswith(f"{flat.NODES}/") or has_trait(path, Trait.HARDWARE)):
             if not flat.has_key(path, INVENTORY_FIELDS):
                 tasks.append(
                     f"{path} is left out. For the lost machines, it was {flat.format_value(record.values, path)}."
                 )
-        elif flat.has_key(path, flat.FILE_KEYS) and isinstance(value, str):
-            values[path] = _FILE_NAMES[flat.get_key(path)].format(f"-{path.split('/')[1]}" if "/" in path else "")
+        elif flat.has_key(path, FILE_KEYS) and isinstance(value, str):
+            values[path] = DECLARATIONS[flat.get_key(path)].file.format(f"-{path.split('/')[1]}" if "/" in path else "")
             files[values[path]] = value
         elif not has_hidden_part(value):
             values[path] = value
-        elif flat.has_key(path, flat.CONTROL_KEYS):
+        elif flat.has_key(path, CONTROL_KEYS):
             values[path] = value
             tasks.append(f"Replace {HIDDEN} in {path} with the secret, which was never stored.")
         else:
@@ -98,7 +102,7 @@ def _require_known_path(path: str) -> None:
     match = re.fullmatch(r"(?:(\w+)/\w[\w.-]*/)?(\w+)", path, re.ASCII)
     keys_by_group = {
         None: VALIDATORS,
-        flat.SITES: further_sites.SITE_KEYS,
+        flat.SITES: SITE_KEYS,
         flat.NODES: (*INVENTORY_FIELDS, *VALIDATORS),
     }
     if match is None or match[2] not in keys_by_group.get(match[1], ()):
@@ -128,9 +132,9 @@ def describe_plan(plan: FolderPlan) -> list[str]:
     }
     settings, destinations, local = groups.values()
     for path, value in plan.values.items():
-        if flat.has_key(path, flat.CONTROL_KEYS):  # shown in full, or a command could hide behind a made-up secret
+        if flat.has_key(path, CONTROL_KEYS):  # shown in full, or a command could hide behind a made-up secret
             local.append(f"    {path} = {value!r}")
-        elif flat.has_key(path, flat.FILE_KEYS):
+        elif flat.has_key(path, FILE_KEYS):
             settings.append(f"    {path} = {value!r}")
         elif path != flat.SITES:
             group = destinations if flat.has_key(path, _DESTINATION_KEYS) else settings
@@ -163,7 +167,7 @@ def list_remaining_tasks(plan: FolderPlan) -> list[str]:
     """Return what the user must still supply or correct, once the folder and its secrets are written."""
     settings, tasks = plan.settings, list(plan.tasks)
     for path, value in plan.values.items():
-        is_local_path = flat.has_key(path, _LOCAL_PATH_KEYS) and isinstance(value, str) and ":" not in value
+        is_local_path = has_trait(flat.get_key(path), Trait.LOCAL_PATH) and isinstance(value, str) and ":" not in value
         if is_local_path and not os.path.exists(os.path.expanduser(value)):  # noqa: PTH110, PTH111 (they never raise)
             advice = " Only an update needs it, and webha export downloads the running code."
             tasks.append(

@@ -7,6 +7,9 @@ from typing import Any
 
 from webha.deployment import values as flat
 from webha.deployment.values import Values
+from webha.settings.tables import (
+    FILE_KEYS,
+)
 from webha_node.backup.record import DEPLOYMENT_FILE_NAME, OWNER_FILES_FILE_NAME
 from webha_node.backup.repository import format_utc_time
 from webha_node.system.lock import INVALID_LOCK_ERRORS, sanitize_for_display
@@ -73,7 +76,7 @@ class Record:
 def format_files(record: Record) -> dict[str, str]:
     """Return the text of each of ``FILE_NAMES``."""
     public = {path: flat.get_public_value(record.values, path) for path in record.values}
-    files = {path: value for path, value in record.values.items() if flat.has_key(path, flat.FILE_KEYS)}
+    files = {path: value for path, value in record.values.items() if flat.has_key(path, FILE_KEYS)}
     hidden = {path: value for path, value in record.values.items() if value != public[path] and path not in files}
     documents = (
         {"hidden": hidden, "history": record.history, "pending": record.pending},

@@ -3,9 +3,12 @@
 import re
 from typing import Any
 
+from webha.settings.declaration import Trait
+from webha.settings.tables import (
+    has_trait,
+)
+
 HIDDEN = "[hidden]"
-_WEBHOOK_KEYS = ("alert_url", "alert_alive_url")  # any part of their path may be the secret
-_FREE_FORM_KEYS = ("fencing", "php_settings", "wsrep_provider_options", "gluster_options")
 _SECRET_NAME = r"[\w.-]*(?:pass|pwd|secret|token|key|auth(?!\.|oritative)|licen[cs]e|community|credential|dsn)[\w.-]*"
 _SHELL_WORD = r"""(?!"?\$)(?:"[^"]*"|'[^']*'|[^\s"';&|])+"""  # but not a variable
 _URL = re.compile(r"""\b([a-z][a-z0-9+]*)://([^/\s"']*@)?([^/?#\s"']*)([^?#\s"']*)([?#][^\s"']*)?""", re.IGNORECASE)
@@ -16,7 +19,6 @@ _NAMED_SECRET = re.compile(
     rf"""|((?<![\w.-]){_SECRET_NAME}: +)[^"']+""",
     re.IGNORECASE,
 )
-_COMMAND_KEYS = ("site_build", "site_database_commands", "site_after_commands")
 
 
 def hide_secrets(key: str, value: Any) -> Any:
@@ -27,14 +29,14 @@ def hide_secrets(key: str, value: Any) -> Any:
         return {name: _hide_entry(key, name, item) for name, item in value.items()}
     if not isinstance(value, str) or key == "backup_target":  # its validator allows no password
         return value
-    if key not in _COMMAND_KEYS and re.fullmatch(r"https?://\S+", value, re.IGNORECASE):
+    if not has_trait(key, Trait.COMMAND) and re.fullmatch(r"https?://\S+", value, re.IGNORECASE):
         # Nothing follows this URL, so a quote or a slash may be part of its password.
         value = re.sub(r"(?<=://)(?:[^/]*|[^/]*:(?!\d+/).*)@", f"{HIDDEN}@", value, count=1)
         value = re.sub(r"([?#]).*", rf"\1{HIDDEN}", value)
-    if key in _WEBHOOK_KEYS and (url := _URL.match(value)):
+    if has_trait(key, Trait.WEBHOOK) and (url := _URL.match(value)):
         return f"{url[1]}://{_TOKEN.sub(HIDDEN, url[3])}/{HIDDEN}"
     text = _URL.sub(_hide_in_url, value)
-    if key in _COMMAND_KEYS:
+    if has_trait(key, Trait.COMMAND):
         text = _NAMED_SECRET.sub(lambda match: f"{match[1] or match[2]}{HIDDEN}", text)
         text = _TOKEN.sub(HIDDEN, text)
     return text
@@ -45,7 +47,7 @@ def has_hidden_part(value: Any) -> bool:
 
 
 def _hide_entry(key: str, name: str, value: Any) -> Any:
-    if key in _FREE_FORM_KEYS and isinstance(value, str) and re.fullmatch(_SECRET_NAME, name, re.IGNORECASE):
+    if has_trait(key, Trait.FREE_FORM) and isinstance(value, str) and re.fullmatch(_SECRET_NAME, name, re.IGNORECASE):
         return HIDDEN
     return hide_secrets(key, value)
 

@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 
 from webha.deployment import values as flat
-from webha.settings.commands import INVENTORY_FIELDS, SCOPES
+from webha.settings.commands import SCOPES
+from webha.settings.tables import INVENTORY_FIELDS
 
 UPDATE_STEP = "update"  # tasks/site.py counts as a step, because it applies settings
 LAST_STEP = "vip"

@@ -5,33 +5,37 @@ no path.
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 from webha.deployment.redaction import hide_secrets
-from webha.settings.commands import SOURCE_KEYS
+from webha.settings.declaration import Setting, Trait
 from webha.settings.schema import VALIDATORS, Settings
+from webha.settings.tables import (
+    CONTROL_KEYS,
+    DECLARATIONS,
+    FILE_KEYS,
+    INVENTORY_FIELDS,
+    has_trait,
+)
 from webha_node.system.sites import FIRST_SITE
 
 Values = Mapping[str, Any]
 
 SITES, NODES = "further_sites", "nodes"
-FILE_KEYS = ("apache_rules", "mariadb_repository_key")  # their value here is the file's content
-# The control machine acts on these. A run never takes them from a node, and their secrets are never sent to one.
-CONTROL_KEYS = (
-    *SOURCE_KEYS,
-    *("drupal_feed", "drupal_releases", "wp_cli_*", "https_certificate", "https_key", "openstack_*"),
-    *("floating_ip_takeover", "minimum_*", "maximum_clock_skew"),
-)
-_GROUP_KEYS = ("nodes_group", "control_group")  # they describe the inventory file, not the cluster
 DEFAULT_DIGEST = "default"
 
 
 def get_key(path: str) -> str:
     return path.rpartition("/")[2]
+
+
+def get_declaration(path: str) -> Setting:
+    """Return the declaration of a path's setting or field. One that only a later version knows has no steps."""
+    return DECLARATIONS.get(get_key(path)) or INVENTORY_FIELDS.get(get_key(path), Setting(""))
 
 
 def get_site(path: str) -> str:
@@ -43,7 +47,7 @@ def build_site_path(site: str, key: str) -> str:
     return key if site == FIRST_SITE else f"{SITES}/{site}/{key}"
 
 
-def has_key(path: str, patterns: tuple[str, ...]) -> bool:
+def has_key(path: str, patterns: Iterable[str]) -> bool:
     """Return True if the path's setting or field matches one of the shell patterns."""
     return any(fnmatchcase(get_key(path), pattern) for pattern in patterns)
 
@@ -60,7 +64,7 @@ def collect_values(settings_by_node: Mapping[str, Settings], data_by_node: Mappi
         if data.get("ssh_port"):
             values[f"{NODES}/{node}/ssh_port"] = int(data["ssh_port"])
     for key in VALIDATORS:
-        if key not in (SITES, *_GROUP_KEYS):
+        if key != SITES and not has_trait(key, Trait.GROUP):
             values |= _collect_setting(key, settings_by_node)
     further_sites = next(iter(settings_by_node.values())).further_sites
     if further_sites is not None:

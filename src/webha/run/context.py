@@ -26,6 +26,9 @@ from webha.run.distribution import Distribution
 from webha.settings import conflicts, failover, further_sites, schema
 from webha.settings.commands import find_scope
 from webha.settings.names import resolve_inventory_aliases
+from webha.settings.tables import (
+    SITE_KEYS,
+)
 from webha_node.system.hints import format_limit_advice
 
 T = TypeVar("T")
@@ -310,7 +313,7 @@ def validate_settings() -> None:
         _route_overrides(host_data), command_line.get_raw_cli_data()
     )
     errors = errors or conflicts.find_setting_conflicts(get_settings())
-    if not errors and (site := get_site_option()) is not None and override_data.keys() & set(further_sites.SITE_KEYS):
+    if not errors and (site := get_site_option()) is not None and override_data.keys() & set(SITE_KEYS):
         call_or_abort(partial(get_settings().select_sites, allow_all=True), site)  # or they would reach the first site
     errors += [
         f"{option} is not supported: run without it, {reason}"

@@ -4,12 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
-INVENTORY_FIELDS = ("address", "ssh_hostname", "ssh_port")
-# These say which code an update deploys, and how.
-SOURCE_KEYS = (
-    *("site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands"),
-    *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
-    *("site_folder", "site_check_paths", "wordpress_archive", "wordpress_downloads"),
+from webha.settings.tables import (
+    INVENTORY_FIELDS,
+    SOURCE_KEYS,
 )
 
 

@@ -6,18 +6,10 @@ from ipaddress import IPv6Address
 from itertools import combinations
 
 from webha.settings.schema import Settings
+from webha.settings.tables import (
+    DECLARATIONS,
+)
 from webha_node.site.apps import APPS
-
-# Maps a setting to the one without which it has no effect.
-_PREREQUISITES = {
-    "vip_interface": "vip",
-    "vip_gateway": "vip_interface",
-    "vip6": "vip_interface",
-    "vip6_gateway": "vip6",
-    "openstack_cloud": "vip",
-    "site_ref": "site_source",
-    "site_folder": "site_source",
-}
 
 
 def find_setting_conflicts(settings: Settings) -> list[str]:
@@ -34,8 +26,8 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
 def _find_missing_prerequisites(settings: Settings) -> list[str]:
     return [
         f"{key} is set, but {required} is None: set {required}, or remove {key} (docs/going-live.md)"
-        for key, required in _PREREQUISITES.items()
-        if getattr(settings, key) and not getattr(settings, required)
+        for key, setting in DECLARATIONS.items()
+        if (required := setting.requires) and getattr(settings, key) and not getattr(settings, required)
     ]
 
 

@@ -1,39 +1,13 @@
-"""The entries of the setting ``further_sites``: which settings they may have, and where their defaults come from."""
+"""The entries of the setting ``further_sites``, and where their defaults come from."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from webha.settings import types
+from webha.settings.declaration import Trait
+from webha.settings.tables import SITE_KEYS, has_trait, list_keys
 from webha_node.system.sites import FIRST_SITE
 
 ALL_SITES = "all"  # a value of the option site
-
-# A staging site takes these from the site that it copies, unless it has its own.
-INHERITED_KEYS = (
-    *("app", "site_source", "site_ref", "site_build", "site_database_commands", "site_after_commands", "site_keep"),
-    *("site_update_dump", "site_folder", "site_check_paths", "site_language", "wordpress_archive"),
-    *("drupal_archive", "drupal_checksum", "drupal_version", "drupal_insecure"),
-    *("writable_folders", "php_settings", "apache_rules", "page_cache_public", "object_cache", "object_cache_mb"),
-)
-# Every further site takes these from the first site, unless it has its own.
-SHARED_KEYS = ("drupal_admin_mail", "site_mail_from")
-
-
-class StagingSettings:
-    """The settings that only an entry of ``further_sites`` can have."""
-
-    staging_of: types.SiteName | None = None
-    staging_allow: Sequence[types.Destination] = ()
-
-
-SITE_KEYS = (
-    *("server_name", "server_aliases", "redirect_aliases", "drupal_trusted_hosts", "php_workers", "site_uid"),
-    *("drupal_install", "drupal_profile", "drupal_site_name", "drupal_admin", "drupal_cron_minutes"),
-    "render_on_all_nodes",
-    *INHERITED_KEYS,
-    *SHARED_KEYS,
-    *StagingSettings.__annotations__,
-)
 
 
 def get_database_name(site: str) -> str:
@@ -47,8 +21,8 @@ def build_site_data(data: Mapping[str, Any], name: str) -> dict[str, Any]:
     origin = entries[name].get("staging_of")
     inherited = data if origin == FIRST_SITE else entries.get(origin, {})
     return {
-        **{key: value for key, value in data.items() if key not in SITE_KEYS or key in SHARED_KEYS},
-        **{key: inherited[key] for key in INHERITED_KEYS if key in inherited},
+        **{key: value for key, value in data.items() if key not in SITE_KEYS or has_trait(key, Trait.SHARED)},
+        **{key: inherited[key] for key in list_keys(Trait.INHERITED) if key in inherited},
         **entries[name],
         **dict.fromkeys(("drupal_db", "drupal_db_user"), get_database_name(name)),
         "site_code": "local",

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Annotated
 
 from webha.settings import types
+from webha.settings.declaration import Risk, Setting, Trait
 from webha.settings.failover import FailoverProfiles
 from webha.settings.validators import accept_number
 
@@ -18,11 +19,11 @@ class MachineSettings:
     # --- Inventory ----------------------------------------------------------------------------------------------------
 
     # The inventory group that contains the cluster's machines.
-    nodes_group: types.Identifier = "nodes"
+    nodes_group: Annotated[types.Identifier, Setting("", Trait.GROUP)] = "nodes"
 
     # The inventory group that contains the control machine (@local), which is the machine that you deploy from. The
     # OpenStack step needs this group.
-    control_group: types.Identifier = "control"
+    control_group: Annotated[types.Identifier, Setting("", Trait.GROUP)] = "control"
 
     # --- Failover -----------------------------------------------------------------------------------------------------
 
@@ -30,16 +31,16 @@ class MachineSettings:
     # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
     # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
     # pause long enough to cause a needless failover. See docs/failover.md.
-    failover: types.Identifier = "document"
+    failover: Annotated[types.Identifier, Setting("galera cluster gluster vip programs")] = "document"
 
     # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
     # excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
-    evict_slow_node: bool = False
+    evict_slow_node: Annotated[bool, Setting("vip programs")] = False
 
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
     # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that
     # you use. A profile that you omit keeps its default timers.
-    failovers: FailoverProfiles = {
+    failovers: Annotated[FailoverProfiles, Setting("galera cluster gluster vip programs")] = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
             "corosync_token_coefficient": None,  # Corosync's default, 650 ms: a lost node is detected after 8.0 s
@@ -120,101 +121,118 @@ class MachineSettings:
     # --- Cluster ------------------------------------------------------------------------------------------------------
 
     # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
-    cluster_name: types.Identifier = "hacloud"
+    cluster_name: Annotated[
+        types.Identifier, Setting("apache cluster drupal backups watch vip programs", Trait.IDENTITY)
+    ] = "hacloud"
 
     # The DNS domain. A node's fully qualified name is its host name followed by this domain (§2.1.2).
-    domain: types.HostName = "gonzalonazareno.com"
+    domain: Annotated[types.HostName, Setting("hosts galera apache gluster drupal")] = "gonzalonazareno.com"
 
     # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
     # IP, and your load balancer sends visitors to the active node. If you use a load balancer, add its address to
     # web_sources. See docs/going-live.md.
-    vip: types.Address | None = "10.0.0.250"
+    vip: Annotated[
+        types.Address | None,
+        Setting(
+            "firewall galera apache gluster drupal backups watch vip programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE
+        ),
+    ] = "10.0.0.250"
 
     # The prefix length of the nodes' subnet.
-    vip_netmask: types.PrefixLength = 24
+    vip_netmask: Annotated[types.PrefixLength, Setting("apache")] = 24
 
     # The name of the network interface that carries the virtual IP. Example: "eth1". The interface must have this name
     # on every node. None: use the interface that has the node's own address.
-    vip_interface: types.InterfaceName | None = None
+    vip_interface: Annotated[
+        types.InterfaceName | None,
+        Setting("firewall apache watch vip programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE, requires="vip"),
+    ] = None
 
     # The gateway for outgoing traffic from the virtual IP. Requires vip_interface. None: use the node's own routes.
-    vip_gateway: types.Address | None = None
+    vip_gateway: Annotated[
+        types.Address | None, Setting("vip programs", risk=Risk.OUTAGE, requires="vip_interface")
+    ] = None
 
     # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
-    vip6: types.Ipv6Address | None = None
+    vip6: Annotated[
+        types.Ipv6Address | None,
+        Setting("firewall apache drupal vip programs", risk=Risk.OUTAGE, requires="vip_interface"),
+    ] = None
 
     # The gateway for outgoing traffic from the `vip6` address. Example: "fe80::1". None: use the node's own routes.
-    vip6_gateway: types.Ipv6Address | None = None
+    vip6_gateway: Annotated[types.Ipv6Address | None, Setting("vip", risk=Risk.OUTAGE, requires="vip6")] = None
 
     # The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
     # open to the nodes and to the addresses in web_sources. The URL exists only if vip is None, or if vip_interface is
     # set.
-    active_port: types.Port = 8082
+    active_port: Annotated[types.Port, Setting("firewall apache watch vip programs", risk=Risk.OUTAGE)] = 8082
 
     # The number of seconds for which the previously active node keeps serving after a planned switchover. The load
     # balancer's health checks must notice the change within this time. Used only if `vip` is None.
-    balancer_grace_seconds: Annotated[int, accept_number(0, 100)] = 10
+    balancer_grace_seconds: Annotated[int, accept_number(0, 100), Setting("gluster vip programs")] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # A deploy refuses machines that do not meet the following requirements.
 
     # The amount of memory that each node must have, in MB. None: 1200 for a new cluster, or 900 for an existing
     # cluster.
-    minimum_ram_mb: Annotated[int, accept_number(0, 10**9)] | None = None
+    minimum_ram_mb: Annotated[Annotated[int, accept_number(0, 10**9)] | None, Setting("guards", Trait.LOCAL)] = None
 
     # The minimum free disk space, in MB.
-    minimum_disk_mb: Annotated[int, accept_number(0, 10**9)] = 3000
+    minimum_disk_mb: Annotated[int, accept_number(0, 10**9), Setting("guards", Trait.LOCAL)] = 3000
 
     # The maximum difference between the clocks of two nodes, in seconds.
-    maximum_clock_skew: Annotated[float, accept_number(0, 3600, integer_only=False)] = 1.0
+    maximum_clock_skew: Annotated[
+        float, accept_number(0, 3600, integer_only=False), Setting("guards", Trait.LOCAL)
+    ] = 1.0
 
     # --- Alerts -------------------------------------------------------------------------------------------------------
     # Without alert_mail or alert_url, nobody is alerted when a node fails. Run `webha alert` to send a test message.
     # See docs/monitoring.md.
 
     # The address that receives alerts by mail, through the server in site_mail_relay.
-    alert_mail: types.MailAddress | None = None
+    alert_mail: Annotated[types.MailAddress | None, Setting("watch", Trait.DESTINATION, Risk.ALERTS)] = None
 
     # The URL of a webhook that receives the alerts in JSON format. The URL may contain a secret.
-    alert_url: types.WebUrl | None = None
+    alert_url: Annotated[types.WebUrl | None, Setting("watch", Trait.WEBHOOK, Risk.ALERTS)] = None
 
     # A URL that the active node requests every minute. If all nodes are down, the requests stop, and the monitoring
     # service behind the URL can alert you.
-    alert_alive_url: types.WebUrl | None = None
+    alert_alive_url: Annotated[types.WebUrl | None, Setting("watch", Trait.WEBHOOK, Risk.ALERTS)] = None
 
     # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
     # docs/monitoring.md.
-    status_page: bool = False
+    status_page: Annotated[bool, Setting("apache watch programs")] = False
 
     # --- Firewall -----------------------------------------------------------------------------------------------------
 
     # True: enable the firewall. By default, the SSH port is open to everyone, and so is the site at the virtual IP.
     # Only the nodes can reach the cluster's internal ports. All other ports are closed. False: all ports are open, as
     # in the how-to. Every deploy then prints a warning. Rules of other software (fail2ban, Docker) are never changed.
-    firewall: bool = True
+    firewall: Annotated[bool, Setting("firewall packages watch")] = True
 
     # The Debian packages for the firewall.
-    firewall_packages: types.Packages = ["nftables"]
+    firewall_packages: Annotated[types.Packages, Setting("firewall packages")] = ["nftables"]
 
     # The IPv4 and IPv6 addresses and networks that may use SSH. If a new value would lock you out, the previous
     # firewall rules are restored.
-    ssh_sources: types.Networks = ["0.0.0.0/0", "::/0"]
+    ssh_sources: Annotated[types.Networks, Setting("firewall")] = ["0.0.0.0/0", "::/0"]
 
     # The addresses and networks that may request the site directly from a node, rather than through the virtual IP.
     # List your load balancer or monitoring server here. The nodes themselves are always allowed.
-    web_sources: Sequence[types.Network] = []
+    web_sources: Annotated[Sequence[types.Network], Setting("firewall apache", risk=Risk.OUTAGE)] = []
 
     # The addresses and networks that may reach MariaDB on port 3306. The site itself needs no entry here.
-    database_sources: Sequence[types.Network] = []
+    database_sources: Annotated[Sequence[types.Network], Setting("firewall")] = []
 
     # Additional ports to open, such as "tcp 9100" or "udp 60000-61000 from 10.0.0.0/8". Protocols without ports work
     # too: "vrrp from 10.0.0.0/24" for keepalived, or "esp" for IPsec.
-    firewall_open: Sequence[types.FirewallRule] = []
+    firewall_open: Annotated[Sequence[types.FirewallRule], Setting("firewall")] = []
 
     # --- Metrics for Prometheus ---------------------------------------------------------------------------------------
 
     # True: every node runs Debian's Prometheus exporters for the machine, MariaDB, Apache and Pacemaker.
-    metrics: bool = False
+    metrics: Annotated[bool, Setting("firewall packages metrics vip")] = False
 
     # The addresses and networks that may read the metrics, usually your Prometheus server.
-    metrics_sources: Sequence[types.Network] = []
+    metrics_sources: Annotated[Sequence[types.Network], Setting("firewall")] = []

@@ -3,18 +3,11 @@
 from collections.abc import Mapping
 from typing import Any
 
-ALIASES = {
-    "site_title": "drupal_site_name",
-    "site_admin": "drupal_admin",
-    "site_admin_mail": "drupal_admin_mail",
-    "site_install": "drupal_install",
-    "site_checksum": "drupal_checksum",
-    "site_database_name": "drupal_db",
-    "site_database_user": "drupal_db_user",
-    "site_trusted_hosts": "drupal_trusted_hosts",
-    "site_cron_minutes": "drupal_cron_minutes",
-    "site_mount_point": "drupal_root",
-}
+from webha.settings.tables import (
+    DECLARATIONS,
+)
+
+ALIASES = {setting.alias: key for key, setting in DECLARATIONS.items() if setting.alias}
 _PREFERRED_NAMES = {key: alias for alias, key in ALIASES.items()}
 
 

@@ -13,7 +13,11 @@ from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
 from webha.settings.names import ALIASES, get_preferred_name, resolve_aliases
 from webha.settings.services import ServiceSettings
-from webha.settings.site import SiteSettings
+from webha.settings.site import SiteSettings, StagingSettings
+from webha.settings.tables import (
+    SECRET_SETTINGS,
+    SITE_KEYS,
+)
 from webha.settings.validators import (
     ANY_VALUE_VALIDATOR,
     Validator,
@@ -77,7 +81,7 @@ class TaskOptions:
     accept_missing_files: bool = False  # tasks/recover.py: go on with an unverified copy of the files
 
 
-class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, further_sites.StagingSettings):
+class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, StagingSettings):
     """The immutable settings of one host, with those of one site. :attr:`by_site` leads to the other sites."""
 
     site_name = FIRST_SITE
@@ -306,16 +310,9 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, furt
         raise AttributeError(f"{name} is set in group_data or with --data")
 
 
-SECRET_SETTINGS = (
-    "alert_url",
-    "alert_alive_url",
-    "fencing",
-    "further_sites",
-    "site_source",
-)  # may contain a secret, so messages do not show their values
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
-_STAGING_VALIDATORS = collect_field_validators(further_sites.StagingSettings)
+_STAGING_VALIDATORS = collect_field_validators(StagingSettings)
 PATCH_OPTIONS = ("only", "skip", "accept", "add_plugin", "add_theme", "add_language", "staging")
 # The last options count only on the command line, because an inventory may use those words for something else.
 TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site", "wait", "revert", *PATCH_OPTIONS)
@@ -382,8 +379,8 @@ def _check_further_site(name: object, entry: Mapping[str, Any]) -> list[str]:
     if name in (FIRST_SITE, further_sites.ALL_SITES):
         return [f"this name means {'the first site' if name == FIRST_SITE else 'all sites'}: choose another"]
     problems = [] if "server_name" in entry else ["server_name is missing: give the site's host name"]
-    for key in (key for key in entry if key not in further_sites.SITE_KEYS):
-        suggestions = get_close_matches(str(key), further_sites.SITE_KEYS, 1)
+    for key in (key for key in entry if key not in SITE_KEYS):
+        suggestions = get_close_matches(str(key), SITE_KEYS, 1)
         if key in VALIDATORS:
             problems.append(f"{key} cannot be set for a further site: remove it here (docs/several-sites.md)")
         else:

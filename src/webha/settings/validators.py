@@ -136,12 +136,11 @@ def accept_choices(*choices: str) -> Validator:
 def get_type_validator(hint: Any) -> Validator:
     """Return the validator for the type annotation ``hint``.
 
-    An ``Annotated`` type carries its validator. For other types it is derived from the type itself.
+    An ``Annotated`` type may carry its validator. Otherwise it is derived from the type itself.
     """
     inner = get_args(hint)
     if get_origin(hint) is Annotated:
-        attached: Validator = hint.__metadata__[0]
-        return attached
+        return inner[1] if isinstance(inner[1], Validator) else get_type_validator(inner[0])
     if get_origin(hint) is Literal:
         return accept_choices(*inner)
     if get_origin(hint) is Sequence:
