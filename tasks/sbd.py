@@ -28,7 +28,7 @@ from webha.reset.operations import remove_part
 from webha.run import context, survey
 
 if context.is_cluster_node():
-    names = [node.name for node in deployment.start_step("cluster")]
+    names = [node.name for node in deployment.start_command()]
     data = context.get_settings()
     existing_ids = list_resource_ids(survey.query_all_nodes(Cluster()))
     has_resource = WATCHDOG_RESOURCE in existing_ids

@@ -1,5 +1,6 @@
 """Run pyinfra's Prepare stage for the default inventory over the @fake connector, without contacting any host."""
 
+import inspect
 import json
 import runpy
 from dataclasses import dataclass, field
@@ -95,6 +96,7 @@ class Plan:
     hosts: dict[str, set[str]] = field(default_factory=dict)
     rendered: list[tuple[str, str, dict[str, Any], str]] = field(default_factory=list)
     values: dict[str, dict[str, Any]] = field(default_factory=dict)
+    calls: list[tuple[str, str, dict[str, Any]]] = field(default_factory=list)  # host, operation's full name, arguments
 
 
 class MarkerEchoingConnector(FakeConnector):
@@ -164,7 +166,15 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
 
 
 def prepare(
-    file: str, machine: str | None = None, runs: str = RUNS, control: bool = True, root: Path = ROOT, **overrides: Any
+    file: str,
+    machine: str | None = None,
+    runs: str = RUNS,
+    control: bool = True,
+    root: Path = ROOT,
+    *,
+    secrets: Path | None = None,
+    detects_changes: bool = True,
+    **overrides: Any,
 ) -> Plan:
     """Load a deploy file of the folder ``root`` for every host, as pyinfra does before anything is changed."""
     plan = Plan()
@@ -185,7 +195,7 @@ def prepare(
 
     with speed_up_pyinfra():
         inventory = _inventory(root, overrides, machine or read_capture(BARE[0], "machine"), runs, control)
-    state = State(inventory, Config())
+    state = State(inventory, Config(), check_for_changes=detects_changes)
     state.cwd = str(root)
     contexts = [(ctx_state, state), (ctx_inventory, inventory), (ctx_config, state.config)]
     previous_values = [context.get() for context, _ in contexts]
@@ -194,8 +204,8 @@ def prepare(
     try:
         with (
             speed_up_pyinfra(),
-            TemporaryDirectory() as secrets,
-            patch.object(webha.secrets.keys, "SECRETS_DIR", Path(secrets)),
+            TemporaryDirectory() as scratch,
+            patch.object(webha.secrets.keys, "SECRETS_DIR", secrets or Path(scratch)),
             patch.object(pyinfra, "is_cli", new=True),
             patch.object(webha.ground.render, "_environment", recorder),
             patch.object(webha.programs.values, "File", record_file),
@@ -217,6 +227,9 @@ def prepare(
                 (name,) = state.get_op_meta(identity).names
                 plan.operations.append(name.rsplit("| ", 1)[-1])
                 plan.hosts[plan.operations[-1]] = {host.name for host in inventory if identity in state.ops[host]}
+                for host in (host for host in inventory if identity in state.ops[host]):
+                    closure = inspect.getclosurevars(state.ops[host][identity].command_generator).nonlocals
+                    plan.calls.append((host.name, name, closure["kwargs"]))
     finally:
         for (context, _), value in zip(contexts, previous_values, strict=True):
             context.set(value)

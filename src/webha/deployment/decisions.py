@@ -1,11 +1,11 @@
 """Compare a folder with the cluster's record: what a deploy changes, and which values a command works with."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from webha.deployment import scopes
 from webha.deployment import values as flat
-from webha.deployment.record import Author, Record
+from webha.deployment.record import Author, Progress, Record
 from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
 from webha.ground.version import is_newer
@@ -91,7 +91,7 @@ class Comparison:
             is_given = path in given or path.partition("/")[0] in given
             if is_given or not self.can_use_deployed_value(path):
                 continue
-            if self.record.pending.get(path) == flat.compute_digest(self.folder, path):
+            if self._is_pending(path):
                 continue  # an unfinished deploy may have applied it, and going back would be a change too
             if self._is_turned_off(path):
                 is_input = False
@@ -118,12 +118,68 @@ class Comparison:
             return False
         return flat.has_key(path, FILE_KEYS) or not has_hidden_part(self.record.values.get(path))
 
-    def is_applied(self, path: str, is_finished_by_step: Mapping[str, bool]) -> bool:
-        """Return True if a run had steps that apply the setting, and has finished them all."""
-        changed_path = flat.SITES if self._is_site_added_or_removed(path) else path
-        steps = scopes.list_steps(changed_path)
-        results = [is_finished_by_step[step] for step in steps if step in is_finished_by_step]
-        return bool(results) and all(results)
+    def list_steps(self, path: str) -> list[str]:
+        return scopes.list_steps(flat.SITES if self._is_site_added_or_removed(path) else path)
+
+    def is_affected(self, path: str, steps: Collection[str]) -> bool:
+        """Return True if a run of these steps applies the setting at least in part."""
+        return scopes.is_whole_deploy(steps) or any(step in steps for step in self.list_steps(path))
+
+    def _is_pending(self, path: str) -> bool:
+        return self.record.pending.get(path) == flat.compute_digest(self.folder, path)
+
+    def list_finished_steps(self, path: str, is_finished_by_step: Mapping[str, bool]) -> list[str]:
+        """Return the steps that have applied the folder's value, in this run or in earlier ones."""
+        progress = self.record.progress.get(path)
+        earlier = progress.steps if progress and self._is_pending(path) else []
+        return [step for step in self.list_steps(path) if is_finished_by_step.get(step, step in earlier)]
+
+    def list_missing_steps(self, path: str, is_finished_by_step: Mapping[str, bool]) -> list[str]:
+        done = (*self.list_finished_steps(path, is_finished_by_step), *scopes.OPTIONAL_STEPS)
+        return [step for step in self.list_steps(path) if step not in done]
+
+    def is_applied(self, path: str, is_finished_by_step: Mapping[str, bool], inputs: tuple[str, ...] = ()) -> bool:
+        """Return True if all steps of a setting have applied it.
+
+        For a command's ``inputs``, and in a whole deploy, which may leave out a layer, only the run's own steps count.
+        """
+        results = [is_finished_by_step[step] for step in self.list_steps(path) if step in is_finished_by_step]
+        if scopes.is_whole_deploy(is_finished_by_step):
+            return all(results or is_finished_by_step.values())
+        if not results or not all(results):
+            return False
+        return flat.has_key(path, inputs) or not self.list_missing_steps(path, is_finished_by_step)
+
+    def find_undone_progress(self, steps: Collection[str]) -> dict[str, Progress]:
+        """Return the partly applied changes that the folder lacks, and that a run of these steps takes back."""
+        return {
+            path: progress
+            for path, progress in self.record.progress.items()
+            if not self._is_pending(path) and any(step in steps for step in progress.steps)
+        }
+
+    def begin_changes(self, paths: list[str], steps: Collection[str]) -> Record:
+        """Return the record in which the ``paths`` that these steps affect are pending."""
+        pending, progress = dict(self.record.pending), dict(self.record.progress)
+        for path, undone in self.find_undone_progress(steps).items():
+            progress[path] = replace(undone, steps=[step for step in undone.steps if step not in steps])
+        for path in paths:
+            if self.is_affected(path, steps) and not self._is_pending(path):
+                pending[path] = flat.compute_digest(self.folder, path)
+                progress.pop(path, None)
+        return replace(self.record, pending=pending, progress=progress)
+
+    def finish_changes(self, paths: list[str], steps: Mapping[str, bool], inputs: tuple[str, ...] = ()) -> Record:
+        """Return the record with the ``paths`` that are now fully applied, and with the progress of the others."""
+        old = self.record
+        applied = [path for path in paths if self.is_applied(path, steps, inputs)]
+        pending = {path: digest for path, digest in old.pending.items() if not self.is_applied(path, steps, inputs)}
+        progress = {path: entry for path, entry in old.progress.items() if path in pending}
+        for path in paths:
+            if path in pending and self.is_affected(path, steps):
+                progress[path] = Progress(self.list_finished_steps(path, steps), self.reader)
+        record = old.change_values(flat.replace_values(old.values, self.folder, applied), self.reader)
+        return replace(record, pending=pending, progress=progress)
 
 
 def describe_outdated_package(own_version: str, cluster_versions: Collection[str]) -> str:

@@ -34,6 +34,14 @@ class Author:
         return (self.who, self.folder) == (other.who, other.folder)
 
 
+@dataclass(frozen=True)
+class Progress:
+    """The steps that have applied a pending value, and who ran the last of them."""
+
+    steps: list[str]
+    author: Author
+
+
 History = Mapping[str, Author]  # the digest of each former value, and who replaced it; the latest is last
 
 
@@ -47,6 +55,7 @@ class Record:
     authors: Mapping[str, Author] = field(default_factory=dict)  # by path, also for a value that was unset
     history: Mapping[str, History] = field(default_factory=dict)  # by path, or by a secret's name
     pending: Mapping[str, str] = field(default_factory=dict)  # digests of the values that a run has begun to apply
+    progress: Mapping[str, Progress] = field(default_factory=dict)  # by the path of a pending value
 
     def find_replacement(self, path: str, values: Values, reader: Author) -> Author | None:
         """Return the last other folder that has changed ``path`` since it was as in ``values``, if there is one."""
@@ -79,7 +88,7 @@ def format_files(record: Record) -> dict[str, str]:
     files = {path: value for path, value in record.values.items() if flat.has_key(path, FILE_KEYS)}
     hidden = {path: value for path, value in record.values.items() if value != public[path] and path not in files}
     documents = (
-        {"hidden": hidden, "history": record.history, "pending": record.pending},
+        {"hidden": hidden, "history": record.history, "pending": record.pending, "progress": record.progress},
         files,
         {"serial": record.serial, "version": record.version, "values": public, "changed_by": record.authors},
     )
@@ -100,6 +109,7 @@ def parse_files(texts: Mapping[str, str]) -> Record | None:
             _parse_authors(public["changed_by"]),
             {path: _parse_authors(history) for path, history in private.get("history", {}).items()},
             dict(private.get("pending", {})),
+            {path: _parse_progress(entry) for path, entry in private.get("progress", {}).items()},
         )
     except INVALID_LOCK_ERRORS:
         return None
@@ -110,8 +120,13 @@ def select_newest(records: Iterable[Record | None]) -> Record | None:
 
 
 def _parse_authors(entries: Any) -> dict[str, Author]:
-    authors = {}
-    for name, entry in entries.items():
-        format_utc_time(entry["time"])  # raises an error for an impossible time
-        authors[name] = Author(sanitize_for_display(entry["who"]), sanitize_for_display(entry["folder"]), entry["time"])
-    return authors
+    return {name: _parse_author(entry) for name, entry in entries.items()}
+
+
+def _parse_author(entry: Any) -> Author:
+    format_utc_time(entry["time"])  # raises an error for an impossible time
+    return Author(sanitize_for_display(entry["who"]), sanitize_for_display(entry["folder"]), entry["time"])
+
+
+def _parse_progress(entry: Any) -> Progress:
+    return Progress([sanitize_for_display(step) for step in entry["steps"]], _parse_author(entry["author"]))

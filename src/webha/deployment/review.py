@@ -1,6 +1,6 @@
 """The comparison of the folder's settings with the record, with which a deploy or another command begins."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
@@ -12,7 +12,7 @@ from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
-from webha.settings.commands import SCOPES, Scope
+from webha.settings.commands import UPDATE_KEYS, Scope
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import (
     SOURCE_KEYS,
@@ -34,15 +34,20 @@ def review_deploy(comparison: Comparison) -> list[str]:
     """Show the settings that a deploy changes, and return their paths. Refuse to undo a change that matters."""
     paths = comparison.list_deploy_changes()
     steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
-    _show_changes(comparison, [path for path in paths if comparison.is_applied(path, steps)])
-    if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
-        logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
+    lines = [_describe_step_change(comparison, path, steps) for path in paths if comparison.is_affected(path, steps)]
     # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
     risks = {
         name: risk
         for name, risk in comparison.find_risks().items()
         if "watch" in steps or not name.startswith("alert_")
     }
+    for path, progress in comparison.find_undone_progress(steps).items():
+        lines.append(f"{path}: this undoes a partly applied change by {progress.author}")
+        if (risk := flat.get_declaration(path).risk) and not progress.author.has_same_folder(comparison.reader):
+            risks[path] = risk
+    _show_changes(lines)
+    if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
+        logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
     if risks.keys() - list_confirmed_names():
         if not get_cli_parameter("dry"):
             refuse(*decisions.describe_risks(risks))
@@ -52,9 +57,15 @@ def review_deploy(comparison: Comparison) -> list[str]:
     return paths
 
 
-def _show_changes(comparison: Comparison, paths: list[str]) -> None:
-    if paths:
-        logger.info("%s", "\n    ".join(["Settings that change:", *map(comparison.describe_change, paths)]))
+def _describe_step_change(comparison: Comparison, path: str, steps: Mapping[str, bool]) -> str:
+    text = comparison.describe_change(path)
+    missing = comparison.list_missing_steps(path, steps)
+    return f"{text} (only in part; remaining steps: {', '.join(missing)})" if missing else text
+
+
+def _show_changes(lines: list[str]) -> None:
+    if lines:
+        logger.info("%s", "\n    ".join(["Settings that change:", *lines]))
 
 
 def review_command(comparison: Comparison, scope: Scope, backup_targets: Collection[str]) -> list[str]:
@@ -80,7 +91,7 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
             return False  # a rebuilt folder must follow the branch, not stay at the commit of the last CI job
         if path in given and flat.get_key(path) == "site_update_dump":
             return False  # skipping the dump once must not turn it off for other folders
-        if flat.has_key(path, SCOPES["site.py"].inputs):
+        if flat.has_key(path, UPDATE_KEYS):
             return flat.has_key(path, inputs) and flat.get_site(path) == (context.get_site_option() or FIRST_SITE)
         return flat.has_key(path, inputs) or comparison.can_use_deployed_value(path)
 
@@ -89,7 +100,7 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
         shown = [
             path for path in flat.list_differences(deployed, effective) if path in paths and flat.has_key(path, inputs)
         ]
-        _show_changes(comparison, shown)
+        _show_changes([comparison.describe_change(path) for path in shown])
     return paths
 
 

@@ -212,11 +212,9 @@ class _Run:
             review.refuse("another run has changed the cluster's settings since this one began: run this again")
         if self.record is None or self.version_problem:
             return
-        steps = dict.fromkeys(self._find_finished_steps(), True)
-        paths = [path for path in self.changing_paths if self.comparison.is_applied(path, steps)]
-        pending = {**self.record.pending, **{path: flat.compute_digest(self.comparison.folder, path) for path in paths}}
         replaced = {name: self.live_secrets[name] for name in self.changing_secrets}
-        record = replace(self.record.add_history(replaced, {}, self.comparison.reader), pending=pending)
+        record = self.comparison.begin_changes(self.changing_paths, self._find_finished_steps())
+        record = record.add_history(replaced, {}, self.comparison.reader)
         if record != self.record:
             self._write_record(record)
 
@@ -258,12 +256,12 @@ class _Run:
         return is_finished
 
     def _build_record(self, steps: dict[str, bool], may_have_new_secrets: bool) -> Record:
-        old, values, author = self.record or Record(), self.comparison.folder, self.comparison.reader
+        author = self.comparison.reader
         if self.record:
-            applied = [path for path in self.changing_paths if self.comparison.is_applied(path, steps)]
-            values = flat.replace_values(old.values, values, applied)
-        pending = {path: digest for path, digest in old.pending.items() if not self.comparison.is_applied(path, steps)}
-        record = replace(old.change_values(values, author), pending=pending)
+            inputs = self.scope.inputs if self.scope else ()
+            record = replace(self.comparison, record=self.record).finish_changes(self.changing_paths, steps, inputs)
+        else:
+            record = Record().change_values(self.comparison.folder, author)
         if steps.get(scopes.LAST_STEP):
             record = replace(record, version=get_package_version())
         if self.live_secrets and may_have_new_secrets:

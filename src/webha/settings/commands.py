@@ -9,6 +9,8 @@ from webha.settings.tables import (
     SOURCE_KEYS,
 )
 
+UPDATE_KEYS = (*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")
+
 
 class NeededNodes(Enum):
     """The nodes to which a command must be able to log in."""
@@ -61,7 +63,7 @@ SCOPES = {
     "restore.py": _BACKUP,
     "rollback.py": Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
     "rotate.py": Scope(("drupal_db_password*",)),
-    "site.py": Scope((*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")),
+    "site.py": Scope(UPDATE_KEYS),
     "status.py": Scope(is_emergency=True, nodes=NeededNodes.NONE),
     "upgrade.py": Scope(),
 }

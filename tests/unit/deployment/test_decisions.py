@@ -3,9 +3,13 @@
 from dataclasses import replace
 
 import pytest
+from pyinfra.api.exceptions import PyinfraError
 
 from webha.cli.catalog import DRUSH_TASK, SECTIONS
+from webha.deployment import review
 from webha.deployment.decisions import Comparison, describe_outdated_package
+from webha.deployment.record import format_files, parse_files
+from webha.deployment.scopes import MAIN_STEPS, list_requested_steps
 from webha.deployment.values import compute_digest
 from webha.settings.commands import SCOPES
 
@@ -71,7 +75,8 @@ def test_setting_is_recorded_only_by_a_run_that_has_finished_its_steps():
     for steps, expected in (
         ({"firewall": True}, []),
         ({"apache": True, "drupal": False, "backups": False}, []),
-        ({"backups": True, "vip": False}, ["backup_target"]),
+        ({"backups": True}, []),
+        ({"backups": True, "watch": True, "vip": False}, ["backup_target"]),
     ):
         assert [path for path in comparison.list_differences() if comparison.is_applied(path, steps)] == expected
 
@@ -97,3 +102,57 @@ def test_alert_with_a_new_relay_does_not_send_the_former_relays_login():
         {"site_mail_relay": "new.org"}, (LAPTOP, {"site_mail_relay": "old.org", "site_mail_user": "a"})
     )
     assert comparison.list_ignored(SCOPES["alert.py"].inputs, (), ()) == []
+
+
+def run_steps(record, steps, author=LAPTOP, inputs=(), **folder):
+    """Return the record as the nodes store it after a run of these steps."""
+    comparison = Comparison(record, build_values(**folder), author)
+    paths = comparison.list_deploy_changes()
+    comparison = replace(comparison, record=comparison.begin_changes(paths, steps))
+    return parse_files(format_files(comparison.finish_changes(paths, dict.fromkeys(steps, True), inputs)))
+
+
+@pytest.mark.parametrize(
+    ("step", "key", "missing"),
+    [
+        ("galera", "failover", ["cluster", "gluster", "vip"]),
+        ("firewall", "corosync_port", ["cluster", "vip"]),
+        ("firewall", "backup_limit", ["backups"]),  # the step writes the programs' values
+    ],
+)
+def test_single_step_lists_a_setting_that_it_applies_in_part(step, key, missing):
+    comparison, steps = compare({}, (LAPTOP, {})), dict.fromkeys(list_requested_steps([f"{step}.py"]), True)
+    assert comparison.is_affected(key, steps)
+    assert comparison.list_missing_steps(key, steps) == missing
+
+
+def test_single_steps_record_a_setting_when_the_last_of_them_has_applied_it():
+    record = build_record((LAPTOP, {}))
+    for step in ("vip", "galera", "hosts", "galera", "cluster", "gluster"):
+        assert "failover" not in record.values
+        record = run_steps(record, [step], failover="fast")
+    assert (record.values["failover"], record.pending, record.progress) == ("fast", {}, {})
+
+
+@pytest.mark.parametrize("other", ["document", "balanced"])
+def test_step_that_has_since_run_with_another_value_must_run_again(other):
+    record = run_steps(build_record((LAPTOP, {})), ["galera"], failover="fast")
+    record = run_steps(record, ["galera"], CI, failover=other)
+    record = run_steps(record, ["cluster", "gluster", "vip"], failover="fast")
+    assert "failover" not in record.values
+    assert run_steps(record, ["galera"], failover="fast").values["failover"] == "fast"
+
+
+def test_command_records_its_own_inputs_and_a_deploy_without_some_layers_records_all():
+    record, folder = build_record((LAPTOP, {})), {"backup_target": "/srv/a", "galera_binlog": True}
+    after_backup = run_steps(record, ["backups"], inputs=("backup_target",), **folder)
+    assert after_backup.values == build_values(backup_target="/srv/a")
+    assert run_steps(after_backup, MAIN_STEPS, **folder).values == build_values(**folder)
+
+
+def test_deploy_that_would_undo_another_folders_partly_applied_backups_is_refused(monkeypatch):
+    monkeypatch.setattr(review, "list_confirmed_names", list)
+    record = run_steps(build_record((LAPTOP, {})), ["backups"], CI, backup_target="/srv/a")
+    assert review.review_deploy(Comparison(record, build_values(), CI)) == []
+    with pytest.raises(PyinfraError, match="backup_target would turn off"):
+        review.review_deploy(Comparison(record, build_values(), LAPTOP))
