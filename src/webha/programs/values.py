@@ -2,20 +2,19 @@
 
 import json
 from collections.abc import Iterable
-from dataclasses import fields
+from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.firewall.state import RULES_FILE
-from webha.gluster.state import get_mount_unit_name
 from webha.ground.inventory import Node
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE
 from webha.machine.operations import File
 from webha.programs.archive import build_zipapp
 from webha.programs.facts import ProgramValues
+from webha.programs.node_values import build_node_values
 from webha.run import command_line, context
 from webha_node import PROGRAMS
 from webha_node.system.hints import TaskHint
@@ -34,23 +33,15 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     if context.get_run_plan().keeps_programs:
         return []
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
-    all_values = _collect_program_values({node.name: node.address for node in nodes})
     deployed = _read_values_to_keep()
     settings = context.get_settings()
     has_acme = settings.https == "acme"
     is_enabled = {"backup": settings.backup_target is not None, "acme": has_acme, "acme-renewal": has_acme}
     is_enabled["copy"] = settings.has_site_accounts
-    for program, module in PROGRAMS.items():
+    for program, values in _build_values({node.name: node.address for node in nodes}).items():
         if is_enabled.get(program, True) or program in deployed:
-            values_class = import_module(module).Values
-            program_values = {
-                field.name: all_values.get(f"{program} {field.name}", all_values.get(field.name))
-                for field in fields(values_class)
-            }
-            program_values |= select_valid_values(values_class, deployed.get(program, {}))
-            content[program] = vars(
-                context.call_or_abort(validate_values, values_class, program_values, f"the nodes' values: {program}")
-            )
+            content[program] = vars(values) | select_valid_values(type(values), deployed.get(program, {}))
+            context.call_or_abort(validate_values, type(values), content[program], f"the nodes' values: {program}")
     text = json.dumps(content, indent=1, ensure_ascii=True)
     return [File(NODE_VALUES_FILE, f"{text}\n"), File(NODE_ARCHIVE, build_zipapp())]
 
@@ -77,64 +68,11 @@ def _is_set_by_backup_task(field: str, deployed_value: object) -> bool:
     return field in map(_FIELDS_BY_SETTING.get, command_line.get_raw_cli_data())
 
 
-def _collect_program_values(addresses: dict[str, str]) -> dict[str, Any]:
-    """Return all settings, keyed by their field names in the programs' ``Values`` classes.
-
-    If two programs use the same field name for different values, the key is prefixed with the program's name.
-    """
-    settings, timers = context.get_settings(), context.get_failover_timers()
-    site = settings.site
-    return {
-        "name": host.name,
-        "nodes": addresses,
-        "ready nodes": len(addresses),
-        "peers": addresses,
-        "evicts": int(settings.evict_slow_node),
-        "cluster": settings.cluster_name,
-        "vip": settings.active_address,
-        "site vip": settings.site_address,  # the site program uses it only as a host name
-        "vip6": settings.vip6,
-        "interface": settings.vip_interface,
-        "gateway": settings.vip_gateway,
-        "active_port": settings.active_url_port or 0,
-        "grace": 0 if settings.vip else settings.balancer_grace_seconds,
-        "acme": int(settings.https == "acme"),
-        "fencing": int(settings.is_fencing_enabled),
-        "names": " ".join(settings.all_dns_names),
-        "addresses": " ".join(filter(None, (settings.active_address, settings.vip6, settings.floating_ip))),
-        "directory": settings.acme_directory,
-        "volume": settings.gluster_volume,
-        "brick": settings.gluster_brick,
-        "root": settings.volume_mount,
-        "site root": site.root,
-        "console root": site.root,
-        "release root": site.root,
-        "unit": get_mount_unit_name(settings.volume_mount),
-        "site": settings.server_name,
-        "hosts": site.hosts,
-        "https": int(settings.https != "off"),
-        "page": int(settings.status_page),
-        "health_port": int(settings.health_port),
-        "rules": RULES_FILE,
-        "database": site.database,
-        "user": site.user,
-        "detection": timers.detection,
-        "window": max(10.0, 3 * timers.detection),
-        "confirm": _compute_confirm_seconds(len(addresses), timers.corosync_token),
-        "guard patience": timers.guard_patience,
-        "ready patience": timers.ready_patience,
-        "hang_timeout": timers.ready_hang_timeout,
-        "interval": timers.ready_interval,
-        "point_age": settings.backup_max_age if settings.backup_target is not None else 0,
-        "limit": settings.backup_limit,
-        "log_days": settings.galera_binlog_days if settings.galera_binlog else 0,
-        "keep": {period: str(number) for period, number in settings.backup_keep.items()},
-    }
-
-
-def _compute_confirm_seconds(node_count: int, token_ms: int) -> float:
-    """Return how many seconds a node must stay lost before ``webha_node.failover.reaper`` reports it.
-
-    In a cluster of three, the minority is a single node, which does not wait for another node's Corosync token.
-    """
-    return 0.15 if node_count <= 3 else round(0.3 * token_ms / 1000, 2)  # noqa: PLR2004  # the smallest cluster
+def _build_values(addresses: dict[str, str]) -> dict[str, object]:
+    """Return the ``Values`` of each program, by the program's name."""
+    settings = context.get_settings()
+    all_values = build_node_values(host.name, addresses, settings, context.get_failover_timers())
+    values_by_class = {type(values): values for values in all_values}
+    by_program: dict[str, Any] = {name: values_by_class[import_module(PROGRAMS[name]).Values] for name in PROGRAMS}
+    by_program["site"] = replace(by_program["site"], vip=settings.site_address)  # it uses this only as a host name
+    return by_program
