@@ -5,10 +5,11 @@ from pprint import pformat
 
 import click
 
-from webha.cli import catalog, console, project, pull, tasks
+from webha.cli import console, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.names import get_preferred_name
 from webha.settings.schema import VALIDATORS, Settings
+from webha_node.system import task_commands
 from webha_node.system.hints import HintStyle, use_style
 
 _EPILOG = """\b
@@ -22,7 +23,7 @@ class SectionedGroup(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         sections = {"Folder": ["init", "pull", "refresh", "settings"]}
-        sections |= {title: [task.name for task in commands] for title, commands in catalog.SECTIONS.items()}
+        sections |= {title: [task.name for task in commands] for title, commands in task_commands.SECTIONS.items()}
         sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
         for title, names in sections.items():
@@ -67,7 +68,7 @@ def settings(word: str) -> None:
 cli.add_command(project.init)
 cli.add_command(pull.pull)
 cli.add_command(project.refresh)
-for _commands in catalog.SECTIONS.values():
+for _commands in task_commands.SECTIONS.values():
     for _task in _commands:
         cli.add_command(tasks.build_command(_task))
 for _command in console.COMMANDS:

@@ -9,12 +9,12 @@ from typing import Any
 
 import click
 
-from webha.cli import catalog, exit_codes, options, tasks
+from webha.cli import exit_codes, options, tasks
 from webha.console import logs, ssh, tools
 from webha.console.cluster import Cluster, load_cluster
 from webha_node.monitor.logs import KINDS
 from webha_node.protocol import ReadLogs
-from webha_node.system import hints
+from webha_node.system import hints, task_commands
 
 _PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
 _TOOL_HELP = """
@@ -48,7 +48,7 @@ def _run_drush(words: tuple[str, ...], yes: bool, verbose: int, site: str | None
     """Run Drush. Nodes that only pyinfra can reach, or that an earlier version deployed, get the task instead."""
     words = (*["--yes"] * yes, *([f"-{'v' * verbose}"] if verbose else []), *words)
     fallback = partial(
-        tasks.run_task, catalog.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, site=site, **values
+        tasks.run_task, task_commands.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, site=site, **values
     )
     _run(partial(tools.run_tool, words=("drush", *words), site_name=site), fallback=fallback, **values)
 

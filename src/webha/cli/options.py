@@ -9,11 +9,11 @@ import click
 from click.shell_completion import CompletionItem
 
 from webha.ground.package_data import DATA_ROOT
+from webha.settings.commands import OPTION_LINE_PATTERN
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import VALIDATORS, find_invalid_value_problems
 from webha_node.system.hints import DEFAULT_INVENTORY
 
-_OPTION_LINE_PATTERN = re.compile(r"^    --data (\w+)=(\S+)  +(.+)$", re.MULTILINE)
 _OPTIONS_BLOCK_PATTERN = re.compile(r"^Options:\n(    --data .+\n?)+", re.MULTILINE)
 _REQUIRED_SUFFIX = " (required)"
 FLAG_PLACEHOLDERS = ("True", "False")
@@ -36,7 +36,7 @@ class TaskOption:
 def read_task_usage(file: str) -> tuple[str, list[TaskOption]]:
     """Return the description and the options in the docstring of one of the package's deploy files."""
     docstring = ast.get_docstring(ast.parse((DATA_ROOT / file).read_text(encoding="utf-8"))) or ""
-    options = [TaskOption(*fields) for fields in _OPTION_LINE_PATTERN.findall(docstring)]
+    options = [TaskOption(*fields) for fields in OPTION_LINE_PATTERN.findall(docstring)]
     return re.sub(r"\n{3,}", "\n\n", _OPTIONS_BLOCK_PATTERN.sub("", docstring)).strip(), options
 
 

@@ -11,8 +11,8 @@ from typing import Any
 import click
 
 from webha.cli import exit_codes, options
-from webha.cli.catalog import TaskCommand
 from webha_node.system import hints
+from webha_node.system.task_commands import STEPS, TaskCommand
 
 DEPLOY_FILE = "deploy.py"
 _COMMAND_LINE_OPTION = "run"  # takes all remaining words
@@ -35,9 +35,8 @@ def build_command(task: TaskCommand) -> click.Command:
     ]
     parameters += (options.build_setting_option(key) for key in task.settings)
     if task.file == DEPLOY_FILE:
-        steps = hints.STEPS
-        step_help = f"Run only this step: {', '.join(steps)}."
-        parameters.append(click.Option(["--step"], type=click.Choice(steps), metavar="STEP", help=step_help))
+        step_help = f"Run only this step: {', '.join(STEPS)}."
+        parameters.append(click.Option(["--step"], type=click.Choice(STEPS), metavar="STEP", help=step_help))
     if task.asks and not any(option.key == "dry" for option in task_options):
         parameters.append(click.Option(["--dry", "is_preview"], is_flag=True, help="Only show what would change."))
     verbose_help = "Show pyinfra's full output; repeat for more detail."
@@ -108,7 +107,7 @@ def run_task(task: TaskCommand, **values: Any) -> None:
 
 def _build_hint_style(task: TaskCommand, values: dict[str, Any]) -> hints.HintStyle:
     site = ""
-    if task.task in hints.SITE_TASKS:
+    if task.needs_site:
         assignments = dict(assignment.split("=", 1) for assignment in values["data"])
         site = values["site"] or assignments.get("site", "")
     named_options = [key for key in values if key not in task.arguments]

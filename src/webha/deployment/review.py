@@ -12,13 +12,14 @@ from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
-from webha.settings.commands import UPDATE_KEYS, Scope
+from webha.settings.commands import UPDATE_KEYS
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import (
     SOURCE_KEYS,
 )
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
+from webha_node.system.task_commands import Scope
 
 
 def refuse(*lines: str) -> NoReturn:

@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 
 from webha.deployment import values as flat
 from webha.settings.commands import UPDATE_KEYS
-from webha_node.system.hints import STEPS
+from webha_node.system.task_commands import STEPS
 
 UPDATE_STEP = "update"  # tasks/site.py counts as a step, because it applies settings
 LAST_STEP = "vip"

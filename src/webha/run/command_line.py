@@ -17,10 +17,11 @@ from webha.ground.package_data import TASKS_DIR
 from webha.run import evicted_node, failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
-from webha.settings.commands import NeededNodes, find_scope
+from webha.settings.commands import find_scope
 from webha.settings.ignored_names import find_ignored_assignments
 from webha.settings.names import ALIASES
 from webha_node.system import hints
+from webha_node.system.task_commands import NeededNodes
 
 STATUS_TASK_FILE = "status.py"
 CLOUD_TASK_FILE, RESET_TASK_FILE = "cloud.py", "reset.py"  # these can work on the control machine alone

@@ -1,72 +1,24 @@
-"""The table of the commands other than a deploy: the nodes that each needs, and the settings that it applies."""
+"""The rules for a run of one or several commands, and the commands' options."""
 
+import re
 from collections.abc import Sequence
-from dataclasses import dataclass
-from enum import Enum, auto
 
-from webha.settings.tables import (
-    INVENTORY_FIELDS,
-    SOURCE_KEYS,
-)
+from webha.ground.package_data import DATA_ROOT
+from webha.settings.tables import SOURCE_KEYS
+from webha_node.system.task_commands import COMMANDS, NeededNodes, Scope
 
-UPDATE_KEYS = (*SOURCE_KEYS, "site_code", "site_keep", "site_update_dump")
-
-
-class NeededNodes(Enum):
-    """The nodes to which a command must be able to log in."""
-
-    ALL = auto()
-    OTHERS = auto()  # all but the one that the option node names
-    MAJORITY = auto()  # webha.replace.absence then checks that the others have left the cluster
-    SURVIVOR = auto()  # webha.recover.preflight then checks that it is the only one
-    NONE = auto()  # the command reports the failed logins itself
-
-
-@dataclass(frozen=True)
-class Scope:
-    """The rules for a command other than a deploy. It works with the deployed value of all but its ``inputs``."""
-
-    inputs: tuple[str, ...] = ()  # shell patterns for the settings and secrets that it is the command's job to apply
-    is_emergency: bool = False  # it also runs from an older package, and with an outdated inventory
-    nodes: NeededNodes = NeededNodes.ALL
-    reconfigures: bool = False  # it may change the settings of the nodes' programs
-    allows_eviction: bool = False  # it needs all nodes, but one of them may be evicted
-
-
-_BACKUP = Scope(("backup_target", "backup_host_key", "backup_s3_*"), is_emergency=True, nodes=NeededNodes.MAJORITY)
-_FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
-_MEMBERSHIP = Scope(
-    (*INVENTORY_FIELDS, *_FENCING, "ssh_sources", "vip_netmask", "mariadb_*", "*_packages"),
-    reconfigures=True,
-    allows_eviction=True,
-)
+OPTION_LINE_PATTERN = re.compile(r"^    --data (\w+)=(\S+)  +(.+)$", re.MULTILINE)  # in a task's docstring
 SCOPES = {
-    "alert.py": Scope(("alert_*", "site_mail_*"), allows_eviction=True),
-    "back.py": Scope(is_emergency=True, allows_eviction=True),
-    "backup.py": _BACKUP,
-    "copy_site.py": Scope(),
-    "drill.py": Scope(),
-    "drush.py": Scope(allows_eviction=True),
-    "erase_site.py": Scope(),
-    "evict.py": Scope(is_emergency=True, nodes=NeededNodes.OTHERS),
-    "export_site.py": Scope(),
-    "import_site.py": Scope(),
-    "maintenance.py": Scope(is_emergency=True),
-    "nodes.py": _MEMBERSHIP,
-    "patch.py": Scope((*SOURCE_KEYS, "site_keep")),
-    "promote.py": Scope(),
-    "recover.py": Scope(_FENCING, is_emergency=True, nodes=NeededNodes.SURVIVOR, reconfigures=True),
-    "repair.py": Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-    "replace.py": _MEMBERSHIP,
-    "reset.py": Scope(("*",), reconfigures=True, allows_eviction=True),
-    "restart.py": Scope(),
-    "restore.py": _BACKUP,
-    "rollback.py": Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
-    "rotate.py": Scope(("drupal_db_password*",)),
-    "site.py": Scope(UPDATE_KEYS),
-    "status.py": Scope(is_emergency=True, nodes=NeededNodes.NONE),
-    "upgrade.py": Scope(),
+    f"{task}.py": scope._replace(inputs=(*SOURCE_KEYS, *scope.inputs)) if scope.applies_source else scope
+    for task, command in COMMANDS.items()
+    if (scope := command.scope)
 }
+UPDATE_KEYS = SCOPES["site.py"].inputs
+
+
+def list_option_names() -> list[str]:
+    texts = [(DATA_ROOT / command.file).read_text(encoding="utf-8") for command in COMMANDS.values()]
+    return sorted({name for text in texts for name, _, _ in OPTION_LINE_PATTERN.findall(text)})
 
 
 def find_scope(files: Sequence[str]) -> Scope | None:

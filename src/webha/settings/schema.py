@@ -9,6 +9,7 @@ from zlib import crc32
 
 from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
 from webha.settings import further_sites, types
+from webha.settings.commands import list_option_names
 from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
 from webha.settings.names import ALIASES, get_preferred_name, resolve_aliases
@@ -313,9 +314,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
 VALIDATORS = collect_field_validators(MachineSettings, ServiceSettings, SiteSettings)
 _TASK_OPTION_VALIDATORS = collect_field_validators(TaskOptions)
 _STAGING_VALIDATORS = collect_field_validators(StagingSettings)
-PATCH_OPTIONS = ("only", "skip", "accept", "add_plugin", "add_theme", "add_language", "staging")
-# The last options count only on the command line, because an inventory may use those words for something else.
-TASK_OPTION_NAMES = (*_TASK_OPTION_VALIDATORS, "site", "wait", "revert", *PATCH_OPTIONS)
+# An option that TaskOptions lacks counts only on the command line, because an inventory may use its name otherwise.
+TASK_OPTION_NAMES = tuple(dict.fromkeys((*_TASK_OPTION_VALIDATORS, "wait", *list_option_names())))
 _ALL_VALIDATORS = {**VALIDATORS, **_TASK_OPTION_VALIDATORS}
 
 

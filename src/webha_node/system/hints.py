@@ -10,19 +10,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
 
+from webha_node.system.task_commands import COMMANDS, STEPS, TaskCommand
+
 STYLE_VARIABLE = "_WEBHA_HINT_STYLE"
 DEFAULT_INVENTORY = "inventory.py"
-SITE_TASKS = ("site", "patch", "rollback", "import_site", "export_site")  # with several sites, these need its name
-STEPS = (
-    *("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "drupal", "backups"),
-    *("watch", "metrics", "vip", "fencing", "cloud"),
-)
-# The options that a webha command takes without their names.
-POSITIONAL_OPTIONS = {
-    **dict.fromkeys(("back", "evict", "maintenance", "replace"), ("node",)),
-    **dict.fromkeys(("copy_site", "promote"), ("origin", "to")),
-    "drush": ("run",),
-}
 
 
 @dataclass(frozen=True)
@@ -97,19 +88,18 @@ class TaskHint:
     def __str__(self) -> str:
         """Return the hint for use in a sentence. In pyinfra's form, it begins with the task's file."""
         style, options = get_style(), self.options
-        if style.site and self.task in SITE_TASKS:
+        command = COMMANDS.get(self.task, TaskCommand(self.task, ""))
+        if style.site and command.needs_site:
             options = {"site": style.site, **options}
         if not style.is_webha:
-            file = "deploy.py" if self.task == "deploy" else f"tasks/{self.task}.py"
-            return " ".join([file, *(format_assignment(key, value) for key, value in options.items())])
-        words = ["webha", get_command_name(self.task)]
+            return " ".join([command.file, *(format_assignment(key, value) for key, value in options.items())])
+        words = ["webha", command.name]
         if style.inventory != DEFAULT_INVENTORY:
             words.append(_format_option("inventory", style.inventory))
         if self.task in STEPS:
             words.append(_format_option("step", self.task))
         for key, value in options.items():
-            is_positional = key in POSITIONAL_OPTIONS.get(self.task, ())
-            words.append(_quote_value(value) if is_positional else _format_option(key, value))
+            words.append(_quote_value(value) if key in command.arguments else _format_option(key, value))
         return " ".join(words)
 
     @property
@@ -117,13 +107,6 @@ class TaskHint:
         """The complete command line."""
         style = get_style()
         return str(self) if style.is_webha else f"pyinfra {shlex.quote(style.inventory)} {self}"
-
-
-def get_command_name(task: str) -> str:
-    """Return the ``webha`` command that runs a task."""
-    if task in STEPS:
-        return "deploy"
-    return "update" if task == "site" else task.removesuffix("_site")
 
 
 def format_task_files(files: str) -> str:

@@ -18,13 +18,13 @@ from tempfile import TemporaryDirectory
 
 import paramiko
 
-from webha.cli.catalog import DRUSH_TASK, SECTIONS, TaskCommand
 from webha.cli.commands import cli
 from webha.cli.tasks import build_pyinfra_arguments
 from webha.secrets.certificates import generate_ca
 from webha.secrets.credentials import SECRET_BYTES, write_secret_file
 from webha.settings.folder import InventoryEntry, create_project_folder
 from webha.settings.schema import Settings
+from webha_node.system.task_commands import DRUSH_TASK, SECTIONS, TaskCommand
 
 from ..converged import ADDRESSES
 from ..lock.control import Run, ended

@@ -9,17 +9,18 @@ import pytest
 from click.testing import CliRunner
 from pyinfra_cli.util import parse_cli_arg
 
-from webha.cli import catalog, console, options
+from webha.cli import console, options
 from webha.cli.commands import cli
 from webha.console import tools
 from webha.settings import folder
 from webha.settings.descriptions import read_descriptions
 from webha.settings.schema import TASK_OPTION_NAMES, VALIDATORS
-from webha_node.system.hints import STEPS
+from webha_node.system import task_commands
+from webha_node.system.task_commands import STEPS
 
 from ..stubs import ROOT
 
-TASKS = [task for section in (*catalog.SECTIONS.values(), [catalog.DRUSH_TASK]) for task in section]
+TASKS = [task for section in (*task_commands.SECTIONS.values(), [task_commands.DRUSH_TASK]) for task in section]
 KNOWN_KEYS = {*VALIDATORS, *TASK_OPTION_NAMES}
 Translate = Callable[[str], list[str]]
 
@@ -112,7 +113,7 @@ def test_every_task_file_is_available_as_a_webha_command_or_a_deploy_step() -> N
 
 
 @pytest.mark.parametrize("task", TASKS, ids=lambda task: task.name)
-def test_every_option_documented_in_a_task_file_is_a_known_webha_option(task: catalog.TaskCommand) -> None:
+def test_every_option_documented_in_a_task_file_is_a_known_webha_option(task: task_commands.TaskCommand) -> None:
     description, task_options = options.read_task_usage(task.file)
     assert "Options:" not in description
     assert {option.key for option in task_options} <= KNOWN_KEYS

@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.cli.catalog import DRUSH_TASK, SECTIONS
 from webha.deployment import review
 from webha.deployment.decisions import Comparison, describe_outdated_package
 from webha.deployment.record import format_files, parse_files
 from webha.deployment.scopes import MAIN_STEPS, list_requested_steps
 from webha.deployment.values import compute_digest
 from webha.settings.commands import SCOPES
+from webha_node.system.task_commands import DRUSH_TASK, SECTIONS
 
 from .folders import CI, LAPTOP, SHOP, build_record, build_values
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from webha.cli.catalog import SECTIONS
 from webha.run import command_line
 from webha.settings.commands import SCOPES
+from webha_node.system.task_commands import SECTIONS
 
 from .. import prepared
 from ..refusals.nodes import CONVERGED, Nodes, _use_nodes, on_all_nodes

@@ -7,7 +7,7 @@ from webha.ground.manifest import NODE_VALUES_FILE
 from webha.settings.commands import UPDATE_KEYS
 from webha.settings.declaration import Trait
 from webha.settings.tables import DECLARATIONS, has_trait
-from webha_node.system.hints import STEPS
+from webha_node.system.task_commands import STEPS
 
 from ..prepared import prepare
 from .effects import BASE, Planner, get_step
