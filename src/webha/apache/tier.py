@@ -1,7 +1,6 @@
 """Determine the cluster's PHP handler and page cache settings while a task is prepared."""
 
 from pyinfra import logger
-from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.apache.facts import WebConfiguration
@@ -11,6 +10,7 @@ from webha.apache.state import read_owner_rules
 from webha.apache.upgrade_notes import describe_upgrade
 from webha.ground.problem import DEPLOY_HINT
 from webha.run import context, survey
+from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
 from webha.site.served_files import SiteFiles, list_served_writable_folders
 
@@ -61,4 +61,4 @@ def require_site_services(data: Settings) -> None:
         elif data.object_cache and site not in node.cached_sites:
             problems.append(f"{name}: the site {site} has no object cache yet: {advice}")
     if problems:
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *problems]))
+        refuse_run(*problems)

@@ -13,6 +13,7 @@ from webha.backup import decisions, listing
 from webha.backup.facts import RepositoryListing
 from webha.run import context
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.run.refusal import RunRefusedError
 from webha.run.summary import add_final_note
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
@@ -37,7 +38,7 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
         restore.validate_request(request)
         is_announced = all(announce_restore(site, request, data.backup_target, data.cluster_name) for site in sites)
     except BackupRefusedError as error:
-        raise PyinfraError(f"nothing was changed: {error}") from error
+        raise RunRefusedError(f"nothing was changed: {error}") from error
     if data.confirm == data.cluster_name or request.part == "settings" or get_cli_parameter("dry"):
         return
     if not is_announced and context.is_command_run():

@@ -75,7 +75,7 @@ class Run:
         """Return True if a check stopped the run, and False if something failed."""
         if not _is_expected(error) or isinstance(_get_cause(error), UnhealthyError):
             return False
-        return self.state is None or outcome.is_refusal(self.state, error.message)
+        return self.state is None or outcome.is_refusal(self.state, _get_cause(error))
 
 
 def _get_cause(error: click.ClickException) -> Any:

@@ -2,16 +2,15 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import NoReturn
 
 from pyinfra import logger
-from pyinfra.api.exceptions import PyinfraError
 
 from webha.deployment import decisions, overrides, scopes
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.run import command_line, context
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.run.refusal import refuse_run
 from webha.settings.commands import UPDATE_KEYS
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import (
@@ -20,10 +19,6 @@ from webha.settings.tables import (
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
 from webha_node.system.task_commands import Scope
-
-
-def refuse(*lines: str) -> NoReturn:
-    raise PyinfraError("\n    ".join(["nothing was changed on any node:", *lines]))
 
 
 def list_confirmed_names() -> list[str]:
@@ -51,7 +46,7 @@ def review_deploy(comparison: Comparison) -> list[str]:
         logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
     if risks.keys() - list_confirmed_names():
         if not get_cli_parameter("dry"):
-            refuse(*decisions.describe_risks(risks))
+            refuse_run(*decisions.describe_risks(risks))
         logger.warning(
             "%s", "\n    ".join(["Without --dry, this run would be refused:", *decisions.describe_risks(risks)])
         )
@@ -135,7 +130,7 @@ def review_cloud(comparison: Comparison) -> None:
 
 def _require_current(comparison: Comparison, outdated: list[str]) -> None:
     if set(outdated) - set(list_confirmed_names()):
-        refuse(*map(comparison.describe_change, outdated), decisions.describe_way_out(outdated))
+        refuse_run(*map(comparison.describe_change, outdated), decisions.describe_way_out(outdated))
 
 
 def _correct_backup_target(comparison: Comparison, live_targets: Collection[str]) -> Comparison:
@@ -160,7 +155,7 @@ def _list_new_sites(comparison: Comparison) -> list[str]:
             continue
         is_added = context.is_restore_run() or flat.SITES in options or path in comparison.record.pending
         if name in named and not is_added and (author := comparison.find_replacement(path)):
-            refuse(f"the site {name} was removed by {author}: bring this folder up to date")
+            refuse_run(f"the site {name} was removed by {author}: bring this folder up to date")
         if name in named or (restores_all and not comparison.find_replacement(path)):
             names.append(name)
     return names

@@ -26,6 +26,7 @@ from webha.ground.inventory import Node
 from webha.ground.version import get_package_version
 from webha.lock.state import JournalEntry
 from webha.run import changes, command_line, context, deploy_lock, summary
+from webha.run.refusal import refuse_run
 from webha.secrets import credentials, keys
 from webha.settings.commands import find_scope
 from webha_node.system.hints import OptionHint, TaskHint
@@ -47,7 +48,7 @@ def start_step(step: str) -> tuple[Node, ...]:
         advice = [
             f"To restore only the site's data with this version, add {OptionHint('part', 'all')}"
         ] * context.is_restore_run()
-        review.refuse(run.version_problem, *advice)
+        refuse_run(run.version_problem, *advice)
     run.step_starts.setdefault(host.name, []).append((step, len(host.op_hash_order)))
     if step in secret_check.STEPS_WITH_SECRETS:
         use_live_secrets()
@@ -152,7 +153,7 @@ class _Run:
         self._use_deployments(self.nodes.read_deployments())
         if self.version_problem:
             if self.scope is None or not self.scope.is_emergency:
-                review.refuse(self.version_problem)
+                refuse_run(self.version_problem)
             context.get_run_plan().keeps_programs = True
             logger.info("The nodes keep their programs, because %s.", self.version_problem)
         if self.record and self.scope:
@@ -188,7 +189,7 @@ class _Run:
             secret_check.describe_retired_passwords, self.live_secrets, settings, was_replaced
         )
         if retired and self.scope is None:
-            review.refuse(*retired)
+            refuse_run(*retired)
         self.secret_differences = [item for item in differences if item.name not in review.list_confirmed_names()]
         inputs = self.scope.inputs if self.scope else ("*",)
         if settings.backup_target != record.values.get("backup_target"):
@@ -204,12 +205,12 @@ class _Run:
     def require_secrets(self, is_needed: Callable[[Difference], bool]) -> None:
         problems = [difference for difference in self.secret_differences if difference.state != State.NEW]
         if any(map(is_needed, problems)):
-            review.refuse(*secret_check.describe_differences(problems))
+            refuse_run(*secret_check.describe_differences(problems))
 
     def _begin(self) -> None:
         """Check that the plan still holds under the lock. Note what the run begins, because it may be killed."""
         if self.nodes.read_deployments() != self.deployments:
-            review.refuse("another run has changed the cluster's settings since this one began: run this again")
+            refuse_run("another run has changed the cluster's settings since this one began: run this again")
         if self.record is None or self.version_problem:
             return
         replaced = {name: self.live_secrets[name] for name in self.changing_secrets}

@@ -2,18 +2,18 @@
 
 import sys
 
-from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import state
 
 from webha.recover import decisions
 from webha.recover.facts import Survivor
 from webha.run import context, survey
+from webha.run.refusal import RunRefusedError, refuse_run
 
 
 def check_survivor() -> decisions.SurvivorState:
     """Return the state of the only node that answers. Raises PyinfraError unless it may go on alone."""
     if not all(state.is_host_in_limit(node) for node in context.get_cluster_hosts()):
-        raise PyinfraError("nothing was changed: run this without --limit, so that it can check every node")
+        raise RunRefusedError("nothing was changed: run this without --limit, so that it can check every node")
     names = context.get_run_plan().absent_nodes
     lost = {node.name: node.address for node in context.start_run() if node.name in names}
     settings = context.get_settings()
@@ -26,11 +26,11 @@ def check_survivor() -> decisions.SurvivorState:
         addresses=list(lost.values()),
     )
     if problems := decisions.find_recovery_problems(survivors, lost):
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *problems]))
+        refuse_run(*problems)
     name, survivor = next((name, survivor) for name, survivor in survivors.items() if survivor is not None)
     if not survivor.is_recovered:
         print("\n".join(["", *decisions.describe_recovery(name, survivor, lost, settings), ""]), file=sys.stderr)
         is_verified = not decisions.describe_copy_problem(name, survivor)
         if advice := decisions.find_missing_confirmation(lost, settings, is_verified=is_verified):
-            raise PyinfraError(f"nothing was changed. {advice}")
+            raise RunRefusedError(f"nothing was changed. {advice}")
     return survivor

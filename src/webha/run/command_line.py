@@ -7,7 +7,6 @@ from pathlib import Path
 
 import gevent
 from pyinfra import logger
-from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import State
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.ssh_util import raise_connect_error
@@ -17,6 +16,7 @@ from webha.ground.package_data import TASKS_DIR
 from webha.run import evicted_node, failure, outcome, pyinfra_patches, user_files
 from webha.run.connection import get_ssh_transport, ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.run.refusal import RunRefusedError, refuse_run
 from webha.settings.commands import find_scope
 from webha.settings.ignored_names import find_ignored_assignments
 from webha.settings.names import ALIASES
@@ -53,7 +53,7 @@ def configure() -> None:
     files = list(user_files.find_data_files(get_cli_parameter("inventory") or "", get_cli_parameter("group_data")))
     problems = [user_files.describe_file_problem(path) for path in files]
     if any(problems):
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *filter(None, problems)]))
+        refuse_run(*filter(None, problems))
     for path in files:
         for warning in find_ignored_assignments(path.read_text(encoding="utf-8")):
             logger.warning("Warning: %s, %s", path, warning)
@@ -92,7 +92,7 @@ def _validate_and_connect(connect: Callable[[State], None], state: State) -> Non
 
     nodes = outcome.list_nodes(state)
     if not nodes:
-        raise PyinfraError(
+        raise RunRefusedError(
             "nothing was changed, because the inventory has no nodes: list the machines in its group nodes "
             "(docs/install.md)"
         )

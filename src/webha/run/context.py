@@ -23,6 +23,7 @@ from webha.run import (
     pyinfra_patches,
 )
 from webha.run.distribution import Distribution
+from webha.run.refusal import refuse_run
 from webha.settings import conflicts, failover, further_sites, schema
 from webha.settings.commands import find_scope
 from webha.settings.names import resolve_inventory_aliases
@@ -296,7 +297,7 @@ def validate_values() -> None:
     _resolve_aliases()
     host_data = _route_overrides(host.data.dict())  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if errors := schema.find_invalid_value_problems(host_data, command_line.get_raw_cli_data()):
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
+        refuse_run(*errors)
 
 
 def validate_settings() -> None:
@@ -321,7 +322,7 @@ def validate_settings() -> None:
         if option in sys.argv
     ]
     if errors:
-        raise PyinfraError("\n    ".join(["nothing was changed on any node:", *errors]))
+        refuse_run(*errors)
     _validated_inputs[host.name] = (list(sys.argv), *inputs[1:])
 
 

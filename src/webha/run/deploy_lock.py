@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from itertools import count
-from typing import Any, NoReturn, cast
+from typing import Any, cast
 
 import gevent
 from gevent.event import AsyncResult
@@ -30,6 +30,7 @@ from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock, decode_lock
 from webha.run import changes, fact_cache, outcome, pyinfra_patches, summary
+from webha.run.refusal import RunRefusedError, format_refusal, refuse_run
 from webha.run.remote import get_operation_privileges, query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
 
@@ -41,11 +42,11 @@ MIN_RECHECK_SECONDS, RECHECK_FACTOR = 1.0, 10
 WAIT_POLL_SECONDS = 3.0
 
 
-class LockHeldError(PyinfraError):
+class LockHeldError(RunRefusedError):
     """The refusal of a run because another one holds the lock."""
 
     def __init__(self, refusals: list[str], lock: decisions.LockCopies) -> None:
-        super().__init__("\n    ".join(["nothing was changed on any node:", *refusals]))
+        super().__init__(format_refusal(*refusals))
         self.holder = lock.describe_holder(time.time())
 
 
@@ -119,7 +120,7 @@ class DeployLock(BaseStateCallback):
         """Check that the lock is free, or wait up to ``seconds`` for it, and put the result into ``availability``."""
         try:
             if isinstance(seconds, bool) or not isinstance(seconds, int) or seconds < 0:
-                _raise_refusals([f"wait is {seconds!r}: allowed is a number of seconds, such as 600"])
+                refuse_run(f"wait is {seconds!r}: allowed is a number of seconds, such as 600")
             if seconds:
                 self._wait_and_acquire(seconds)
             else:
@@ -140,7 +141,7 @@ class DeployLock(BaseStateCallback):
             except LockHeldError as error:
                 self.release(state)  # another run was quicker on some nodes
                 if time.monotonic() >= deadline:
-                    raise PyinfraError(f"{error}. This run has waited for {seconds} s") from None
+                    raise RunRefusedError(f"{error}. This run has waited for {seconds} s") from None
                 if attempt == 0:
                     logger.info("Waiting up to %s s, because %s.", seconds, error.holder)
                 # A random pause keeps two waiting runs from blocking each other again and again.
@@ -160,7 +161,7 @@ class DeployLock(BaseStateCallback):
         if refusals and not status.unknown:
             raise LockHeldError(refusals, status.held[0])
         if refusals:
-            _raise_refusals(refusals)
+            refuse_run(*refusals)
         self.existing_locks = {
             name: lock_state.lock
             for name, lock_state in lock_states.items()
@@ -209,12 +210,12 @@ class DeployLock(BaseStateCallback):
                         -1
                     ]
             except PyinfraError as error:
-                _raise_refusals([f"cannot create the cluster's lock on {error}"])
+                refuse_run(f"cannot create the cluster's lock on {error}")
             if answer == commands.REPLY_NOT_ROOT:
                 if index == 0:
                     self.run = None
                     return
-                _raise_refusals([f"cannot create the cluster's lock on {node.name}: commands do not run as root there"])
+                refuse_run(f"cannot create the cluster's lock on {node.name}: commands do not run as root there")
             if answer != commands.REPLY_ACQUIRED:
                 other = decisions.LockCopies(decode_lock(answer), (node.name,))
                 raise LockHeldError([other.describe_conflict(time.time())], other)
@@ -276,10 +277,6 @@ class DeployLock(BaseStateCallback):
                     f"Cannot remove the cluster's lock on {', '.join(still_locked)}: the next run {next_step}."
                 )
         self.run = None
-
-
-def _raise_refusals(refusals: list[str]) -> NoReturn:
-    raise PyinfraError("\n    ".join(["nothing was changed on any node:", *refusals]))
 
 
 def _get_operation_privileges(state: State, host: Host, op_hash: str) -> dict[str, Any]:

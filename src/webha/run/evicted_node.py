@@ -11,6 +11,7 @@ from pyinfra.api.state import State
 
 from webha.ground import probe
 from webha.run.outcome import list_nodes
+from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
 from webha_node.failover.eviction import READ_MARKER_COMMAND
 from webha_node.system.hints import TaskHint
@@ -36,7 +37,7 @@ def connect_or_refuse(connect: Callable[[State], None], state: State) -> None:
 
 
 def build_refusal(name: str) -> PyinfraError:
-    return PyinfraError(
+    return RunRefusedError(
         f"nothing was changed, because {name} is evicted and this command needs every node: first run "
         f"{TaskHint('back', node=name)}"
     )

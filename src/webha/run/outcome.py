@@ -17,6 +17,7 @@ from pyinfra.api.state import State, StateOperationHostData, StateStage
 from pyinfra.context import ctx_host
 
 from webha.run import changes, pyinfra_patches, summary
+from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
 
 
@@ -28,7 +29,7 @@ def require_nodes(reports_failed_logins: bool = False) -> None:
 
     def connect_or_stop(connect: Callable[[State], None], state: State) -> None:
         if state.limit_hosts is not None and not any(map(state.is_host_in_limit, list_nodes(state))):
-            raise PyinfraError("nothing was changed, because --limit leaves out every node: run without it")
+            raise RunRefusedError("nothing was changed, because --limit leaves out every node: run without it")
         try:
             connect(state)
         except PyinfraError as error:
@@ -49,9 +50,9 @@ def require_completion() -> None:
     signal.signal(signal.SIGINT, exit_interrupted)
 
 
-def is_refusal(state: State, error: str) -> bool:
-    """Return True if a check stopped the run with the message ``error``, and False if something failed."""
-    if error.startswith("nothing was changed"):
+def is_refusal(state: State, error: BaseException | None) -> bool:
+    """Return True if a check stopped the run with ``error``, and False if something failed."""
+    if isinstance(error, RunRefusedError):
         return True
     if state.current_stage < StateStage.Execute:
         return not state.failed_hosts
@@ -81,7 +82,7 @@ def _execute_and_verify(execute: Callable[..., None], state: State, **options: A
         raise PyinfraError(f"the run did not finish on {', '.join(sorted(host.name for host in state.failed_hosts))}")
     operations = [(host, operation) for host in state.active_hosts for operation in state.ops[host].values()]
     if operations and not any(_is_enabled(host, operation) for host, operation in operations):
-        raise PyinfraError(
+        raise RunRefusedError(
             "nothing was changed, because the conditions (_if) of the pyinfra operations skipped all of them"
         )
 

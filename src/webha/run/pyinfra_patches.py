@@ -27,6 +27,8 @@ from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State
 from pyinfra.context import ctx_state
 
+from webha.run.refusal import RunRefusedError
+
 Wrapper = Callable[..., Any]
 
 
@@ -64,7 +66,7 @@ class Patch(NamedTuple):
         """Raise PyinfraError if the function is missing or has another signature."""
         function = _get_attribute(self.get_owner(), self.name)
         if (signature := _format_signature(function) if callable(function) else " as a value") != self.signature:
-            raise PyinfraError(
+            raise RunRefusedError(
                 f"nothing was changed on any node: pyinfra {version('pyinfra')} defines "
                 f"{self.class_name or self.module}.{self.name}{signature}, but pyinfra-webha expects "
                 f"{self.name}{self.signature}. Install the tested release with pip install pyinfra==3.10.0"

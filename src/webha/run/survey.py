@@ -11,7 +11,6 @@ from typing import Any, TypeVar, cast
 import gevent
 from paramiko import SSHException
 from pyinfra.api.command import StringCommand
-from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
 from pyinfra.context import host, inventory, state
 
@@ -19,6 +18,7 @@ from webha.ground.fact import Probe
 from webha.run import fact_cache
 from webha.run.connection import get_ssh_transport
 from webha.run.context import get_cluster_hosts, get_run_hosts
+from webha.run.refusal import HEADING, refuse_run
 from webha.run.remote import parse_or_warn, query_fact, run_or_none
 
 T = TypeVar("T")
@@ -56,7 +56,7 @@ def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict
 def run_preflight_check(
     find_problems: Callable[[dict[str, T | None]], list[str]],
     fact: Probe[T],
-    heading: str = "nothing was changed on any node:",
+    heading: str = HEADING,
     **arguments: Any,
 ) -> None:
     """Stop the run before any change if ``find_problems`` reports problems in the nodes' facts.
@@ -80,7 +80,7 @@ def run_preflight_check(
         with fact_cache.use_evaluation(fact_cache.Evaluation(fresh=True)):
             problems = find_problems(query_all_nodes(fact, **arguments))
     if problems:
-        raise PyinfraError("\n    ".join([heading, *problems]))
+        refuse_run(*problems, heading=heading)
 
 
 def query_all_nodes(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:

@@ -15,6 +15,7 @@ from webha.ground.problem import (
 from webha.run import outcome
 from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
 from webha.run.pyinfra_patches import get_cli_parameter
+from webha.run.refusal import RunRefusedError
 from webha.status.state import Report
 from webha.status.text import format_report
 
@@ -48,7 +49,7 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     so running the status together with other deploy files is an error.
     """
     if others := [deploy_file for deploy_file in get_deploy_files() if deploy_file != STATUS_TASK_FILE]:
-        raise PyinfraError(
+        raise RunRefusedError(
             f"nothing was changed: the status task ends the run, so it cannot come before {', '.join(others)}. Run "
             f"{STATUS_HINT} by itself, afterwards"
         )
