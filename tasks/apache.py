@@ -24,7 +24,7 @@ if context.is_cluster_node():
     nodes = deployment.start_step("apache")
     data = context.get_settings()
     debian = context.get_debian_release()
-    context.get_run_plan().includes_apache_step = True
+    context.get_run().includes_apache_step = True
 
     for settings in context.iterate_sites():
         preflight.require_same_application(settings)

@@ -20,7 +20,7 @@ if context.is_cluster_node():
     data = context.get_settings()
     context.call_or_abort(decisions.require_backup_target, data.backup_target)
 
-    if not context.get_run_plan().keeps_programs:
+    if not context.get_run().keeps_programs:
         local.include("tasks/backups.py")
 
     for settings in context.iterate_sites(context.get_site_option()):

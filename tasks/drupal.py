@@ -22,7 +22,7 @@ if context.is_cluster_node():
     names = [node.name for node in nodes]
     deployed_caches = list_deployed_caches()
 
-    for data in context.iterate_sites(context.get_run_plan().restored_site):
+    for data in context.iterate_sites(context.get_run().restored_site):
         site, app, step = data.site, data.site.app, data.site.name_step(data.site.app.title)
         password = context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_db_password"))
 

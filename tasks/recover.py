@@ -43,7 +43,7 @@ if context.is_cluster_node():
     survivor = check_survivor()
     deployment.use_live_secrets()
     data = context.get_settings()
-    lost = context.get_run_plan().absent_nodes
+    lost = context.get_run().absent_nodes
 
     if not survivor.is_recovered:
         if data.fencing:

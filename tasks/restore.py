@@ -35,7 +35,7 @@ selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", 
 is_full_restore = selection.keys() <= {"point", "until"}
 options = {**selection, "empty_files": data.empty_files}
 context.validate_settings()
-context.get_run_plan().restores_site = is_full_restore
+context.get_run().restores_site = is_full_restore
 
 if not is_full_restore:
     tolerate_absent_nodes()
@@ -45,7 +45,7 @@ if context.is_cluster_node():
     data = context.get_settings()
     context.call_or_abort(decisions.require_backup_target, data.backup_target)
     names = [node.name for node in context.get_run_hosts()]
-    context.get_run_plan().restored_site = requested_site = context.get_site_option()
+    context.get_run().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
     if context.is_first_node():

@@ -28,7 +28,7 @@ if context.is_cluster_node():
 
     preflight.require_same_application(data)
 
-    if not context.get_run_plan().keeps_programs:
+    if not context.get_run().keeps_programs:
         machine.managed_files(
             name=f"{step}: programs on the nodes",
             files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],

@@ -5,6 +5,7 @@ Hypothesis draws a few examples, the same on every run. A test that needs more s
 
 import gc
 import os
+from unittest.mock import patch
 
 import pyinfra_cli  # noqa: F401
 import pytest
@@ -38,9 +39,8 @@ def pytest_sessionfinish() -> None:
 @pytest.fixture(scope="session", autouse=True)
 def _discard_final_notes():
     """Discard the runs' final notes, such as "Drupal is INSECURE", so that they are not printed at exit."""
-    yield
-    summary._notes.clear()
-    summary._rows.clear()
+    with patch.object(summary, "atexit"):
+        yield
 
 
 @pytest.fixture

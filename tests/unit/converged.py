@@ -352,8 +352,6 @@ def run(
             speed_up_pyinfra(),
             patch.object(webha.secrets.keys, "SECRETS_DIR", Path(cluster.secrets.name)),
             patch.object(pyinfra, "is_cli", new=True),
-            patch.dict(webha.run.survey._collected_answers, clear=True),
-            patch.object(webha.run.summary, "_register_exit_handler"),
             patch.dict("os.environ", {"PYINFRA_PROGRESS": "off", **SECRETS}),
         ):
             state.set_stage(StateStage.Connect)

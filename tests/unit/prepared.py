@@ -195,7 +195,8 @@ def prepare(
 
     with speed_up_pyinfra():
         inventory = _inventory(root, overrides, machine or read_capture(BARE[0], "machine"), runs, control)
-    state = State(inventory, Config(), check_for_changes=detects_changes)
+    state = State(inventory, Config())
+    state.check_for_changes &= detects_changes
     state.cwd = str(root)
     contexts = [(ctx_state, state), (ctx_inventory, inventory), (ctx_config, state.config)]
     previous_values = [context.get() for context, _ in contexts]
@@ -209,11 +210,9 @@ def prepare(
             patch.object(pyinfra, "is_cli", new=True),
             patch.object(webha.ground.render, "_environment", recorder),
             patch.object(webha.programs.values, "File", record_file),
-            patch.dict(webha.run.survey._collected_answers, clear=True),
             patch.object(
                 webha.run.prefetch, "defer_change_detection", return_value=False
             ),  # evaluate each operation when it is called
-            patch.dict(webha.secrets.rotation._stages_by_part, clear=True),
             patch.object(webha.run.summary, "add_final_note"),
             patch.object(webha.run.summary, "set_summary_rows"),
             patch.object(webha.machine.facts, "time", SimpleNamespace(time=lambda: 0.0)),  # one clock for all hosts

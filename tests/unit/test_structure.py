@@ -93,13 +93,16 @@ def test_gluster_sql_and_web_server_python_packages_do_not_import_the_site_packa
     assert [name for name in imports if name.startswith(("webha.site.", "webha_node.site."))] == []
 
 
+PACKAGES = sorted(".".join(path.parent.relative_to(ROOT / "src").parts) for path in ROOT.glob("src/**/__init__.py"))
+
+
 def list_imports(path):
     """Return the dotted names that a file imports, with the imported name as the last part."""
     nodes = list(ast.walk(ast.parse(path.read_text())))
     return [f"{node.module}.{alias.name}" for node in nodes if isinstance(node, ast.ImportFrom) for alias in node.names]
 
 
-@pytest.mark.parametrize("package", ["webha", "webha.site", "webha_node", "webha_node.monitor"])
+@pytest.mark.parametrize("package", PACKAGES)
 def test_modules_and_subpackages_of_a_package_have_no_circular_imports(package):
     folder, graph = ROOT / "src" / package.replace(".", "/"), {}
     for path in folder.rglob("*.py"):
@@ -107,7 +110,7 @@ def test_modules_and_subpackages_of_a_package_have_no_circular_imports(package):
         inside = [name.removeprefix(f"{package}.") for name in list_imports(path) if name.startswith(f"{package}.")]
         graph.setdefault(entry, set()).update({name.partition(".")[0] for name in inside} - {entry})
     graph.pop("deploys", None)  # each layer's deploy() runs its task, which may import any layer
-    assert any(graph.values())
+    assert "." in package or any(graph.values())
     TopologicalSorter(graph).prepare()  # raises CycleError
 
 

@@ -49,7 +49,7 @@ def list_site_accounts() -> list[str]:
 
 def require_site_services(data: Settings) -> None:
     """Stop a run that skips the Apache step if the site's settings need a service that this step has yet to start."""
-    if context.get_run_plan().includes_apache_step:
+    if context.get_run().includes_apache_step:
         return
     problems = []
     site, advice = data.site_name, f"run {DEPLOY_HINT}, which includes the step apache"

@@ -61,7 +61,7 @@ def announce_restore(site: Site, request: Restore, target: str | None, cluster: 
 
     Return an empty string if this node cannot read ``target``.
     """
-    chosen = context.get_run_plan().restore_points
+    chosen = context.get_run().restore_points
     if (site.name, request) in chosen:
         return chosen[site.name, request]
     repository = host.get_fact(RepositoryListing, until=request.until)

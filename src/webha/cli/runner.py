@@ -25,7 +25,7 @@ from webha.run import failure, outcome, pyinfra_patches, summary
 from webha.status.screen import UnhealthyError
 
 
-class Run:
+class Runner:
     """One run of pyinfra, with ``webha``'s question, output and exit codes."""
 
     def __init__(self, is_compact: bool) -> None:
@@ -34,7 +34,7 @@ class Run:
 
     def execute(self, command_line: Callable[[], None]) -> None:
         """Run pyinfra's command line, and exit with the code for the outcome."""
-        pyinfra_patches.CONNECT.wrap(self._connect)
+        pyinfra_patches.INIT_STATE.wrap(self._init_state)
         pyinfra_patches.CONFIRM.wrap(self._confirm)
         pyinfra_patches.SET_FAIL_PROMPTS.wrap(lambda *_: None)  # never offer to go on without a failed host
         outcome.require_completion()
@@ -50,12 +50,12 @@ class Run:
                 error.show()
             sys.exit(exit_codes.REFUSED if is_refusal else exit_codes.FAILED)
 
-    def _connect(self, connect: Callable[[State], None], state: State) -> None:
+    def _init_state(self, init: Callable[..., None], state: State, *arguments: Any, **options: Any) -> None:
+        init(state, *arguments, **options)
         self.state = state
         failure.install_error_recorder(state)
         if self.is_compact:
             display.start_progress(state)
-        connect(state)
 
     def _confirm(self, _ask: Callable[[str], bool], _question: str) -> bool:
         """Ask whether to apply the planned changes, if there are any; exit if the answer is no."""
@@ -89,7 +89,7 @@ def _is_expected(error: click.ClickException) -> bool:
 
 def main() -> None:
     """Run pyinfra with this process's arguments, except the first, which selects the output."""
-    run = Run(is_compact=sys.argv.pop(1) == "compact")
+    run = Runner(is_compact=sys.argv.pop(1) == "compact")
     atexit.register(gc.freeze)  # skips the last collection
     if run.is_compact:
         os.environ["PYINFRA_PROGRESS"] = "off"

@@ -19,6 +19,7 @@ from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands, File, managed_files
 from webha.run.context import get_control_hosts, is_control_host
+from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.summary import add_final_note
 from webha_node.system.hints import TaskHint
@@ -26,15 +27,16 @@ from webha_node.system.vip import FLOATING_IP_PATH
 
 Planner = Callable[[Cloud, DesiredCloud], list[NeutronRequest]]
 
-# Querying OpenStack takes over a second, so all operations of a pyinfra stage share the result until one of them makes
-# a change.
-_project_cache: dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | None] = {}
+
+class _ProjectCache(dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | None]):
+    """A query takes over a second, so the operations of a stage share its result until one of them makes a change."""
 
 
 def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool) -> Cloud | None:
     key = (state.current_stage, cloud_name, desired, groups)
-    if key not in _project_cache:
-        _project_cache[key] = get_control_hosts()[0].get_fact(
+    cache = get_run().get_part(_ProjectCache)
+    if key not in cache:
+        cache[key] = get_control_hosts()[0].get_fact(
             OpenStackProject,
             cloud=cloud_name,
             addresses=desired.addresses,
@@ -42,7 +44,7 @@ def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool) 
             floating_ip=desired.floating_ip,
             groups=groups,
         )
-    return _project_cache[key]
+    return cache[key]
 
 
 def _report_in_dry_run(message: str) -> None:
@@ -80,7 +82,7 @@ def _apply_plan(
         *(sys.executable, "-m", "webha.cloud.neutron", "apply", "--cloud", cloud_name),
         stdin=json.dumps([request.to_json() for request in requests]),
     )
-    _project_cache.clear()
+    get_run().get_part(_ProjectCache).clear()
 
 
 @operation()

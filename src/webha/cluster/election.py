@@ -17,17 +17,17 @@ def record_cluster_step() -> None:
 
     A layer's ``deploy()`` does not count, because the caller's own operations may need the DC right after it.
     """
-    context.get_run_plan().includes_cluster_step = not host.in_deploy
+    context.get_run().includes_cluster_step = not host.in_deploy
 
 
 def record_vip_step() -> None:
     """Record that this run ends with the virtual IP, whose step can wait for the election."""
-    context.get_run_plan().includes_vip_step = True
+    context.get_run().includes_vip_step = True
 
 
 def is_wait_deferred() -> bool:
     """Return True if the run has both steps. Only the last step and executing operations can know that."""
-    plan = context.get_run_plan()
+    plan = context.get_run()
     return plan.includes_cluster_step and plan.includes_vip_step
 
 

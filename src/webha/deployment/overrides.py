@@ -47,11 +47,12 @@ def use_values(values: Values, paths: list[str]) -> None:
     keys = {flat.get_key(path) for path in paths if path not in site_paths} & VALIDATORS.keys()
     sites = _build_further_sites(values, site_paths)
     for node in context.get_cluster_hosts():
+        deployed = context.get_run().deployed_settings.setdefault(node.name, {})
         if site_paths:
-            setattr(node.data, flat.SITES, sites)
+            deployed[flat.SITES] = sites
         for key in keys:
             path = next((path for path in (f"{flat.NODES}/{node.name}/{key}", key) if path in values), None)
-            setattr(node.data, key, getattr(Settings, key) if path is None else _load_value(path, values))
+            deployed[key] = getattr(Settings, key) if path is None else _load_value(path, values)
 
 
 def _is_usable(path: str, values: Values) -> bool:

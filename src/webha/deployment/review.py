@@ -8,7 +8,7 @@ from pyinfra import logger
 from webha.deployment import decisions, overrides, scopes
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
-from webha.run import command_line, context
+from webha.run import arguments, context
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import refuse_run
 from webha.settings.commands import UPDATE_KEYS
@@ -29,7 +29,7 @@ def list_confirmed_names() -> list[str]:
 def review_deploy(comparison: Comparison) -> list[str]:
     """Show the settings that a deploy changes, and return their paths. Refuse to undo a change that matters."""
     paths = comparison.list_deploy_changes()
-    steps = dict.fromkeys(scopes.list_requested_steps(command_line.get_deploy_files()), True)
+    steps = dict.fromkeys(scopes.list_requested_steps(arguments.get_deploy_files()), True)
     lines = [_describe_step_change(comparison, path, steps) for path in paths if comparison.is_affected(path, steps)]
     # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
     risks = {

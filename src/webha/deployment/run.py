@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import cast
 
 from gevent.lock import RLock
 from pyinfra import logger
@@ -25,59 +24,57 @@ from webha.ground import shell
 from webha.ground.inventory import Node
 from webha.ground.version import get_package_version
 from webha.lock.state import JournalEntry
-from webha.run import changes, command_line, context, deploy_lock, summary
+from webha.run import arguments, changes, context, summary
 from webha.run.refusal import refuse_run
 from webha.secrets import credentials, keys
-from webha.settings.commands import find_scope
 from webha_node.system.hints import OptionHint, TaskHint
 
 
 def start_command() -> tuple[Node, ...]:
     """Start the run, switch to the deployed settings, and return the nodes. Raises PyinfraError."""
-    context.start_run()
-    run = _get_run()
-    run.call_once(run.compare_settings)
-    return context.start_run()  # checks the deployed values
+    context.validate_settings()
+    context.get_run().record = _get_keeper()
+    return context.start_run()
 
 
 def start_step(step: str) -> tuple[Node, ...]:
     """Start a step, and return the nodes. Raise PyinfraError if it would undo the work of another folder."""
     nodes = start_command()
-    run = _get_run()
-    if run.version_problem:
+    keeper = _get_keeper()
+    if keeper.version_problem:
         advice = [
             f"To restore only the site's data with this version, add {OptionHint('part', 'all')}"
         ] * context.is_restore_run()
-        refuse_run(run.version_problem, *advice)
-    run.step_starts.setdefault(host.name, []).append((step, len(host.op_hash_order)))
+        refuse_run(keeper.version_problem, *advice)
+    keeper.step_starts.setdefault(host.name, []).append((step, len(host.op_hash_order)))
     if step in secret_check.STEPS_WITH_SECRETS:
         use_live_secrets()
-    if run.scope is None:
-        run.require_secrets(lambda difference: step in difference.steps)
-    elif run.record is None:  # the step applies the folder's settings, so it must be this cluster's folder
-        run.require_secrets(lambda difference: step in difference.steps and difference.name == keys.CA_FILE)
+    if keeper.scope is None:
+        keeper.require_secrets(lambda difference: step in difference.steps)
+    elif keeper.record is None:  # the step applies the folder's settings, so it must be this cluster's folder
+        keeper.require_secrets(lambda difference: step in difference.steps and difference.name == keys.CA_FILE)
     elif step == scopes.LAST_STEP:
-        review.review_cloud(run.comparison)
+        review.review_cloud(keeper.comparison)
     if step == scopes.UPDATE_STEP and context.is_first_node():
-        review.review_source(run.comparison)
+        review.review_source(keeper.comparison)
     return nodes
 
 
 def start_status() -> None:
     """Let the status expect the deployed value of each setting that another folder has changed. It never refuses."""
-    run = _get_run()
-    run.call_once(run.compare_for_status)
+    keeper = _get_keeper()
+    keeper.call_once(keeper.compare_for_status)
 
 
 def use_live_secrets() -> None:
     """Take the secrets that the folder lacks, or has out of date, from the nodes."""
-    run = _get_run()
-    run.call_once(run.compare_secrets)
+    keeper = _get_keeper()
+    keeper.call_once(keeper.compare_secrets)
 
 
 def get_node_keys() -> keys.NodeCertificate:
     """Return the current node's keys. Only a deploy extends a valid certificate, because Gluster then restarts."""
-    node, is_deploy = context.get_current_node(context.load_inventory_nodes()), _get_run().scope is None
+    node, is_deploy = context.get_current_node(context.load_inventory_nodes()), _get_keeper().scope is None
     cluster = context.get_settings().cluster_name
     return context.call_or_abort(keys.get_or_issue_node_certificate, node, cluster, is_deploy)
 
@@ -85,34 +82,31 @@ def get_node_keys() -> keys.NodeCertificate:
 def has_expired_certificates() -> bool:
     """Return True if a certificate between the nodes has expired."""
     use_live_secrets()
-    run = _get_run()
-    return secret_check.find_node_certificate_expiry(run.live_secrets, run.settings.cluster_name) <= time.time()
+    keeper = _get_keeper()
+    return secret_check.find_node_certificate_expiry(keeper.live_secrets, keeper.settings.cluster_name) <= time.time()
 
 
 def require_current_secrets() -> None:
     """Raise PyinfraError if a secret of the folder is missing or out of date."""
     use_live_secrets()
-    _get_run().require_secrets(lambda _: True)
+    _get_keeper().require_secrets(lambda _: True)
 
 
 def remove_record_on_success() -> None:
-    _get_run().removes_record = True
+    _get_keeper().removes_record = True
 
 
-def _get_run() -> "_Run":
-    plan = context.get_run_plan()
-    if plan.deployment is None:
-        plan.deployment = _Run()
-    return cast("_Run", plan.deployment)
+def _get_keeper() -> "_RecordKeeper":
+    return context.get_run().get_part(_RecordKeeper)
 
 
-class _Run:
+class _RecordKeeper:
     """The state that the nodes' tasks share."""
 
     def __init__(self) -> None:
         unreachable = context.list_unreachable_nodes()
         self.nodes = Nodes([node.name for node in context.get_run_hosts() if node.name not in unreachable])
-        self.scope = find_scope(command_line.get_deploy_files())
+        self.scope = arguments.get_scope()
         identity = changes.create_run_record((), ())
         author = Author(identity.who, identity.folder, identity.since)
         self.comparison = Comparison(Record(), overrides.read_folder_values(), author)
@@ -149,12 +143,18 @@ class _Run:
         versions = [self.comparison.record.version, *(deployment.version for deployment in deployments.values())]
         self.version_problem = decisions.describe_outdated_package(get_package_version(), versions)
 
-    def compare_settings(self) -> None:
+    def read_and_compare(self) -> None:
+        self.call_once(self._compare_settings)
+
+    def begin_changes(self) -> None:
+        self.call_once(self._begin)
+
+    def _compare_settings(self) -> None:
         self._use_deployments(self.nodes.read_deployments())
         if self.version_problem:
             if self.scope is None or not self.scope.is_emergency:
                 refuse_run(self.version_problem)
-            context.get_run_plan().keeps_programs = True
+            context.get_run().keeps_programs = True
             logger.info("The nodes keep their programs, because %s.", self.version_problem)
         if self.record and self.scope:
             targets = [deployment.backup_target for deployment in self.deployments.values()]
@@ -162,7 +162,6 @@ class _Run:
         elif self.record:
             self.changing_paths = review.review_deploy(self.comparison)
         self.settings = context.get_settings()
-        deploy_lock.add_lock_hooks(self._begin, self._finish)
 
     def compare_for_status(self) -> None:
         if self.deployments:  # an earlier task of this run has made the comparison
@@ -219,7 +218,7 @@ class _Run:
         if record != self.record:
             self._write_record(record)
 
-    def _finish(self, entry: JournalEntry) -> None:
+    def finish_changes(self, entry: JournalEntry) -> None:
         """Record what the run has applied, also on nodes that are new or were down."""
         is_done = entry.result == "done"
         steps = self._find_finished_steps()

@@ -15,7 +15,7 @@ from webha.machine.operations import File
 from webha.programs.archive import build_zipapp
 from webha.programs.facts import ProgramValues
 from webha.programs.node_values import build_node_values
-from webha.run import command_line, context
+from webha.run import arguments, context
 from webha_node import PROGRAMS
 from webha_node.system.hints import TaskHint
 from webha_node.values import select_valid_values, validate_values
@@ -30,7 +30,7 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     Every step that installs a program uploads both files in full, so that each step can run on its own. A command
     other than a deploy keeps the deployed settings, and only adds those that a newer version needs.
     """
-    if context.get_run_plan().keeps_programs:
+    if context.get_run().keeps_programs:
         return []
     content: dict[str, Any] = {"": f"{MANAGED_HEADER}: the values of its programs on this node"}
     deployed = _read_values_to_keep()
@@ -61,11 +61,11 @@ def _read_values_to_keep() -> dict[str, dict[str, Any]]:
 
 def _is_set_by_backup_task(field: str, deployed_value: object) -> bool:
     """Return True if this run is tasks/backup.py, and it turns the value on or has it on its command line."""
-    if "backup.py" not in command_line.get_deploy_files():
+    if "backup.py" not in arguments.get_deploy_files():
         return False
     if field in _BACKUP_SWITCHES and not deployed_value:
         return True
-    return field in map(_FIELDS_BY_SETTING.get, command_line.get_raw_cli_data())
+    return field in map(_FIELDS_BY_SETTING.get, arguments.get_raw_cli_data())
 
 
 def _build_values(addresses: dict[str, str]) -> dict[str, object]:

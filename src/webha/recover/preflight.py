@@ -14,7 +14,7 @@ def check_survivor() -> decisions.SurvivorState:
     """Return the state of the only node that answers. Raises PyinfraError unless it may go on alone."""
     if not all(state.is_host_in_limit(node) for node in context.get_cluster_hosts()):
         raise RunRefusedError("nothing was changed: run this without --limit, so that it can check every node")
-    names = context.get_run_plan().absent_nodes
+    names = context.get_run().absent_nodes
     lost = {node.name: node.address for node in context.start_run() if node.name in names}
     settings = context.get_settings()
     survivors = survey.query_all_nodes(

@@ -8,11 +8,12 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar
-from weakref import WeakSet
 
 import gevent
 from paramiko import SSHException, Transport
 from pyinfra.api.host import Host
+
+from webha.run.current import get_run
 
 T = TypeVar("T")
 CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
@@ -20,7 +21,10 @@ PING_INTERVAL_SECONDS = 10.0
 PING_TIMEOUT_SECONDS = 60.0  # a ping queues behind up to 2 MB of an upload
 # macOS has neither the first nor the last of these.
 _TCP_TIMERS = {"TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 4, "TCP_USER_TIMEOUT": 30_000}
-_watched: WeakSet[Transport] = WeakSet()
+
+
+class _WatchedTransports(set[Transport]):
+    """The connections of a run that end when their node stops answering."""
 
 
 def get_ssh_transport(connector: object) -> Transport | None:
@@ -66,9 +70,9 @@ def ignore_abandoned_channels() -> None:
 
 def detect_dead_node(transport: Transport | None) -> None:
     """Make the connection end when the node stops answering. Further calls do nothing."""
-    if transport is None or transport in _watched:
+    if transport is None or transport in get_run().get_part(_WatchedTransports):
         return
-    _watched.add(transport)
+    get_run().get_part(_WatchedTransports).add(transport)
     # Through a jump host or a ProxyCommand, TCP's timers do not reach the node.
     has_timers = isinstance(transport.sock, socket.socket) and _tune_socket(transport.sock)
     if not has_timers:

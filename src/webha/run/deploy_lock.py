@@ -10,10 +10,8 @@ but does not acquire it.
 """
 
 import random
-import signal
 import time
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Sequence
 from itertools import count
 from typing import Any, cast
 
@@ -23,13 +21,14 @@ from pyinfra import logger
 from pyinfra.api.arguments import auth_argument_meta
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
-from pyinfra.api.state import BaseStateCallback, State, StateStage
-from pyinfra.context import inventory, state
+from pyinfra.api.state import BaseStateCallback, State
+from pyinfra.context import state
 
 from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock, decode_lock
-from webha.run import changes, fact_cache, outcome, pyinfra_patches, summary
+from webha.run import changes, fact_cache, inputs, outcome, pyinfra_patches, summary
+from webha.run.current import get_run
 from webha.run.refusal import RunRefusedError, format_refusal, refuse_run
 from webha.run.remote import get_operation_privileges, query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
@@ -50,46 +49,14 @@ class LockHeldError(RunRefusedError):
         self.holder = lock.describe_holder(time.time())
 
 
-def require_cluster_lock(hosts: list[Host]) -> None:
-    """Arrange for this run to hold the cluster lock; raise PyinfraError if another run holds it.
-
-    Only the first call in a run checks the lock. Later calls record the task's name, and share that result.
-    """
-    task = str(state.current_deploy_filename)
-    if (deploy_lock := _get_deploy_lock()) is None:
-        # Never read this from group_data: a takeover refers to one particular lock that the user has seen.
-        override_data: dict[str, Any] = inventory.get_override_data()  # type: ignore[no-untyped-call]
-        deploy_lock = DeployLock(hosts, takeover=override_data.get("takeover") is True)
-        state.callback_handlers.append(deploy_lock)
-        deploy_lock.should_acquire = _release_lock_before_disconnect()
-        deploy_lock.tasks.append(task)
-        deploy_lock.check_or_wait(override_data.get("wait", 0))
-    elif task not in deploy_lock.tasks:
-        deploy_lock.tasks.append(task)
-    if refusal := deploy_lock.availability.get():
-        raise refusal
-
-
-def add_lock_hooks(before_operations: Callable[[], None], before_release: Callable[[JournalEntry], None]) -> None:
-    """Have two functions called while this run holds the lock: before its first operation, and at its end."""
-    if (deploy_lock := _get_deploy_lock()) is not None:
-        deploy_lock.before_operations, deploy_lock.before_release = before_operations, before_release
-
-
 def release_lock_before(operation_name: str) -> None:
     """Release the lock before an operation that changes nothing, unless the run has further tasks."""
-    if (deploy_lock := _get_deploy_lock()) is not None:
-        deploy_lock.unlocked_operations += (operation_name,)
+    get_run().get_part(DeployLock).unlocked_operations += (operation_name,)
 
 
 def remove_journal_on_success() -> None:
     """Remove the journal along with the lock from every node if this run ends successfully."""
-    if (deploy_lock := _get_deploy_lock()) is not None:
-        deploy_lock.should_remove_journal = True
-
-
-def _get_deploy_lock() -> "DeployLock | None":
-    return next((handler for handler in state.callback_handlers if isinstance(handler, DeployLock)), None)
+    get_run().get_part(DeployLock).should_remove_journal = True
 
 
 class DeployLock(BaseStateCallback):
@@ -98,10 +65,10 @@ class DeployLock(BaseStateCallback):
     pyinfra declares its callback methods as static, but calls them on the handler instance.
     """
 
-    def __init__(self, hosts: list[Host], takeover: bool) -> None:
+    def __init__(self, hosts: Sequence[Host] = (), takeover: bool = False) -> None:
         """Start without holding the lock. ``takeover`` means the user has declared its holder dead."""
         self.hosts, self.takeover = hosts, takeover
-        self.should_acquire = True
+        self.should_acquire = pyinfra_patches.is_cli_loaded()
         self.should_remove_journal = False
         self.tasks: list[str] = []
         self.unlocked_operations: tuple[str, ...] = ()
@@ -113,10 +80,24 @@ class DeployLock(BaseStateCallback):
         self.privileges: dict[str, dict[str, Any]] = {}
         self.started_operations: list[tuple[Host, str]] = []
         self.availability = AsyncResult()  # the error of the first check, or None
-        self.before_operations: Callable[[], None] = lambda: None
-        self.before_release: Callable[[JournalEntry], None] = lambda _: None
 
-    def check_or_wait(self, seconds: object) -> None:
+    @property
+    def is_held(self) -> bool:
+        return self.run is not None
+
+    def require_free(self, hosts: list[Host]) -> None:
+        """Note the current task, and raise PyinfraError if another run holds the lock. Only the first call checks."""
+        if (task := str(state.current_deploy_filename)) not in self.tasks:
+            self.tasks.append(task)
+        if not self.hosts:
+            # Never read this from group_data: a takeover refers to one particular lock that the user has seen.
+            options = inputs.get_command_line_data()
+            self.hosts, self.takeover = hosts, options.get("takeover") is True
+            self._check_or_wait(options.get("wait", 0))
+        if refusal := self.availability.get():
+            raise refusal
+
+    def _check_or_wait(self, seconds: object) -> None:
         """Check that the lock is free, or wait up to ``seconds`` for it, and put the result into ``availability``."""
         try:
             if isinstance(seconds, bool) or not isinstance(seconds, int) or seconds < 0:
@@ -139,7 +120,9 @@ class DeployLock(BaseStateCallback):
                 if self.should_acquire and not pyinfra_patches.get_cli_parameter("dry"):
                     self._acquire(privileges)
             except LockHeldError as error:
-                self.release(state)  # another run was quicker on some nodes
+                if self.is_held:
+                    with outcome.ignore_signals():
+                        self.release(self.build_journal_entry(state))  # another run was quicker on some nodes
                 if time.monotonic() >= deadline:
                     raise RunRefusedError(f"{error}. This run has waited for {seconds} s") from None
                 if attempt == 0:
@@ -168,19 +151,14 @@ class DeployLock(BaseStateCallback):
             if lock_state is not None and lock_state.lock is not None
         }
 
-    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
+    def acquire_or_verify(self, state: State, op_hash: str) -> None:
         """Acquire the lock before the first operation; before later ones, verify that it is still held."""
-        if self._is_unlocked(state, op_hash):
-            self.release(state, "done")
-        elif self.run is None and self.should_acquire:
+        if self.run is None and self.should_acquire:
             self._acquire({node.name: _get_operation_privileges(state, node, op_hash) for node in self.hosts})
         elif self.run is not None and time.monotonic() - self.last_check_time >= self.recheck_seconds:
             self._verify_still_held(self.run)
-        if self.run is not None:
-            hook, self.before_operations = self.before_operations, lambda: None
-            hook()
 
-    def _is_unlocked(self, state: State, op_hash: str) -> bool:
+    def is_released_before(self, state: State, op_hash: str) -> bool:
         if not self.unlocked_operations or len(self.tasks) > 1:
             return False
         return any(name.endswith(self.unlocked_operations) for name in state.get_op_meta(op_hash).names)
@@ -196,7 +174,7 @@ class DeployLock(BaseStateCallback):
         Nodes are locked one at a time, starting with those that have no lock. If the operation does not run as root on
         the first node, it is not one of this package's, so the attempt is repeated at the next operation.
         """
-        _exit_on_signals()
+        outcome.exit_on_signals()
         names = tuple(node.name for node in self.hosts)
         # From here on, the lock is released however the run ends
         self.run = changes.create_run_record(self.tasks, names)
@@ -240,42 +218,38 @@ class DeployLock(BaseStateCallback):
         self.last_check_time = time.monotonic()
         self.recheck_seconds = max(MIN_RECHECK_SECONDS, RECHECK_FACTOR * (self.last_check_time - start_time))
 
-    def release(self, state: State, result: str = "") -> None:
+    def build_journal_entry(self, state: State, is_done: bool = False) -> JournalEntry:
+        """Return what this run, which holds the lock, has changed so far."""
+        result = self.result or ("done" if is_done else changes.determine_run_result(state, self.started_operations))
+        changed = changes.find_changed_operations(state, self.started_operations)
+        unfinished = changes.find_unfinished_operations(state, self.started_operations)
+        replaced = tuple(copies.lock for copies in self.replaced_locks)
+        return JournalEntry(cast("LockHolder", self.run), int(time.time()), result, changed, unfinished, replaced)
+
+    def release(self, entry: JournalEntry) -> None:
         """Release the lock on all nodes in parallel, and write this run's changes to their journals."""
-        if self.run is None:
-            return
-        with _ignore_signals():
-            result = self.result or result or changes.determine_run_result(state, self.started_operations)
-            changed, unfinished = (
-                changes.find_changed_operations(state, self.started_operations),
-                changes.find_unfinished_operations(state, self.started_operations),
+        command = commands.build_release_command(
+            entry.run,
+            entry if entry.changed or entry.unfinished or entry.took else None,
+            self.should_remove_journal and entry.result == "done",
+        )
+        jobs = {
+            node.name: gevent.spawn(run_or_none, node, command, RELEASE_TIMEOUT_SECONDS, self.privileges[node.name])
+            for node in self.hosts
+        }
+        gevent.joinall(list(jobs.values()))
+        unresponsive = [name for name, job in jobs.items() if job.value is None]
+        if unresponsive and entry.result != "done":
+            summary.add_final_note(
+                f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, "
+                "run the same command again."
             )
-            replaced = tuple(copies.lock for copies in self.replaced_locks)
-            entry = JournalEntry(self.run, int(time.time()), result, changed, unfinished, replaced)
-            if not self.result:
-                self.before_release(entry)
-            command = commands.build_release_command(
-                self.run,
-                entry if changed or unfinished or replaced else None,
-                self.should_remove_journal and result == "done",
+        still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
+        if still_locked:
+            next_step = "removes it" if len(still_locked) < len(jobs) else "needs --data takeover=True"
+            summary.add_final_note(
+                f"Cannot remove the cluster's lock on {', '.join(still_locked)}: the next run {next_step}."
             )
-            jobs = {
-                node.name: gevent.spawn(run_or_none, node, command, RELEASE_TIMEOUT_SECONDS, self.privileges[node.name])
-                for node in self.hosts
-            }
-            gevent.joinall(list(jobs.values()))
-            unresponsive = [name for name, job in jobs.items() if job.value is None]
-            if unresponsive and result != "done":
-                summary.add_final_note(
-                    f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, "
-                    "run the same command again."
-                )
-            still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
-            if still_locked:
-                next_step = "removes it" if len(still_locked) < len(jobs) else "needs --data takeover=True"
-                summary.add_final_note(
-                    f"Cannot remove the cluster's lock on {', '.join(still_locked)}: the next run {next_step}."
-                )
         self.run = None
 
 
@@ -285,48 +259,3 @@ def _get_operation_privileges(state: State, host: Host, op_hash: str) -> dict[st
         cast("dict[str, Any]", state.ops[host][op_hash].global_arguments) if op_hash in state.ops[host] else {}
     )
     return {key: global_arguments[key] for key in auth_argument_meta if key in global_arguments}
-
-
-def _release_lock_before_disconnect() -> bool:
-    """Make the pyinfra CLI release the lock before it disconnects; return False if there is no CLI.
-
-    pyinfra's own callback for that moment runs in the same pool as the operations. That pool is full if the user
-    interrupts the run during an operation.
-    """
-
-    def release_and_disconnect(disconnect: Callable[..., None], state: State) -> None:
-        try:
-            # After an error in one host's deploy file, pyinfra lets the others go on, and even log in again.
-            if state.current_stage == StateStage.Prepare:
-                state.pool.join(timeout=2)
-                state.pool.kill(timeout=1)
-            for handler in state.callback_handlers:
-                if isinstance(handler, DeployLock):
-                    handler.release(state)
-        finally:
-            disconnect(state)
-
-    if pyinfra_patches.is_cli_loaded():
-        pyinfra_patches.DISCONNECT.wrap(release_and_disconnect)
-    return pyinfra_patches.is_cli_loaded()
-
-
-def _exit_on_signals() -> None:
-    """Make SIGTERM and SIGHUP end the run like Ctrl-C, unless they already have a handler."""
-    for signal_number in (signal.SIGTERM, signal.SIGHUP):
-        if signal.getsignal(signal_number) is signal.SIG_DFL:
-            signal.signal(signal_number, outcome.exit_interrupted)
-
-
-@contextmanager
-def _ignore_signals() -> Generator[None]:
-    """Ignore a second Ctrl-C, and also SIGTERM and SIGHUP, inside the block."""
-    previous_handlers = {
-        signal_number: signal.signal(signal_number, signal.SIG_IGN)
-        for signal_number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-    }
-    try:
-        yield
-    finally:
-        for signal_number, handler in previous_handlers.items():
-            signal.signal(signal_number, handler)

@@ -1,7 +1,5 @@
 """Leave an evicted node out of a run, or refuse the run. Such a node may answer over SSH, but has no current data."""
 
-from collections.abc import Callable
-
 import gevent
 from pyinfra import logger
 from pyinfra.api.command import StringCommand
@@ -10,30 +8,50 @@ from pyinfra.api.host import Host
 from pyinfra.api.state import State
 
 from webha.ground import probe
+from webha.ground.fact import Probe
+from webha.run import arguments
+from webha.run.current import get_run
 from webha.run.outcome import list_nodes
 from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
 from webha_node.failover.eviction import READ_MARKER_COMMAND
 from webha_node.system.hints import TaskHint
+from webha_node.system.task_commands import NeededNodes
 
 _TIMEOUT_SECONDS = 30
-left_out: set[str] = set()  # the evicted node, if this run treats it as down
 
 
-def connect_and_leave_out(connect: Callable[[State], None], state: State) -> None:
-    """Connect, and treat an evicted node as one that is down."""
-    connect(state)
-    if node := _find_evicted_node(state):
-        logger.info("%s", f"{node.name} is evicted, so it counts as down until {TaskHint('back', node=node.name)}.")
-        state.active_hosts.discard(node)
-        left_out.add(node.name)
+class EvictedNode(Probe[str]):
+    """The name of the node that this one shuts out, or an empty string.
+
+    Example::
+
+        host.get_fact(EvictedNode)
+        # "web3"
+    """
+
+    def command(self) -> str:
+        """Return the script that reads the eviction's marker."""
+        return probe.build_script({"evicted": READ_MARKER_COMMAND})
+
+    def answer(self, answers: probe.Answers) -> str:
+        """Return the name in the marker."""
+        return answers["evicted"].text.strip()
 
 
-def connect_or_refuse(connect: Callable[[State], None], state: State) -> None:
-    """Connect, and raise PyinfraError if a node is evicted."""
-    connect(state)
-    if node := _find_evicted_node(state):
+def leave_out_or_refuse(state: State) -> None:
+    """Treat an evicted node as down if a majority is enough. Raise PyinfraError if the command needs that node."""
+    scope, needed = arguments.get_scope(), arguments.get_needed_nodes()
+    needs_all = arguments.get_deploy_files() == ["deploy.py"]
+    if scope:
+        needs_all = needed is NeededNodes.ALL and not scope.allows_eviction
+    if not (needs_all or needed is NeededNodes.MAJORITY) or (node := _find_evicted_node(state)) is None:
+        return
+    if needs_all:
         raise build_refusal(node.name)
+    logger.info("%s", f"{node.name} is evicted, so it counts as down until {TaskHint('back', node=node.name)}.")
+    state.active_hosts.discard(node)
+    get_run().evicted_node = node.name
 
 
 def build_refusal(name: str) -> PyinfraError:
@@ -46,7 +64,7 @@ def build_refusal(name: str) -> PyinfraError:
 def _find_evicted_node(state: State) -> Host | None:
     """Ask all nodes, but wait for only two. One of those is not the evicted node, which may be very slow."""
     nodes = [node for node in list_nodes(state) if node in state.active_hosts]
-    command = StringCommand(probe.build_script({"evicted": READ_MARKER_COMMAND}))
+    command = StringCommand(EvictedNode().command())
     jobs = [gevent.spawn(run_or_none, node, command, _TIMEOUT_SECONDS) for node in nodes]
     lines: list[str] = []
     for job in gevent.wait(jobs, count=2):

@@ -15,7 +15,6 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, cast
-from weakref import WeakSet
 
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, pop_global_arguments
 from pyinfra.api.arguments_typed import PyinfraOperation
@@ -29,13 +28,17 @@ from pyinfra.context import host, state
 from webha.ground import shell
 from webha.ground.fact import Probe, set_fact_source
 from webha.run import connection, pyinfra_patches
+from webha.run.current import get_run
 
 P = ParamSpec("P")
 T = TypeVar("T")
 Commands = Generator[PyinfraCommand, None, None]
-_prefetchable_operations: WeakSet[OperationMeta] = WeakSet()
 
 CACHE_TTL_SECONDS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
+
+
+class _PrefetchableOperations(set[OperationMeta]):
+    """The operations of a run that were defined with :func:`operation`."""
 
 
 class CacheMiss(BaseException):
@@ -289,7 +292,7 @@ def operation() -> Callable[[Callable[P, Generator[Any, None, None]]], PyinfraOp
         @wraps(add_to_run)
         def add_prefetchable(*arguments: Any, **kwargs: Any) -> OperationMeta:
             meta = add_to_run(*arguments, **kwargs)
-            _prefetchable_operations.add(meta)
+            get_run().get_part(_PrefetchableOperations).add(meta)
             return meta
 
         return cast("PyinfraOperation[P]", add_prefetchable)
@@ -302,7 +305,7 @@ def is_prefetchable(meta: OperationMeta) -> bool:
 
     Other operations may have side effects before their first command.
     """
-    return meta in _prefetchable_operations
+    return meta in get_run().get_part(_PrefetchableOperations)
 
 
 def read_or_refuse(fact: type[Probe[T]], message: str, **arguments: Any) -> T:

@@ -8,7 +8,8 @@ the changes. tests/unit/cli/table.py runs every command against every kind of fa
 import atexit
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
@@ -19,29 +20,6 @@ from pyinfra.context import ctx_host
 from webha.run import changes, pyinfra_patches, summary
 from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
-
-
-def require_nodes(reports_failed_logins: bool = False) -> None:
-    """Make the run fail unless it reaches a node and runs an operation.
-
-    A task that ``reports_failed_logins``, as the status does, runs without any node and must then fail by itself.
-    """
-
-    def connect_or_stop(connect: Callable[[State], None], state: State) -> None:
-        if state.limit_hosts is not None and not any(map(state.is_host_in_limit, list_nodes(state))):
-            raise RunRefusedError("nothing was changed, because --limit leaves out every node: run without it")
-        try:
-            connect(state)
-        except PyinfraError as error:
-            if not state.failed_hosts:
-                raise
-            raise PyinfraError(describe_failed_logins(state)) from error
-        # Otherwise the tasks would run for the other hosts alone, where they do nothing and succeed.
-        if state.failed_hosts and not has_reached_a_node(state) and not reports_failed_logins:
-            raise PyinfraError(describe_failed_logins(state))
-
-    pyinfra_patches.CONNECT.wrap(connect_or_stop)
-    pyinfra_patches.EXECUTE.wrap(_execute_and_verify)
 
 
 def require_completion() -> None:
@@ -76,7 +54,7 @@ def list_nodes(state: State) -> list[Host]:
     return [host for host in hosts if host.data.get("nodes_group", Settings.nodes_group) in host.groups] or hosts
 
 
-def _execute_and_verify(execute: Callable[..., None], state: State, **options: Any) -> None:
+def execute_and_verify(execute: Callable[..., None], state: State, **options: Any) -> None:
     execute(state, **options)
     if state.failed_hosts:
         raise PyinfraError(f"the run did not finish on {', '.join(sorted(host.name for host in state.failed_hosts))}")
@@ -111,3 +89,39 @@ def exit_interrupted(signal_number: int, _frame: object) -> None:
 def _report_interruption() -> None:
     summary.end_failed_run()
     print("\nInterrupted. Run the same command again to finish.", file=sys.stderr)
+
+
+def abort_run_on_node_failure(state: State, hosts: list[Host]) -> None:
+    """Make a failing node stop the whole run, even if config.py does not set FAIL_PERCENT = 0.
+
+    pyinfra reverts configuration changes made by a deploy file, and would continue without the node. Without -y it asks
+    first (pyinfra_cli/cli.py, _set_fail_prompts), but Enter, the key that started the run, would mean yes.
+    """
+
+    def fail_whole_run(fail: Callable[..., None], failed: set[Host], activated_count: int | None = None) -> None:
+        if failed & set(hosts):
+            state.config.FAIL_PERCENT, state.should_raise_failed_hosts = 0, None
+        fail(failed, activated_count)
+
+    pyinfra_patches.FAIL_HOSTS.wrap(fail_whole_run, state)
+
+
+def exit_on_signals() -> None:
+    """Make SIGTERM and SIGHUP end the run like Ctrl-C, unless they already have a handler."""
+    for signal_number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(signal_number) is signal.SIG_DFL:
+            signal.signal(signal_number, exit_interrupted)
+
+
+@contextmanager
+def ignore_signals() -> Generator[None]:
+    """Ignore a second Ctrl-C, and also SIGTERM and SIGHUP, inside the block."""
+    previous_handlers = {
+        signal_number: signal.signal(signal_number, signal.SIG_IGN)
+        for signal_number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    }
+    try:
+        yield
+    finally:
+        for signal_number, handler in previous_handlers.items():
+            signal.signal(signal_number, handler)

@@ -154,11 +154,6 @@ def prefetch_facts(arguments_by_fact: Mapping[Probe[Any], Mapping[str, Any]]) ->
 
 
 def enable_prefetch(state: State, hosts: list[Host]) -> None:
-    """Enable fact prefetching for this run. Further calls do nothing."""
-    # If one host fails while a run is being prepared, pyinfra leaves the other hosts' greenlets running. They may
-    # arrive here during the next run in the same process.
-    if hosts[0] not in state.ops or any(isinstance(handler, FactPrefetcher) for handler in state.callback_handlers):
-        return
     prefetcher = FactPrefetcher(hosts, fact_cache.install_cache(hosts))
     state.callback_handlers.append(prefetcher)
     prefetcher.is_detection_deferred = defer_change_detection(state)

@@ -90,6 +90,7 @@ class Patch(NamedTuple):
 
 
 # Patches that a correct run depends on.
+INIT_STATE = Patch("pyinfra.api.state", "init", "(self, inventory, config, initial_limit=None)", "State")
 CONNECT = Patch("pyinfra_cli.cli", "connect_all", "(state)")  # logs in to all hosts
 EXECUTE = Patch("pyinfra_cli.cli", "run_ops", "(state, serial=False, no_wait=False)")
 DISCONNECT = Patch("pyinfra_cli.cli", "disconnect_all", "(state)")

@@ -2,22 +2,34 @@
 
 import atexit
 import sys
-from pathlib import Path
 
 from pyinfra.api.state import StateStage
 from pyinfra.context import state
 
 from webha.run import fact_cache
-from webha.run.pyinfra_patches import get_cli_parameter
-from webha.settings.commands import find_scope
+from webha.run.arguments import get_scope
+from webha.run.current import get_run
 from webha_node.system.vip import MARKER_ADDRESS
 
 _ACTIVE_NODE_ROWS = ("virtual IP", "active node")
 _ROW_ORDER = (*_ACTIVE_NODE_ROWS, "page", "log in", "status", "sizes", "at risk", "next")
-_notes: list[str] = []
-_rows: dict[str, str] = {}
-_sizes_by_node: dict[str, str] = {}
-_always_shown_rows = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
+_ALWAYS_SHOWN_ROWS = {"at risk", "sizes"}  # the other rows appear only if the run saw the page being served
+
+
+class _Summary:
+    """A run's notes and rows. They are printed when the process ends."""
+
+    def __init__(self) -> None:
+        self.notes: list[str] = []
+        self.rows: dict[str, str] = {}
+        self.sizes_by_node: dict[str, str] = {}
+        atexit.register(self.print_all)
+
+    def print_all(self) -> None:
+        is_served = any(name in self.rows for name in _ACTIVE_NODE_ROWS)
+        shown = [name for name in _ROW_ORDER if name in self.rows and (name in _ALWAYS_SHOWN_ROWS or is_served)]
+        if self.notes or self.rows:
+            _print_lines(["", *(f"{name:12}{self.rows[name]}" for name in shown), *self.notes])
 
 
 class _Closing(str):
@@ -35,9 +47,8 @@ def add_final_note(sentence: str) -> None:
     """Print ``sentence`` once on standard error, after pyinfra's own results."""
     if fact_cache.defer_output(lambda: add_final_note(sentence)):
         return
-    _register_exit_handler()
-    if sentence not in _notes:
-        _notes.append(sentence)
+    if sentence not in _get_summary().notes:
+        _get_summary().notes.append(sentence)
 
 
 def add_program_output(text: str) -> None:
@@ -51,32 +62,28 @@ def set_summary_rows(**rows: str) -> None:
 
     ``at_risk`` is always shown. The others appear only after :func:`report_page_served`.
     """
-    _register_exit_handler()
-    _rows.update({name.replace("_", " "): text for name, text in rows.items()})
+    _get_summary().rows.update({name.replace("_", " "): text for name, text in rows.items()})
 
 
 def set_deploy_rows(**rows: str) -> None:
     """Set rows that only a deploy shows. Another command that runs a deploy's steps ends with its own result."""
-    if _is_deploy():
+    if get_scope() is None:
         set_summary_rows(**rows)
 
 
 def add_deploy_note(sentence: str) -> None:
     """Add a final note about the settings, which only a deploy shows."""
-    if _is_deploy():
+    if get_scope() is None:
         add_final_note(sentence)
-
-
-def _is_deploy() -> bool:
-    return find_scope([Path(path).name for path in get_cli_parameter("operations")]) is None
 
 
 def report_sizes(node: str, sizes: str) -> None:
     """Add a node's sizes to the summary. Nodes with the same sizes share a line."""
-    _sizes_by_node[node] = sizes
+    sizes_by_node = _get_summary().sizes_by_node
+    sizes_by_node[node] = sizes
     lines = [
-        f"{', '.join(name for name in sorted(_sizes_by_node) if _sizes_by_node[name] == text)}: {text}"
-        for text in dict.fromkeys(_sizes_by_node.values())
+        f"{', '.join(name for name in sorted(sizes_by_node) if sizes_by_node[name] == text)}: {text}"
+        for text in dict.fromkeys(sizes_by_node.values())
     ]
     set_deploy_rows(sizes=f"\n{'':12}".join(lines))
 
@@ -91,25 +98,18 @@ def report_page_served(address: str, active_node: str) -> None:
         lambda: report_page_served(address, active_node)
     ):
         return
-    _register_exit_handler()
     if address == MARKER_ADDRESS:
-        _rows["active node"] = active_node
+        _get_summary().rows["active node"] = active_node
     else:
-        _rows["virtual IP"] = f"{address}, at {active_node} now"
+        _get_summary().rows["virtual IP"] = f"{address}, at {active_node} now"
 
 
 def end_failed_run() -> None:
     """Print the notes now, without the summary of a successful run, so that the error comes last."""
-    if _notes:
-        _print_lines(["", *_notes, _Closing()])
-    _notes.clear()
-    _rows.clear()
-
-
-def list_summary_lines() -> list[str]:
-    is_served = any(name in _rows for name in _ACTIVE_NODE_ROWS)
-    shown = [name for name in _ROW_ORDER if name in _rows and (name in _always_shown_rows or is_served)]
-    return ["", *(f"{name:12}{_rows[name]}" for name in shown), *_notes]
+    if _get_summary().notes:
+        _print_lines(["", *_get_summary().notes, _Closing()])
+    _get_summary().notes.clear()
+    _get_summary().rows.clear()
 
 
 def _print_lines(lines: list[str]) -> None:
@@ -117,11 +117,5 @@ def _print_lines(lines: list[str]) -> None:
         print(line, file=sys.stderr)
 
 
-def _register_exit_handler() -> None:
-    if not _notes and not _rows:
-        atexit.register(_print_summary)
-
-
-def _print_summary() -> None:
-    if _notes or _rows:
-        _print_lines(list_summary_lines())
+def _get_summary() -> _Summary:
+    return get_run().get_part(_Summary)

@@ -18,6 +18,7 @@ from webha.ground.fact import Probe
 from webha.run import fact_cache
 from webha.run.connection import get_ssh_transport
 from webha.run.context import get_cluster_hosts, get_run_hosts
+from webha.run.current import get_run
 from webha.run.refusal import HEADING, refuse_run
 from webha.run.remote import parse_or_warn, query_fact, run_or_none
 
@@ -26,10 +27,20 @@ FACT_TIMEOUT_SECONDS = 60  # for a fact that the run depends on
 TRANSFER_MARGIN_SECONDS = 3  # added to the node's own time limit, for the output to arrive
 _SLOW_NODE_FACTOR = 6
 _SESSION_TIMEOUT_SECONDS = 30  # pam_systemd waits 25 s for logind
-_collected_answers: dict[tuple[type, str], dict[str, Any]] = {}
-_raw_outputs: dict[type, dict[str, list[str]]] = {}  # output of collect_from_nodes(), by fact and node
-_skipped_nodes: set[str] = set()  # nodes that collect_from_nodes() no longer waits for
-_facts_from_cache: set[type] = set()  # facts for which at least one value came from the cache
+
+
+class _Survey:
+    """The answers that the hosts of a run have collected so far."""
+
+    def __init__(self) -> None:
+        self.collected_answers: dict[tuple[type, str], dict[str, Any]] = {}
+        self.raw_outputs: dict[type, dict[str, list[str]]] = {}  # of collect_from_nodes(), by fact and node
+        self.skipped_nodes: set[str] = set()  # nodes that collect_from_nodes() no longer waits for
+        self.facts_from_cache: set[type] = set()  # facts for which at least one value came from the cache
+
+
+def _get_survey() -> _Survey:
+    return get_run().get_part(_Survey)
 
 
 def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
@@ -42,14 +53,14 @@ def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict
     answers = _collect_answer(fact, "collect", seconds, arguments, set())
     if answers is None:
         return None
-    outputs = _raw_outputs.pop(type(fact), {})
-    for name, retry in ({} if _skipped_nodes else fact.plan_final_retries(outputs)).items():
+    outputs = _get_survey().raw_outputs.pop(type(fact), {})
+    for name, retry in ({} if _get_survey().skipped_nodes else fact.plan_final_retries(outputs)).items():
         node, script = inventory.get_host(name), str(fact.command(**arguments | dict(retry)))
         lines = (
             _run_with_adaptive_timeout(node, StringCommand(script), retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
         )
         answers[name] = parse_or_warn(node, fact, script, outputs[name] + lines)
-    _skipped_nodes.clear()
+    _get_survey().skipped_nodes.clear()
     return answers
 
 
@@ -73,10 +84,10 @@ def run_preflight_check(
             fact, f"preflight {arguments.get('root')}", FACT_TIMEOUT_SECONDS, arguments, control_hosts
         )
     if evaluation.used_cache:
-        _facts_from_cache.add(type(fact))
+        _get_survey().facts_from_cache.add(type(fact))
     if answers is None or not (problems := find_problems(answers)):
         return
-    if type(fact) in _facts_from_cache:  # never refuse on the basis of cached facts
+    if type(fact) in _get_survey().facts_from_cache:  # never refuse on the basis of cached facts
         with fact_cache.use_evaluation(fact_cache.Evaluation(fresh=True)):
             problems = find_problems(query_all_nodes(fact, **arguments))
     if problems:
@@ -93,7 +104,7 @@ def _collect_answer(
 ) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
     names = [node.name for node in get_run_hosts()]
-    answers = _collected_answers.setdefault((type(fact), purpose), {})
+    answers = _get_survey().collected_answers.setdefault((type(fact), purpose), {})
     query = _query_with_retries if purpose == "collect" else query_fact
     # Use the real Host object: pyinfra's "host" is a proxy that refers to a different host in each greenlet.
     current_node = next((node for node in get_cluster_hosts() if node.name == host.name), None)
@@ -108,13 +119,13 @@ def _query_with_retries(node: Host, fact: Probe[T], seconds: float, **arguments:
     lines = _run_with_adaptive_timeout(node, StringCommand(script), seconds)
     if lines is None:
         return None
-    _skipped_nodes.update(fact.find_nodes_to_skip(lines) - {node.name})
+    _get_survey().skipped_nodes.update(fact.find_nodes_to_skip(lines) - {node.name})
     last_retry: Mapping[str, Any] = {}
-    while node.name not in _skipped_nodes and (retry := fact.plan_retry(lines, last_retry)):
+    while node.name not in _get_survey().skipped_nodes and (retry := fact.plan_retry(lines, last_retry)):
         last_retry = retry
         command = StringCommand(str(fact.command(**arguments | dict(retry))))
         lines += _run_with_adaptive_timeout(node, command, retry["seconds"] + TRANSFER_MARGIN_SECONDS) or []
-    _raw_outputs.setdefault(type(fact), {})[node.name] = lines
+    _get_survey().raw_outputs.setdefault(type(fact), {})[node.name] = lines
     return parse_or_warn(node, fact, script, lines)
 
 
@@ -127,7 +138,8 @@ def _run_with_adaptive_timeout(node: Host, command: StringCommand, seconds: floa
     job.join(0.6 * seconds)
     if not job.ready() and _is_alive(node, 0.4 * seconds):
         deadline = time.monotonic() + (_SLOW_NODE_FACTOR - 0.6) * seconds
-        while not job.ready() and node.name not in _skipped_nodes and (remaining := deadline - time.monotonic()) > 0:
+        skipped = _get_survey().skipped_nodes
+        while not job.ready() and node.name not in skipped and (remaining := deadline - time.monotonic()) > 0:
             job.join(min(remaining, 0.5))
     if not job.ready():
         job.kill(block=False)

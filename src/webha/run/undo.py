@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from webha.run import command_line, context, summary
+from webha.run import arguments, context, summary
 from webha.settings.schema import VALIDATORS
 from webha_node.system.hints import TaskHint, format_assignment
 
@@ -11,7 +11,7 @@ def add_undo_note(action: str, task: str, site: str, options: Mapping[str, str],
     """End the run with the command that undoes ``action``: the ``task`` for the site, with these options."""
     settings = context.get_settings()
     # A restore also deploys, so it needs this run's settings. Those other than the target may contain passwords.
-    overrides = command_line.get_raw_cli_data().keys() & VALIDATORS.keys() if task == "restore" else set()
+    overrides = arguments.get_raw_cli_data().keys() & VALIDATORS.keys() if task == "restore" else set()
     hint = TaskHint(
         task,
         site=site if settings.has_site_accounts else "",

@@ -17,6 +17,7 @@ from pathlib import Path
 from pyinfra.api.command import PyinfraCommand
 
 from webha.ground.inventory import Node
+from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.remote import run_or_refuse
 from webha.secrets import certificates, credentials, keys
@@ -26,7 +27,6 @@ from webha_node.system.hints import OptionHint, TaskHint
 
 ROTATABLE_PARTS = ("certificates", "ca", "corosync", "database", "acme")
 REVOKE_CA = "revoke-ca"  # for a recovery, and after certificates have expired
-_stages_by_part: dict[str, list["Stage"]] = {}  # planned once per run, as the deploy file is loaded for every node
 _SELF_SIGNED_MODES = ("self-signed", "acme")  # "acme" serves the self-signed certificate until it has its own
 
 
@@ -113,6 +113,10 @@ def use_stage_directory(stage: Path) -> Iterator[None]:
         credentials.STAGE_DIR.reset(token)
 
 
+class _PlannedStages(dict[str, list[Stage]]):
+    """The stages of each part. They are planned once per run, although the task is loaded for every node."""
+
+
 def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list[Stage]:
     """Create and return the stages of a rotation. All nodes of a run get the same stages.
 
@@ -121,8 +125,8 @@ def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list
     ``"database"``, the site's database password is replaced. With :data:`REVOKE_CA`, a new CA replaces the old one in a
     single stage, which locks out every node that does not get it.
     """
-    if part in _stages_by_part:
-        return _stages_by_part[part]
+    if part in get_run().get_part(_PlannedStages):
+        return get_run().get_part(_PlannedStages)[part]
     node_list, base = list(nodes), keys.SECRETS_DIR
     if part == "ca" and keys.is_ca_expired(base):
         return prepare_stages(REVOKE_CA, node_list, settings)
@@ -150,7 +154,7 @@ def prepare_stages(part: str, nodes: Iterable[Node], settings: Settings) -> list
             generate_missing_secrets(node_list, settings)
         prepared.append(Stage(stage, steps))
         previous_directory = stage
-    _stages_by_part[part] = prepared
+    get_run().get_part(_PlannedStages)[part] = prepared
     return prepared
 
 

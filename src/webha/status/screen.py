@@ -13,7 +13,7 @@ from webha.ground.problem import (
     STATUS_HINT,
 )
 from webha.run import outcome
-from webha.run.command_line import STATUS_TASK_FILE, get_deploy_files
+from webha.run.arguments import STATUS_TASK_FILE, get_deploy_files
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import RunRefusedError
 from webha.status.state import Report

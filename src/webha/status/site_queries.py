@@ -14,6 +14,7 @@ from webha.galera.facts import SQL_COMMAND
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, parse_nested_fact
 from webha.ground.manifest import build_program_command
+from webha.run.current import get_run
 from webha.run.remote import query_fact, run_or_none
 from webha.run.survey import TRANSFER_MARGIN_SECONDS
 from webha.settings.schema import Settings
@@ -33,7 +34,6 @@ from webha_node.web import fpm
 _SITE_TIMEOUT_SECONDS = 40  # longer than a request for the front page may take
 _HEAD_START_SECONDS = 1.5  # for the node's main queries, which measure whether it is slow
 _NOT_ASKED = probe.Answer("", 1)
-_further_site_jobs: "dict[str, gevent.Greenlet]" = {}  # by node
 
 
 def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
@@ -120,6 +120,10 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
         )
 
 
+class _FurtherSiteJobs(dict[str, "gevent.Greenlet"]):
+    """The background queries of a run, by node."""
+
+
 def start_further_site_queries(node: str, data: Settings) -> None:
     """Query a node's further sites in the background, one at a time to keep its load low."""
 
@@ -140,7 +144,8 @@ def start_further_site_queries(node: str, data: Settings) -> None:
                 statuses[settings.site_name] = status
         return statuses
 
-    _further_site_jobs[node] = gevent.spawn_later(_HEAD_START_SECONDS if data.further_sites else 0, query_sites)
+    jobs = get_run().get_part(_FurtherSiteJobs)
+    jobs[node] = gevent.spawn_later(_HEAD_START_SECONDS if data.further_sites else 0, query_sites)
 
 
 def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, NodeStatus | None]:
@@ -148,8 +153,9 @@ def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, No
 
     A node that could not read the first site is not waited for.
     """
-    updated = _update_statuses(statuses, lambda name, status: replace(status, further=_further_site_jobs[name].get()))
-    gevent.killall(list(_further_site_jobs.values()), block=False)
+    jobs = get_run().get_part(_FurtherSiteJobs)
+    updated = _update_statuses(statuses, lambda name, status: replace(status, further=jobs[name].get()))
+    gevent.killall(list(jobs.values()), block=False)
     return updated
 
 

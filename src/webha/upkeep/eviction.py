@@ -9,37 +9,18 @@ import gevent
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.ground import probe, shell
+from webha.ground import shell
 from webha.ground.conversions import to_tuple
-from webha.ground.fact import Probe
 from webha.machine.operations import Commands
+from webha.run.evicted_node import EvictedNode
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.upkeep import jobs
 from webha_node import protocol
-from webha_node.failover.eviction import READ_MARKER_COMMAND
 from webha_node.system.hints import TaskHint
 
 CHECK_SECONDS = 10.0  # a file that is being written may briefly look incomplete
-
-
-class EvictedNode(Probe[str]):
-    """The name of the node that this one shuts out, or an empty string.
-
-    Example::
-
-        host.get_fact(EvictedNode)
-        # "web3"
-    """
-
-    def command(self) -> str:
-        """Return the script that reads the eviction's marker."""
-        return probe.build_script({"evicted": READ_MARKER_COMMAND})
-
-    def answer(self, answers: probe.Answers) -> str:
-        """Return the name in the marker."""
-        return answers["evicted"].text.strip()
 
 
 @operation()

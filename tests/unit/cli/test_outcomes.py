@@ -2,7 +2,6 @@
 
 import re
 import signal
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -248,14 +247,14 @@ def test_backup_or_restore_from_a_folder_without_the_target_leaves_the_timers_al
 
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_unconfirmed_restore_shows_its_point_and_stops_before_it_deploys_anything(folder: Path, program: str) -> None:
-    outcome = run_command(folder, Fault(), program, replace(COMMAND_BY_NAME["restore"], example=""), "-y")
+    outcome = run_command(folder, Fault(), program, COMMAND_BY_NAME["restore"]._replace(example=""), "-y")
     assert_ending(outcome, get_refusal_code(program), "To go on, repeat with")
     assert "This restores the site from the restore point 0a1b2c3d of 2026-01-01 03:00:00 UTC" in outcome.output
     assert not outcome.has_changed
 
 
 def test_unconfirmed_restore_from_another_target_neither_deploys_it_nor_lists_the_old_points(folder: Path) -> None:
-    restore = replace(COMMAND_BY_NAME["restore"], example="")
+    restore = COMMAND_BY_NAME["restore"]._replace(example="")
     outcome = run_command(folder, Fault(), "webha", restore, "-y --data backup_target=/srv/other")
     assert_ending(outcome, 3, "To go on, repeat with")
     assert "cannot list the restore points in /srv/other yet" in outcome.output
@@ -270,7 +269,7 @@ def test_partial_restore_is_refused_if_the_nodes_would_read_another_repository_t
 
 
 def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_without_it_too(folder: Path) -> None:
-    command = replace(COMMAND_BY_NAME["restore"], example="--part all --confirm hacloud")
+    command = COMMAND_BY_NAME["restore"]._replace(example="--part all --confirm hacloud")
     outcome = run_command(folder, Fault(down=NAMES[2:]), "webha", command, "-y")
     assert_ending(outcome, 0, "To undo the restore: webha restore --point 4e5f6a7b --part all --confirm hacloud")
 
@@ -286,5 +285,5 @@ def test_evicted_node_that_still_answers_is_left_out_or_named_in_a_refusal(folde
 
 
 def test_full_restore_is_refused_while_a_node_is_evicted(folder: Path) -> None:
-    command = replace(COMMAND_BY_NAME["restore"], example="--confirm hacloud")
+    command = COMMAND_BY_NAME["restore"]._replace(example="--confirm hacloud")
     assert_ending(run_command(folder, Fault(evicted=NAMES[2:]), "webha", command, "-y"), 3, "run webha back nodoha3")

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Callable
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -35,7 +34,7 @@ REFUSALS = {
     "older version": (COMMAND_BY_NAME.keys() - EMERGENCY_COMMANDS, f"install {LATER_VERSION} or later"),
 }
 DEPLOY = COMMAND_BY_NAME["deploy"]
-FULL_RESTORE = replace(COMMAND_BY_NAME["restore"], example="--confirm hacloud")
+FULL_RESTORE = COMMAND_BY_NAME["restore"]._replace(example="--confirm hacloud")
 
 
 @pytest.fixture(scope="module")

@@ -39,7 +39,6 @@ ALL_OPERATIONS = [
 
 @pytest.fixture(autouse=True)
 def run_on_control_host_without_cache(monkeypatch):
-    cloud._project_cache.clear()
     monkeypatch.setattr(cloud, "is_control_host", lambda: True)
     monkeypatch.setattr(cloud, "get_control_hosts", lambda: [cloud.host])
 

@@ -10,6 +10,7 @@ from webha.cluster.cib import Cib, DesiredCib, merge_desired_objects
 from webha.cluster.state import ClusterNodeState
 from webha.ground.manifest import MANAGED_HEADER
 from webha.run import context
+from webha.run.current import Run
 
 from ..prepared import prepare
 from .test_cib import EMPTY, VIP
@@ -31,10 +32,10 @@ INITIAL_PROPERTIES = DesiredCib(first_properties={"stonith-enabled": "false", "n
     ],
 )
 def test_full_deploy_delays_the_wait_for_pacemaker_nodes_until_the_virtual_ip_step_and_others_do_not(file, waiting):
-    plan = context.RunPlan()
+    plan = Run()
     with (
         patch.object(operations, "wait_for_nodes_online") as online,
-        patch.object(context, "get_run_plan", return_value=plan),
+        patch.object(context, "get_run", return_value=plan),
     ):
         prepare(file)
         calls = [call.kwargs for call in online.call_args_list]

@@ -49,7 +49,6 @@ SETTINGS = Settings(DATA)
 @pytest.fixture(autouse=True)
 def _work_in_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(rotation, "_stages_by_part", {})
     for site in SETTINGS.sites:
         monkeypatch.setenv(f"WEBHA_{site.get_secret_name('drupal_admin_password').upper()}", "unused")
     supplied = ("backup_s3_id", "backup_s3_secret", "site_mail_password", "fence_password", "staging_password_test")
@@ -165,7 +164,6 @@ def test_nodes_trust_each_other_at_every_stage_of_a_rotation_without_the_cas_key
     states = [read_live(render_files(SETTINGS))]
     Path("secrets/ca.pem").unlink()
     for last in dict.fromkeys((interrupted_stage, None)):
-        rotation._stages_by_part.clear()
         assert start_run(states[-1]) == {}
         for number, stage in enumerate(rotation.prepare_stages("ca", NODES, SETTINGS)):
             with rotation.use_stage_directory(stage.folder):

@@ -4,7 +4,6 @@ The runs use the real :class:`webha.run.deploy_lock.DeployLock`. The nodes answe
 :mod:`webha.lock.commands`.
 """
 
-from contextlib import nullcontext
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -69,7 +68,7 @@ class SimulatedRun:
             self.has_checked = True
             self.simulation.step()
             for _ in range(2):
-                self.holder.operation_start(STATE, "x")
+                self.holder.acquire_or_verify(STATE, "x")
                 assert not self.dead
                 self.is_working = True
                 self.simulation.assert_exclusive()
@@ -78,7 +77,8 @@ class SimulatedRun:
         except PyinfraError:
             self.refused = True
         self.is_working = False
-        self.holder.release(STATE)
+        if self.holder.is_held:
+            self.holder.release(self.holder.build_journal_entry(STATE))
 
     @property
     def has_ended(self):
@@ -159,8 +159,8 @@ class Simulation:
             "MIN_RECHECK_SECONDS": 0,
             "RECHECK_FACTOR": 0,
             "_get_operation_privileges": lambda *_: {},
-            "_exit_on_signals": lambda: None,
-            "_ignore_signals": nullcontext,
+            "outcome": SimpleNamespace(exit_on_signals=lambda: None),
+            "pyinfra_patches": SimpleNamespace(is_cli_loaded=lambda: True),
         }
         return patch.multiple(deploy_lock, **stand_ins)
 

@@ -21,7 +21,7 @@ from lab.patience import scale_timeout
 from webha.ground.manifest import MANAGED_HEADER, build_program_command
 from webha.programs.archive import build_zipapp
 from webha.programs.values import _compute_confirm_seconds
-from webha.run import context
+from webha.run import context, inputs
 from webha_node import PROGRAMS, entry
 
 from ..prepared import prepare
@@ -276,6 +276,7 @@ def test_invalid_values_for_the_node_config_file_are_refused_before_anything_is_
     with (
         pytest.raises(PyinfraError, match=r"the nodes' values: \S+\.root is '', expected a text"),
         patch.object(context, "validate_settings"),
+        patch.object(inputs, "validate_settings"),
     ):
         prepare("tasks/cluster.py", drupal_root="")
 

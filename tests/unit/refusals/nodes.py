@@ -20,8 +20,6 @@ from pyinfra.connectors.fake import FakeConnector
 from pyinfra.connectors.util import CommandOutput, OutputLine
 from pyinfra.context import ctx_host
 
-from webha.cloud import operations as cloud
-
 from .. import prepared
 from ..captured_facts import FACTS, read_capture
 from ..stubs import NAMES, ROOT
@@ -177,7 +175,6 @@ def _use_nodes(nodes: Nodes, at: str | None, limit: Sequence[str]) -> Iterator[N
         patch.object(prepared, "load_deploy_file", load_and_execute),
         patch.object(util, "stack", _get_stack),
         patch.object(util, "getframeinfo", lambda frame: frame),
-        patch.dict(cloud._project_cache, clear=True),
         patch.object(prepared, "State", partial(State, check_for_changes=False)),  # as with -y
     ):
         yield

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from webha.run import command_line
+from webha.run import arguments
 from webha.settings.commands import SCOPES
 from webha_node.system.task_commands import SECTIONS
 
@@ -24,7 +24,7 @@ def plan_values(monkeypatch):
     """A function that returns the node.json which a task would write over ``deployed``."""
 
     def plan(task, deployed, **settings):
-        monkeypatch.setattr(command_line, "get_deploy_files", lambda: [task])
+        monkeypatch.setattr(arguments, "get_deploy_files", lambda: [task])
         answers = on_all_nodes(prepared.frame_answers({"program values": json.dumps(deployed)}))
         with _use_nodes(Nodes(CONVERGED, answers, {}), None, ()):
             return prepared.prepare(f"tasks/{task}", **settings).values[NAMES[0]]

@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.inventory import Inventory
 
-from webha.run import context
+from webha.run import context, inputs, outcome
 
 from ..stubs import NAMES
 
@@ -22,12 +22,10 @@ def use_inventory(monkeypatch):
         inventory = SimpleNamespace(
             get_group=lambda name, default=None: hosts_by_group.get(name, default), get_override_data=dict
         )
-        monkeypatch.setattr(context, "inventory", inventory)
-        monkeypatch.setattr(
-            context,
-            "host",
-            SimpleNamespace(name=NAMES[1], inventory=Inventory(([], {})), data=SimpleNamespace(dict=lambda: data)),
-        )
+        host = SimpleNamespace(name=NAMES[1], inventory=Inventory(([], {})), data=SimpleNamespace(dict=lambda: data))
+        for module in (context, inputs):
+            monkeypatch.setattr(module, "inventory", inventory)
+            monkeypatch.setattr(module, "host", host)
         return context
 
     return set_up
@@ -54,16 +52,13 @@ def test_control_group_setting_selects_which_inventory_group_holds_the_control_m
 
 
 @pytest.mark.parametrize(("failed", "percent"), [([NAMES[0]], 0), (NAMES, 0), (["other"], None)])
-def test_failed_cluster_node_stops_the_whole_run_but_a_failed_host_outside_the_cluster_does_not(
-    monkeypatch, failed, percent
-):
+def test_failed_cluster_node_stops_the_whole_run_but_a_failed_host_outside_the_cluster_does_not(failed, percent):
     failures = []
     state = SimpleNamespace(config=SimpleNamespace(FAIL_PERCENT=None))
     state.fail_hosts = lambda hosts, _count=None: failures.append((len(hosts), state.config.FAIL_PERCENT))
-    monkeypatch.setattr(context, "state", state)
     nodes = [FakeHost(name) for name in NAMES]
     for _ in range(3):  # every host calls it, but it patches only once
-        context._abort_run_on_node_failure(nodes)
+        outcome.abort_run_on_node_failure(state, nodes)
     state.fail_hosts({node for node in [*nodes, FakeHost("other")] if node.name in failed})
     assert failures == [(len(failed), percent)]
 

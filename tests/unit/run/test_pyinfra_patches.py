@@ -114,9 +114,9 @@ def test_deploy_stops_before_any_change_if_a_pyinfra_function_it_must_patch_has_
 
 
 def test_webha_command_exits_with_a_one_line_error_if_pyinfra_is_incompatible_with_a_required_patch(control):
-    run = run_webha_with_changed_signature(control, "pyinfra_cli.cli.connect_all")
+    run = run_webha_with_changed_signature(control, "pyinfra_cli.cli.disconnect_all")
     assert run.returncode == 3
-    assert re.fullmatch(r"Refused: nothing was changed .* expects connect_all\(state\).*\n", run.stderr)
+    assert re.fullmatch(r"Refused: nothing was changed .* expects disconnect_all\(state\).*\n", run.stderr)
     assert list_changed_nodes(control) == []
 
 

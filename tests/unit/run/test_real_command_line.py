@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from pyinfra_cli.util import parse_cli_arg
 
-from webha.run import command_line
+from webha.run import arguments as run_arguments
 from webha.settings.schema import Settings, find_invalid_value_problems
 
 from ..lock.control import Ended, Run, ended
@@ -16,9 +16,9 @@ FAILING_NODE = {"fake_responses": {"step-one": {"success": False}}} | NO_DELAY
 INVENTORY = f"nodes = [('@fake/one', {FAILING_NODE}), ('@fake/two', {NO_DELAY}), ('@fake/three', {NO_DELAY})]\n"
 DEPLOY = """
 from pyinfra.operations import server
-from webha.run import context
+from webha.run import context, outcome
 
-context._abort_run_on_node_failure(context.get_cluster_hosts())
+outcome.abort_run_on_node_failure(context.state, context.get_cluster_hosts())
 server.shell(name="one", commands=["step-one"])
 server.shell(name="two", commands=["step-two"])
 """
@@ -80,8 +80,8 @@ def test_running_the_status_task_and_a_deploy_in_one_pyinfra_command_fails_and_c
 def test_text_setting_on_the_command_line_stays_text_even_if_it_looks_like_a_number_or_boolean(monkeypatch, key, text):
     monkeypatch.setattr(sys, "argv", ["pyinfra", "-y", "--data", f"{key}={text}", "inventory.py", "tasks/restore.py"])
     data = {key: parse_cli_arg(text)}
-    assert find_invalid_value_problems(data, command_line.get_raw_cli_data()) == []
-    assert getattr(Settings(data, command_line.get_raw_cli_data()), key) == text
+    assert find_invalid_value_problems(data, run_arguments.get_raw_cli_data()) == []
+    assert getattr(Settings(data, run_arguments.get_raw_cli_data()), key) == text
 
 
 def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their_types(monkeypatch):
@@ -92,7 +92,7 @@ def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their
         ["pyinfra", *(argument for assignment in arguments for argument in ("--data", assignment)), "a", "b.py"],
     )
     data = {key: parse_cli_arg(text) for key, _, text in (argument.partition("=") for argument in arguments)}
-    settings = Settings(data, command_line.get_raw_cli_data())
+    settings = Settings(data, run_arguments.get_raw_cli_data())
     assert (settings.site_keep, settings.drupal_install, settings.point, settings.floating_ip) == (
         3,
         False,
@@ -114,4 +114,4 @@ def test_command_line_is_recognised_as_a_status_check_only_if_status_py_is_the_o
     monkeypatch, arguments, is_status_run
 ):
     monkeypatch.setattr(sys, "argv", ["pyinfra", *arguments])
-    assert (command_line.get_deploy_files() == [command_line.STATUS_TASK_FILE]) == is_status_run
+    assert (run_arguments.get_deploy_files() == [run_arguments.STATUS_TASK_FILE]) == is_status_run

@@ -1,11 +1,13 @@
 """The summary that is printed at the end of a run."""
 
+from functools import cache
 from types import SimpleNamespace
 
 import pytest
 from pyinfra.api.state import StateStage
 
 from webha.run import summary
+from webha.run.current import Run
 from webha.secrets import credentials
 
 
@@ -13,8 +15,7 @@ from webha.secrets import credentials
 def exit_handlers(monkeypatch):
     """Start with an empty summary, and return the exit handlers that get registered."""
     registered = []
-    monkeypatch.setattr(summary, "_notes", [])
-    monkeypatch.setattr(summary, "_rows", {})
+    monkeypatch.setattr(summary, "get_run", cache(Run))
     monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Execute))
     monkeypatch.setattr(summary.atexit, "register", registered.append)
     return registered
@@ -40,16 +41,20 @@ def test_run_summary_lists_the_virtual_ip_first_and_prints_a_repeated_note_once(
     )
 
 
-def test_run_summary_omits_the_site_url_if_the_site_was_tested_only_before_the_changes(monkeypatch):
+def test_run_summary_omits_the_site_url_if_the_site_was_tested_only_before_the_changes(
+    monkeypatch, exit_handlers, capsys
+):
     monkeypatch.setattr(summary, "state", SimpleNamespace(current_stage=StateStage.Prepare))
     summary.set_summary_rows(page="http://10.0.0.250/")
     summary.report_page_served("10.0.0.250", "nodoha2")
-    assert summary.list_summary_lines() == [""]
+    exit_handlers[0]()
+    assert capsys.readouterr().err.splitlines() == [""]
 
 
-def test_run_summary_shows_warnings_but_no_site_url_or_login_if_the_run_did_not_test_the_site():
+def test_run_summary_shows_warnings_but_no_site_url_or_login_if_the_run_did_not_test_the_site(exit_handlers, capsys):
     summary.set_summary_rows(at_risk="two owners", page="http://10.0.0.250/", log_in="as admin", next="more")
-    assert summary.list_summary_lines() == ["", "at risk     two owners"]
+    exit_handlers[0]()
+    assert capsys.readouterr().err.splitlines() == ["", "at risk     two owners"]
 
 
 @pytest.mark.parametrize("password", [None, "hidden"])

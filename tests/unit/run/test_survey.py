@@ -2,6 +2,7 @@
 
 import json
 import time
+from functools import cache
 from types import SimpleNamespace
 
 import gevent
@@ -16,6 +17,7 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.run import remote, survey
+from webha.run.current import Run
 from webha.status import screen
 from webha.status.state import LayerStatus, Report
 from webha.status.text import format_report
@@ -62,11 +64,11 @@ def prepare_query(monkeypatch):
             get_active_hosts=lambda: [hosts[name] for name in active],
         )
         monkeypatch.setattr(survey, "inventory", inventory)
+        monkeypatch.setattr(survey, "get_run", cache(Run))
         for function in ("get_cluster_hosts", "get_run_hosts"):
             monkeypatch.setattr(survey, function, lambda: [hosts[name] for name in NAMES])
         monkeypatch.setattr(survey, "state", SimpleNamespace(is_host_in_limit=lambda node: node.name in limit))
         monkeypatch.setattr(remote, "pop_global_arguments", lambda *_: ({"_sudo": True, "name": "x"}, []))
-        monkeypatch.setattr(survey, "_collected_answers", {})
 
         def from_host(name, seconds=5):
             monkeypatch.setattr(survey, "host", hosts[name])

@@ -26,7 +26,6 @@ SETTINGS = SimpleNamespace(
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(rotation, "_stages_by_part", {})
     monkeypatch.delenv("WEBHA_DRUPAL_DB_PASSWORD", raising=False)
     rotation.generate_missing_secrets(NODES, SETTINGS)
     return tmp_path / "secrets"
@@ -91,14 +90,11 @@ def test_each_finished_ca_rotation_stage_updates_the_secrets_folder_and_leaves_n
 
 
 @pytest.mark.parametrize("committed", [1, 2])
-def test_interrupted_ca_rotation_resumes_with_a_ca_that_the_nodes_already_trust(
-    folder: Path, monkeypatch: pytest.MonkeyPatch, committed: int
-) -> None:
+def test_interrupted_ca_rotation_resumes_with_a_ca_that_the_nodes_already_trust(folder: Path, committed: int) -> None:
     stages = rotation.prepare_stages("ca", NODES, SETTINGS)
     for stage in stages[:committed]:
         rotation.move_stage_files(stage.folder, folder)
     before = keys.read_trusted_cas(folder)
-    monkeypatch.setattr(rotation, "_stages_by_part", {})
     resumed_stages = rotation.prepare_stages("ca", NODES, SETTINGS)
     assert len(resumed_stages) == (3 if committed == 1 else 1)
     with rotation.use_stage_directory(resumed_stages[0].folder):

@@ -148,7 +148,7 @@ class Command:
         host = SimpleNamespace(get_fact=lambda _fact, **_arguments: listing)
         context = SimpleNamespace(
             get_site_option=lambda: self._site.name,
-            get_run_plan=lambda: SimpleNamespace(restore_points={}),
+            get_run=lambda: SimpleNamespace(restore_points={}),
             get_settings=lambda: SimpleNamespace(by_site=self._sites),
         )
         with patch.multiple(restore_plan, host=host, context=context):
