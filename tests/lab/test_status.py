@@ -13,6 +13,7 @@ import pytest
 from lab.patience import scale_timeout
 from tests.lab.nodes import (
     ADDRESSES,
+    DOCROOT,
     ROOT,
     everywhere,
     expect_refusal,
@@ -24,13 +25,17 @@ from tests.lab.nodes import (
 )
 from webha.firewall.state import NFT_TABLE, SSH_UNIT, UNIT
 from webha.galera.facts import TLS_KEY_PAIR_PATH
+from webha.ground.manifest import NODE_ARCHIVE
 from webha.status.facts import FIRST_RETRY_SECONDS, STATUS_TIMEOUT_SECONDS
 from webha_node.monitor.inspection import FINDINGS_PATH, INSPECTION_UNIT, parse_findings
+from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
 
 pytestmark = pytest.mark.needs("deployed")
 
 StatusResult = tuple[int, dict[str, Any], str]  # exit code, JSON report and printed text
 StatusRunner = Callable[[], StatusResult]
+SETTINGS_FILE, INDEX = f"{DOCROOT}/sites/default/settings.php", "/var/lib/webha/site/www/index.php"
+RELOAD_PHP = "systemctl reload 'php*-fpm'; sleep 7"  # and let the page cache expire
 MAX_SLOWDOWN = 6  # relative to the status of a healthy cluster; about 15 s in total
 
 
@@ -247,3 +252,58 @@ def test_recheck_finds_rows_that_differ_and_a_plain_status_sees_their_repair(tmp
         assert report["diagnosis"]["code"] == "table-differs", screen
     _, (code, _, screen) = time_status(tmp_path / "report.json")
     assert code == 0, screen
+
+
+@pytest.mark.any_release
+def test_status_works_on_a_node_whose_programs_are_damaged(tmp_path: Path) -> None:
+    node = max(set(ADDRESSES) - {find_active_node()})
+    cause = f"systemctl stop webha-docroot.timer; cp -p {NODE_ARCHIVE} /root; truncate -s 5000 {NODE_ARCHIVE}"
+    with temporary_fault(node, cause, f"cp -p /root/node.pyz {NODE_ARCHIVE}; systemctl start webha-docroot.timer"):
+        _, (_, report, screen) = time_status(tmp_path / "report.json")
+    assert ("checks-skipped", [node]) in [
+        (found["code"], found["nodes"]) for found in report["layers"]["hosts"]["findings"]
+    ], screen
+    assert report["layers"]["galera"]["state"] == "primary component of 3"
+
+
+@pytest.mark.any_release
+@pytest.mark.parametrize(
+    ("code", "cause", "repair"),
+    [
+        (
+            "site-interrupted",
+            *(
+                f"mariadb drupal -e '{sql}'"
+                for sql in (
+                    f"CREATE TABLE {IMPORT_MARKER_TABLE} (a INT PRIMARY KEY)",
+                    f"DROP TABLE {IMPORT_MARKER_TABLE}",
+                )
+            ),
+        ),
+        ("site-incomplete", f"mv {SETTINGS_FILE} {SETTINGS_FILE}.away", f"mv {SETTINGS_FILE}.away {SETTINGS_FILE}"),
+        (
+            "front-page",
+            f"cp -p {INDEX} /root; echo '<?php http_response_code(500);' > {INDEX}; {RELOAD_PHP}",
+            f"cp -p /root/index.php {INDEX}; {RELOAD_PHP}",
+        ),
+        (
+            "database-login",
+            *(
+                f"runuser -u mysql -- mariadb -e 'ALTER USER root@localhost ACCOUNT {verb}'"
+                for verb in ("LOCK", "UNLOCK")
+            ),
+        ),
+        (
+            "resource-missing",
+            "crm -w resource stop HA_VIP",
+            "crm_resource -r HA_VIP --meta -d target-role; crm_resource --wait",
+        ),
+    ],
+    ids=lambda value: "" if " " in value else value,
+)
+@pytest.mark.spoils
+def test_inspection_finds_a_fault_and_sees_its_repair(code: str, cause: str, repair: str) -> None:
+    node = find_active_node()
+    with temporary_fault(node, cause, repair):
+        assert code in inspect_node(node)
+    assert code not in inspect_node(node)

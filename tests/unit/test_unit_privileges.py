@@ -33,7 +33,7 @@ WITHOUT_A_UNIT = {
     "public-link",
     "join-check",
     "capacity",
-    "brick-problems",
+    "checks",
     "bricks",  # started with systemd-run
     "sideline",  # started with systemd-run
 }
@@ -60,8 +60,7 @@ def test_every_webha_program_run_as_a_systemd_unit_declares_its_linux_capabiliti
 def test_systemd_unit_gets_only_the_capabilities_and_socket_families_of_its_program(units, path):
     for text in units[str(path.relative_to(ROOT / "templates"))]:
         program = re.search(r"node\.pyz (\S+)", text)
-        script_rights = rights.INSPECTION_RIGHTS if "inspection" in path.name else rights.FIREWALL_RIGHTS
-        expected = rights.get_program_rights(program[1]) if program else script_rights
+        expected = rights.get_program_rights(program[1]) if program else rights.FIREWALL_RIGHTS
         assert f"\nCapabilityBoundingSet={' '.join(expected.capabilities)}\n" in text
         assert f"\nRestrictAddressFamilies={' '.join(expected.families)}\n" in text
         assert "\nNoNewPrivileges=yes\n" in text

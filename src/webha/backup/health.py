@@ -15,11 +15,11 @@ from webha.ground.problem import (
 )
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
 from webha_node.backup.staging import BACKUP_WORK_DIR
+from webha_node.monitor import conditions
 from webha_node.monitor.backup_problems import MAX_DRILL_AGE_SECONDS
 from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 
-DISK_FULL_PERCENT = 90
 MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported
 _HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
 _BACKUP, _DRILL = TaskHint("backup"), TaskHint("drill")
@@ -60,7 +60,7 @@ def _find_target_problems(state: BackupState, target: str) -> Iterator[Problem]:
         yield build_problem("backup-target", f"{target} has no backup repository", show_disk, advice)
     elif not state.writable:
         yield build_problem("backup-target", f"{target} cannot be written", f"findmnt -T {quote(target)}", "")
-    if state.full is not None and state.full >= DISK_FULL_PERCENT:
+    if state.full is not None and state.full >= conditions.TARGET_FULL_PERCENT:
         advice = "make room, or keep fewer points (backup_keep)"
         yield build_problem("backup-target", f"{target} is {state.full} % full", show_disk, advice)
     if not state.installed:
@@ -68,10 +68,10 @@ def _find_target_problems(state: BackupState, target: str) -> Iterator[Problem]:
 
 
 def _find_missing_space(state: BackupState) -> Iterator[Problem]:
-    if state.last is None or state.usable_bytes is None or not state.last.scratch_bytes:
+    if state.last is None or state.usable_bytes is None:
         return
-    needed = state.last.scratch_bytes + (0 if state.is_staged else state.last.staged_bytes)
-    if needed > state.usable_bytes:
+    needed = conditions.compute_restore_bytes(vars(state.last), is_staged=state.is_staged)
+    if needed and needed > state.usable_bytes:
         text = f"a restore would not fit, because it needs {needed / 1e6:.0f} MB in {BACKUP_WORK_DIR}, plus a reserve"
         advice = f"free {(needed - state.usable_bytes) / 1e6:.0f} MB more, or enlarge the disk (docs/large-sites.md)"
         yield build_problem("restore-space", text, f"df -h {BACKUP_WORK_DIR}", advice)

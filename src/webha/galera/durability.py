@@ -13,12 +13,8 @@ from webha.ground.problem import (
     assign_node,
     build_problem,
 )
+from webha_node.monitor import conditions
 
-# The same conditions as in _find_risky_variables, for the nodes' own inspection.
-RISK_CONDITION = (
-    "@@innodb_flush_log_at_trx_commit NOT IN (1, 3) OR (@@log_bin AND @@sync_binlog <> 1) OR NOT @@global.wsrep_on "
-    "OR @@global.wsrep_osu_method = 'RSU'"
-)
 _REMOVE_SETTING_ADVICE = "take it out of the files under /etc/mysql"
 
 
@@ -30,19 +26,19 @@ def _build_risk(text: str, assignment: str, further_advice: str) -> Problem:
 def _find_risky_variables(variables: Mapping[str, str]) -> Iterator[Problem]:
     """Yield a problem for each server variable that puts writes at risk."""
     loss = "nodes that crash one after the other lose acknowledged writes"
-    flush = "innodb_flush_log_at_trx_commit"  # 3 is like 1, with one extra flush
-    if variables.get(flush, "1") not in ("1", "3"):
+    flush = "innodb_flush_log_at_trx_commit"
+    unsafe = set(conditions.find_unsafe_variables(variables))
+    if flush in unsafe:
         yield _build_risk(f"{flush} is {variables[flush]}: {loss}", f"{flush}=1", f"and {_REMOVE_SETTING_ADVICE}")
-    # With a binary log, crash recovery keeps only the commits that are in that log, and InnoDB rolls back the rest.
-    if variables.get("log_bin", "OFF") != "OFF" and variables.get("sync_binlog", "1") != "1":
+    if "sync_binlog" in unsafe:
         advice = "and add sync_binlog=1 to the file under /etc/mysql that sets log_bin, or remove log_bin"
         yield _build_risk(f"log_bin is ON and sync_binlog {variables['sync_binlog']}: {loss}", "sync_binlog=1", advice)
-    if variables.get("wsrep_on", "ON") != "ON":
+    if "wsrep_on" in unsafe:
         text = "wsrep_on is OFF: what is written there stays on that node, and no other one ever gets it"
         yield _build_risk(
             text, "wsrep_on=ON", f"{_REMOVE_SETTING_ADVICE}, and compare that node's data with the others'"
         )
-    if variables.get("wsrep_osu_method", "TOI") == "RSU":
+    if "wsrep_osu_method" in unsafe:
         text = "wsrep_OSU_method is RSU: tables that are altered there are not altered on the other nodes"
         yield _build_risk(text, "wsrep_OSU_method=TOI", f"{_REMOVE_SETTING_ADVICE}, and compare the tables")
 

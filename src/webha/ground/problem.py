@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from webha.ground.conversions import JsonSerializable
-from webha.ground.problem_codes import KINDS, Severity
+from webha_node.monitor.codes import KINDS, Severity
 from webha_node.system.hints import TaskHint
 
 STATUS_HINT, DEPLOY_HINT = TaskHint("status"), TaskHint("deploy")

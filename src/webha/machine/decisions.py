@@ -11,6 +11,7 @@ from webha.ground.problem import (
 )
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
+from webha_node.monitor import conditions
 from webha_node.system.hints import TaskHint
 
 MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
@@ -143,7 +144,7 @@ def find_boot_problems(unit: str, unit_file_state: str) -> Iterator[Problem]:
         command = f"systemctl unmask {unit}"
         advice = f"{command}, then 'systemctl enable --now {unit}'"
         yield build_problem("unit-disabled", f"{unit} is masked, so nothing starts it", command, advice)
-    elif unit_file_state in ("disabled", "enabled-runtime"):
+    elif conditions.is_off_at_boot(unit_file_state):
         yield build_problem("unit-disabled", f"{unit} will not start at the next boot", f"systemctl enable {unit}")
 
 

@@ -12,9 +12,8 @@ from webha_node.bricks import model as bricks
 from webha_node.failover import departure, guard, join_check, public_link, ready, self_isolation
 from webha_node.galera import keeper
 from webha_node.gluster import docroot, healing
-from webha_node.monitor import capacity, logs
+from webha_node.monitor import capacity, logs, node_checks
 from webha_node.monitor.alerts import delivery_check
-from webha_node.monitor.watch import program as watch
 from webha_node.site import fetch
 from webha_node.site.model import Site
 from webha_node.system import ssh_ports
@@ -78,7 +77,7 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
         volume=volume,
         brick=brick,
     )
-    yield watch.Values(
+    yield node_checks.Values(
         name=name,
         nodes=nodes,
         vip=vip,

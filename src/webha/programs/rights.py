@@ -83,6 +83,10 @@ _PROGRAM_RIGHTS = {
     "handover": UnitRights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
     "ready": UnitRights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
     # Finds out which process owns each socket, and loads nft rules.
+    # Reads certificates and the firewall's rules, and must see the host's own mounts
+    "inspection": UnitRights(
+        ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
+    ),
     "ssh-ports": UnitRights(
         ("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
     ),
@@ -105,10 +109,6 @@ EXPORTER_RIGHTS = {
     "web": UnitRights(),
     "cluster": UnitRights(),
 }
-# For webha-inspection, which reads certificates and the firewall's rules, and must see the host's own mounts
-INSPECTION_RIGHTS = UnitRights(
-    ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
-)
 # For nft, which loads the firewall rules
 FIREWALL_RIGHTS = UnitRights(("CAP_NET_ADMIN",), ("AF_UNIX", "AF_NETLINK"), shared=True)
 

@@ -12,11 +12,10 @@ from webha.galera.facts import SQL_STDIN_COMMAND
 from webha.ground.conversions import JsonSerializable
 from webha.ground.problem import Problem, build_problem
 from webha.site.tables import MAX_DETAILED_TABLES
+from webha_node.monitor.conditions import QUIET_SECONDS
 
 # These limits keep the status cheap. Larger tables differ noticeably only if one copy is below them.
 MAX_COUNTED_ROWS, MAX_CHECKSUM_BYTES = 10000, 1 << 20
-# The nodes are not read at the same instant, so a table that has changed within this time may differ.
-QUIET_SECONDS = 180
 _POSITION_QUERY = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
 # The first client prints the statements for the second. Drupal's cache tables are large and are emptied by TRUNCATE,
 # which leaves no time of change.

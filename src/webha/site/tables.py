@@ -21,16 +21,6 @@ from webha_node.system.sql import quote_identifier
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
 # The column is invisible, so SELECT * and INSERT without a column list work as before (MariaDB, "Invisible Columns").
 _KEY_COLUMN = "webha_row"
-# A UNIQUE key on entire NOT NULL columns serves as the primary key and is listed as such.
-_TABLE_CHECK_QUERY = (
-    "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), "
-    "MAX(c.column_key='PRI') FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, "
-    "table_name) "
-    # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
-    "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', "
-    "'SYSTEM VERSIONED') AND t.engine<>'MEMORY' GROUP BY t.table_name, t.engine "
-    "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
-)
 
 
 @dataclass(frozen=True)
@@ -44,14 +34,6 @@ class TableProblem(JsonSerializable):
     name: str
     why: str
     mend: str
-
-
-def build_table_check_query(database: str) -> str:
-    """Return the SQL that lists unsuitable tables, on one line and without double quotes.
-
-    ``database`` must be a plain identifier.
-    """
-    return _TABLE_CHECK_QUERY.format(database)
 
 
 def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]:

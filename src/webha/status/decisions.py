@@ -3,17 +3,13 @@
 An unknown state is reported as a problem: a layer is healthy only if every node answered for it.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 
 from webha.firewall.decisions import find_firewall_problems
-from webha.ground.problem import (
-    Problem,
-    assign_node,
-    build_unknown,
-)
+from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.layers import table
 from webha.layers.record import Layer
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
@@ -29,6 +25,8 @@ from webha.status import (
     web_server,
 )
 from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, Report
+from webha_node.monitor.alerts.events import CLUSTER_WIDE_CODES
+from webha_node.monitor.codes import KINDS
 
 # The layers that have a status line. The restore points come last, because the site works without them.
 LAYERS = tuple(
@@ -92,12 +90,24 @@ def _select_unexplained_findings(
 def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> dict[str, LayerStatus]:
     not_reached = build_unknown("the node was not reached", code="node-unreachable")
     unknown = [not_reached.found_on(node) for node in expected.names if node not in statuses]
+    reported = [problem for node, status in statuses.items() for problem in _list_reported_problems(node, status)]
     layers = {}
     for name in LAYERS:
         check = _CHECKS.get(name, partial(_check_daemons, table.LAYERS[name]))
         layer = check(statuses, expected)
-        layers[name] = replace(layer, findings=(*unknown, *layer.findings))
+        own = [problem for problem in reported if KINDS[problem.code].layer == name]
+        layers[name] = replace(layer, findings=(*unknown, *own, *layer.findings))
     return layers
+
+
+def _list_reported_problems(node: str, status: NodeStatus) -> Iterator[Problem]:
+    """Yield the results of :mod:`webha_node.monitor.node_checks`."""
+    if status.problems is None:
+        text = "its own checks gave no result, as with older or damaged programs"
+        yield build_problem("checks-skipped", text, DEPLOY_HINT).found_on(node)
+    for found in status.problems or ():
+        problem = build_problem(found.code, found.text, found.help, f"run {found.help}" if found.help else "")
+        yield problem if found.code in CLUSTER_WIDE_CODES else problem.found_on(node)
 
 
 def _check_daemons(layer: Layer, statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:

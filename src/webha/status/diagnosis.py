@@ -6,10 +6,10 @@ from dataclasses import replace
 from webha.gluster import identity
 from webha.gluster.state import Volume
 from webha.ground.problem import DEPLOY_HINT, STATUS_HINT, Problem
-from webha.ground.problem_codes import Severity
 from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
+from webha_node.monitor.codes import Severity
 from webha_node.system.hints import TaskHint
 
 # A problem of an earlier layer may cause those of later ones, and of the layers that are not named here.

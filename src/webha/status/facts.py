@@ -3,7 +3,7 @@
 import time
 from collections.abc import Mapping
 from dataclasses import replace
-from shlex import quote
+from shlex import join, quote
 from typing import Any, ClassVar
 
 from webha.apache.facts import SHOW_APACHE_UNIT_COMMAND, WebConfiguration
@@ -49,6 +49,7 @@ from webha.status.state import (
 from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import eviction, slow_node
+from webha_node.monitor import conditions
 from webha_node.monitor.capacity import MONITORED_DIRS
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.checks import parse_failed_units
@@ -96,14 +97,6 @@ for d in {" ".join(MONITORED_DIRS)} {{brick}}; do
   [ ! -d $d ] || df -P {" ".join(f"-x {kind}" for kind in _IMAGE_FILE_SYSTEMS.split())} $d 2>/dev/null | awk 'NR > \
 1 {{{{ print $6, $5 }}}}'
 done | sort -u"""
-# The mount options show "ro" only if an administrator asked for it. Since Linux 6.15, an ext4 file system that an error
-# made read-only still shows rw (and emergency_ro), and access(2) succeeds although writes fail. The check therefore
-# creates a file in a world-writable directory.
-SCRATCH_DIRECTORY = "/var/tmp"  # noqa: S108 (mktemp creates the file)
-READ_ONLY_CHECK_SCRIPT = """\
-for d in / /var {brick}; do [ ! -d $d ] || [ -w $d ] || echo $d; done
-f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || \
-case $f in *Read-only*|*Input/output*) echo {scratch};; esac"""
 
 
 class Status(ParallelProbe[NodeStatus]):
@@ -128,7 +121,7 @@ class Status(ParallelProbe[NodeStatus]):
     + folders: the writable folders, as for ``SiteFiles``; None skips the searches of the site's files and tables
     + only: names of the queries to run, a few at a time; empty runs all of them in parallel
     + seconds: time limit for all queries together
-    + peers: whether to ask the node's programs about a slow or evicted node, and about shortages
+    + peers: whether to ask the node's programs about a slow or evicted node, and for their own checks
     + max_age: the seconds for which the node's stored results of the slow checks are reused
 
     Example::
@@ -215,11 +208,8 @@ class Status(ParallelProbe[NodeStatus]):
             else ARPING_SCRIPT.format(address=vip),
             "holds": f"{holds_query} || true",
             "disks": DISK_USAGE_SCRIPT.format(brick=quote(brick)),
-            "read-only": READ_ONLY_CHECK_SCRIPT.format(brick=quote(brick), scratch=SCRATCH_DIRECTORY),
-            "daemons": (
-                f"systemctl show -p Id,ActiveState,UnitFileState -- {' '.join((*OWN_UNITS, *BOOT_UNITS))} "
-                f"{quote(get_mount_unit_name(root))}"
-            ),
+            "read-only": conditions.build_read_only_script(brick),
+            "daemons": join((*conditions.SHOW_UNITS_COMMAND, *OWN_UNITS, *BOOT_UNITS, get_mount_unit_name(root))),
             "refused": "timeout 5 apache2ctl -t",
             "failed": "systemctl list-units --failed --plain --no-legend --no-pager",
             "runs": LockAndJournal().command(last=JOURNAL_LINES),
@@ -234,9 +224,7 @@ class Status(ParallelProbe[NodeStatus]):
             queries["evicted"] = eviction.READ_MARKER_COMMAND
             # The programs of earlier releases lack these two.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
-            queries["brick problems"] = (
-                f"{hints.build_style_assignment()} {build_program_command('brick-problems')} || :"
-            )
+            queries["checks"] = f"{hints.build_style_assignment()} {build_program_command('checks')} || :"
         if active_port:
             queries["health url"] = (
                 f"{probe.CURL_WITHOUT_PROXY} -s -o /dev/null -m {query_timeout - 2} -w '%{{http_code}} ' "
@@ -328,9 +316,7 @@ class Status(ParallelProbe[NodeStatus]):
             cluster=parse_nested_fact(Cluster(), answers["cluster"]),
             gluster=parse_nested_fact(Gluster(), answers["gluster"]),
             copies=BrickStatus(
-                parse_or_none(parse_brick_status, answers["bricks"]),
-                parse_or_none(parse_heal_count, answers["heal"]),
-                parse_or_none(parse_node_problems, answers.get("brick problems", _NOT_ASKED)) or (),
+                parse_or_none(parse_brick_status, answers["bricks"]), parse_or_none(parse_heal_count, answers["heal"])
             ),
             apache=ApacheStatus(
                 health=answers["health"].text.replace("\n", "; ") if answers["health"].ok else None,
@@ -356,6 +342,7 @@ class Status(ParallelProbe[NodeStatus]):
                 link_problem=_describe_link_problem(answers),
             ),
             points=parse_nested_fact(RestorePoints(), answers["points"]) if "points" in answers else None,
+            problems=parse_or_none(parse_node_problems, answers["checks"]) if "checks" in answers else (),
             recorded=NodeRecords(
                 runs=parse_nested_fact(LockAndJournal(), answers["runs"]),
                 failovers=parse_or_none(failovers.parse_failovers, answers["failovers"]),
@@ -421,13 +408,9 @@ def _parse_unit_states(text: str) -> dict[str, UnitStatus]:
 
     Only the units in ``OWN_UNITS`` get an active state. Raise ValueError if a unit is missing.
     """
-    blocks = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in text.split("\n\n")]
     units = {
-        block["Id"]: UnitStatus(
-            block["ActiveState"] == "active" if block["Id"] in OWN_UNITS else None, block["UnitFileState"]
-        )
-        for block in blocks
-        if block.keys() >= {"Id", "ActiveState", "UnitFileState"}
+        unit: UnitStatus(state == "active" if unit in OWN_UNITS else None, boot)
+        for unit, (state, boot) in conditions.parse_unit_states(text).items()
     }
     if len(units) != len(OWN_UNITS) + len(BOOT_UNITS) + 1:
         raise ValueError("'systemctl show' did not report the state of every unit that was queried")

@@ -14,9 +14,10 @@ from webha.ground.problem import (
 from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus
+from webha_node.monitor.capacity import FULL_RATIO
 from webha_node.system.hints import TaskHint
 
-DISK_FULL_PERCENT = 95  # usage at which a file system is reported; Galera and Gluster need free space
+DISK_FULL_PERCENT = round(100 * (1 - FULL_RATIO))
 
 
 def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:

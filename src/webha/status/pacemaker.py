@@ -18,6 +18,7 @@ from webha.ground.verdict import Action
 from webha.status import hosts
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus
 from webha.vip import manifest as vip
+from webha_node.monitor import conditions
 from webha_node.monitor.fencing import find_fencing_faults
 from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint
@@ -50,11 +51,10 @@ def _find_member_problems(peer: ClusterNodeState, names: tuple[str, ...]) -> Ite
     verdict = decide_config_activation(peer)
     if verdict.action not in (Action.NOTHING, Action.START):
         yield build_problem("settings-differ", verdict.reason, TaskHint("cluster"), "")
-    for resource in peer.status.resources if peer.status else ():
-        if resource.failed or resource.blocked:
-            text = f"{resource.id} {'is blocked' if resource.blocked else 'has failed'}"
-            advice = f"{SHOW_RESOURCES}, then crm resource cleanup"
-            yield build_problem("resource-failed", text, SHOW_RESOURCES, advice, resource.nodes)
+    for resource in conditions.list_failed_resources(peer.status) if peer.status else ():
+        text = f"{resource.id} {'is blocked' if resource.blocked else 'has failed'}"
+        advice = f"{SHOW_RESOURCES}, then crm resource cleanup"
+        yield build_problem("resource-failed", text, SHOW_RESOURCES, advice, resource.nodes)
 
 
 def _find_key_problems(peers: Mapping[str, ClusterNodeState]) -> list[Problem]:

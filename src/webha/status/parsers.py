@@ -5,15 +5,15 @@ A parser of plain text raises one of ``PARSE_ERRORS`` if the output has an unexp
 
 import json
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 from xml.etree import ElementTree as ET
 
 from webha.cluster.state import PageResponse, parse_page
 from webha.ground import probe
 from webha.ground.fact import PARSE_ERRORS
-from webha.ground.problem_codes import KINDS
 from webha.status.state import Capacity
 from webha_node.gluster.heal_info import parse_heal_counts
+from webha_node.monitor.codes import KINDS
 from webha_node.monitor.state import Problem as NodeProblem
 
 T = TypeVar("T")
@@ -83,12 +83,14 @@ def parse_apache_config_error(answer: probe.Answer) -> str | None:
 
 
 def parse_capacity(text: str) -> Capacity:
-    """Parse a node's report, without the problems that only a newer version knows."""
     report = json.loads(text)
-    shortages = (NodeProblem(**fields) for fields in report["shortages"] if fields["code"] in KINDS)
-    return Capacity(tuple(shortages), report["users"])
+    return Capacity(_convert_problems(report["shortages"]), report["users"])
 
 
 def parse_node_problems(text: str) -> tuple[NodeProblem, ...]:
-    """Parse a node's list of problems, without those that only a newer version knows."""
-    return tuple(NodeProblem(**fields) for fields in json.loads(text) if fields["code"] in KINDS)
+    return _convert_problems(json.loads(text))
+
+
+def _convert_problems(entries: Any) -> tuple[NodeProblem, ...]:
+    """Return a node's problems, without those that only a newer version knows."""
+    return tuple(NodeProblem(**fields) for fields in entries if fields["code"] in KINDS)

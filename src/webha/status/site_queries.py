@@ -26,6 +26,7 @@ from webha.status.parsers import parse_or_none
 from webha.status.slow_checks import Folders
 from webha.status.state import FurtherSiteStatus, NodeStatus, Report, SiteStatus
 from webha_node import protocol
+from webha_node.monitor import conditions
 from webha_node.monitor.watch.checks import OVERLOAD_SECONDS, get_overload_marker
 from webha_node.site.model import Site
 from webha_node.system.sites import FIRST_SITE, add_label
@@ -41,7 +42,7 @@ def build_site_queries(site: Site, backup: str | None) -> dict[str, str]:
     return {
         "drupal": probe.skip_queries(SiteInstallation().command(**site.storage), "user", "privileges"),
         "releases": SiteReleases().command(site.root, site.vip),
-        "unfit": f'echo {site.database}; {SQL_COMMAND} "{tables.build_table_check_query(site.database)}"',
+        "unfit": f'echo {site.database}; {SQL_COMMAND} "{conditions.build_table_check_query(site.database)}"',
         "astray": local_files.build_local_paths_script(site.root),
         **({"points": RestorePoints().command(site.root, backup)} if backup else {}),
     }

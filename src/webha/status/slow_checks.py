@@ -11,7 +11,7 @@ from webha.site import local_files, table_copies
 from webha.site.served_files import SiteFiles
 from webha.status.parsers import parse_or_none
 from webha.status.state import SiteStatus
-from webha_node.monitor.inspection import RESULTS_DIR
+from webha_node.monitor.inspection import get_result_path
 from webha_node.site.model import Site
 from webha_node.site.updates.report import parse_report
 from webha_node.system.sites import get_site_root
@@ -37,14 +37,14 @@ def reuse_results(site: Site, queries: Mapping[str, str], max_age: int) -> dict[
     """Return queries that answer with the node's stored results, unless those are older than ``max_age`` seconds."""
     return {
         name: load_script(
-            "status/reuse_result", CHECK=script, FILE=get_result_path(site, name), JOURNAL=JOURNAL_FILE, MAX_AGE=max_age
+            "status/reuse_result",
+            CHECK=script,
+            FILE=str(get_result_path(site.name, name)),
+            JOURNAL=JOURNAL_FILE,
+            MAX_AGE=max_age,
         )
         for name, script in queries.items()
     }
-
-
-def get_result_path(site: Site, query: str) -> str:
-    return f"{RESULTS_DIR}/{site.name}.{query.replace(' ', '-')}"
 
 
 def add_results(status: SiteStatus, answers: Mapping[str, probe.Answer]) -> SiteStatus:

@@ -72,7 +72,6 @@ class BrickStatus:
 
     bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
     heal: int | None = None  # the number of files on this node's brick that another brick lacks
-    problems: tuple[NodeProblem, ...] = ()  # what the node itself reports about its brick
 
 
 @dataclass(frozen=True)
@@ -155,6 +154,7 @@ class NodeStatus(JsonSerializable):
     points: BackupState | None = None
     recorded: NodeRecords = NodeRecords()
     further: Mapping[str, FurtherSiteStatus] = field(default_factory=dict)
+    problems: tuple[NodeProblem, ...] | None = ()  # from the node's own checks
 
 
 @dataclass(frozen=True)

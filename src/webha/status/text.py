@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from webha.ground.problem import Problem
-from webha.ground.problem_codes import Severity
 from webha.lock.decisions import format_journal_entry
 from webha.status.state import SITE_SEPARATOR, LayerStatus, Report
+from webha_node.monitor.codes import Severity
 from webha_node.system.hints import OptionHint
 from webha_node.system.progress import format_duration
 

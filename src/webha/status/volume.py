@@ -7,7 +7,6 @@ from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.status import diagnosis, keys
 from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
-from webha_node.monitor.state import Problem as NodeProblem
 from webha_node.system.hints import TaskHint
 
 
@@ -16,7 +15,6 @@ def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     problems, volumes = [], []
     bricks: dict[str, bool] = {}
     for name, status in statuses.items():
-        problems += [_convert_problem(name, problem) for problem in status.copies.problems]
         problems += assign_node(name, _find_glusterd_problems(status.gluster, expected))
         if status.gluster is not None:
             problems += assign_node(name, _find_storage_problems(name, status.gluster, expected))
@@ -39,12 +37,6 @@ def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     return LayerStatus(
         f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else "", tuple(dict.fromkeys(problems))
     )
-
-
-def _convert_problem(node: str, problem: NodeProblem) -> Problem:
-    advice = "see docs/power-cuts.md" if problem.code == "brick-not-durable" else f"run {problem.help}"
-    converted = build_problem(problem.code, problem.text, problem.help, advice)
-    return converted if problem.code == "brick-differs" else converted.found_on(node)
 
 
 def _find_glusterd_problems(state: GlusterNodeState | None, expected: ExpectedStack) -> Iterator[Problem]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from webha_node.monitor.state import Measurements, Problem
+from webha_node.monitor.state import Measurements, Problem, create_problem
 from webha_node.system.hints import TaskHint
 
 DAY_SECONDS = 86400.0
@@ -32,7 +32,7 @@ def compute_record_age(backup_record: object, entry_name: str, time_field: str, 
 def find_problems(record: Mapping[str, Any], ages: Measurements, max_age: float) -> Iterator[Problem]:
     """Yield the problems of a record, as :func:`webha_node.monitor.watch.checks.read_backup_record` returns it."""
     for code, message, task in (*_check_backups(record, ages, max_age), *_check_restores(record, ages)):
-        yield Problem(code, "backup", message, TaskHint(task).line)
+        yield create_problem(code, message, TaskHint(task).line)
 
 
 def _check_backups(record: Mapping[str, Any], ages: Measurements, max_age: float) -> Iterator[tuple[str, str, str]]:

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from webha_node.monitor.space_users import describe_space_users
-from webha_node.monitor.state import Problem
+from webha_node.monitor.state import Problem, create_problem
 
 # The directories that hold the system, the database, the logs, the volume and the backups' working files.
 MONITORED_DIRS = (
@@ -64,12 +64,12 @@ def find_shortages(brick: str) -> tuple[Problem, ...]:
     for directory, free in measure_free_space(directories).items():
         if free < LOW_RATIO:
             text = f"{directory} is over {1 - LOW_RATIO:.0%} full"
-            problems.append(Problem("disk-low", "hosts", text, f"du -xhd 3 -t 100M {directory}", directory))
+            problems.append(create_problem("disk-low", text, f"du -xhd 3 -t 100M {directory}", directory))
     for directory, free in measure_free_inodes(directories).items():
         for code, limit in (("inodes-low", LOW_RATIO), ("inodes-full", FULL_RATIO)):
             if free < limit:
                 text = f"{directory} has used over {1 - limit:.0%} of its inodes"
-                problems.append(Problem(code, "hosts", text, f"du --inodes -xd 3 -t 10000 {directory}", directory))
+                problems.append(create_problem(code, text, f"du --inodes -xd 3 -t 10000 {directory}", directory))
     return (*problems, *_check_boot_space(), *_check_memory())
 
 
@@ -79,14 +79,14 @@ def _check_boot_space() -> Iterator[Problem]:
         needed += max((path.lstat().st_size for path in BOOT_DIR.glob(pattern)), default=0)
     if needed and (free := shutil.disk_usage(BOOT_DIR).free) < needed:
         text = f"{BOOT_DIR} has {free / 1e6:.0f} MB free, but the next kernel needs {needed / 1e6:.0f} MB"
-        yield Problem("boot-full", "hosts", text, "apt-get autoremove --purge")
+        yield create_problem("boot-full", text, "apt-get autoremove --purge")
 
 
 def _check_memory() -> Iterator[Problem]:
     kilobytes = dict(re.findall(r"(\w+): +(\d+)", MEMINFO_PATH.read_text(encoding="utf-8")))
     if int(kilobytes["MemAvailable"]) < LOW_MEMORY_RATIO * int(kilobytes["MemTotal"]):
         text = f"less than {LOW_MEMORY_RATIO:.0%} of the memory is available"
-        yield Problem("memory-low", "hosts", text, "ps -eo rss,comm --sort=-rss | head")
+        yield create_problem("memory-low", text, "ps -eo rss,comm --sort=-rss | head")
 
 
 def main(values: Values) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from xml.etree.ElementTree import ParseError
 
-from webha_node.monitor.state import Problem
+from webha_node.monitor.state import Problem, create_problem
 from webha_node.system.commands import capture_stdout
 from webha_node.system.crm_mon import FencingState, parse_output
 
@@ -25,12 +25,12 @@ def find_fencing_faults(state: FencingState) -> Iterator[Problem]:
     """Yield the problems that need an administrator."""
     for node in state.unfenced_nodes:
         message = f"{node} could not be fenced, so nothing moves to another node. Make sure that it is off"
-        yield Problem("fence-failed", "cluster", message, f"stonith_admin --confirm {node}", node)
+        yield create_problem("fence-failed", message, f"stonith_admin --confirm {node}", node)
     for device in state.failing_devices:
-        yield Problem("fence-device", "cluster", f"the fence device {device} does not work", "crm_mon -1rf", device)
+        yield create_problem("fence-device", f"the fence device {device} does not work", "crm_mon -1rf", device)
 
 
 def find_recent_fencing(state: FencingState, now: float) -> Iterator[Problem]:
     """Yield a problem for each node that was fenced within the last minutes."""
     for node in sorted({node for at, node in state.events if now - at < EVENT_REPORT_SECONDS}):
-        yield Problem("node-fenced", "cluster", f"{node} was fenced", f"stonith_admin --history {node}", node)
+        yield create_problem("node-fenced", f"{node} was fenced", f"stonith_admin --history {node}", node)

@@ -3,7 +3,7 @@
 import time
 from pathlib import Path
 
-from webha_node.monitor.state import Problem
+from webha_node.monitor.state import Problem, create_problem
 from webha_node.site.model import list_further_sites
 from webha_node.site.updates import report
 from webha_node.system.hints import TaskHint
@@ -24,5 +24,5 @@ def find_problems(volume: str) -> tuple[Problem, ...] | None:
         for notice in updates.notices:
             if notice.is_insecure:
                 text = f"the site {site} runs {notice.name} {notice.version}, which its publisher marks as insecure"
-                problems.append(Problem(CODE, "drupal", text, TaskHint("status").line, f"{site}/{notice.name}"))
+                problems.append(create_problem(CODE, text, TaskHint("status").line, f"{site}/{notice.name}"))
     return tuple(problems)

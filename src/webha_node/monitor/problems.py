@@ -10,10 +10,10 @@ from typing import Any
 from webha_node.acme.report import AcmeReport
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
-from webha_node.monitor import backup_problems, brick_problems, capacity, insecure_versions, inspection
+from webha_node.monitor import backup_problems, capacity
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
-from webha_node.monitor.state import Failover, Measurements, Problem
+from webha_node.monitor.state import Failover, Measurements, Problem, create_problem
 from webha_node.system.hints import TaskHint
 from webha_node.system.readiness import ReadinessReport
 
@@ -22,13 +22,13 @@ CERTIFICATE_WARNING_SECONDS = 14 * DAY_SECONDS  # Time before expiry. The status
 MAX_UPGRADE_DELAY_SECONDS = 3 * DAY_SECONDS  # One skipped day is not a problem yet.
 HOUR_SECONDS, FLAPPING_FAILOVER_COUNT = 3600.0, 4  # This many failovers within an hour are not a coincidence.
 _STATUS_COMMAND = TaskHint("status").line
-# Maps each check of webha-ready to its layer, its problem code and a command that shows more on that node.
+# Maps each check of webha-ready to its problem code and a command that shows more on that node.
 _READINESS_PROBLEMS = {
-    "volume": ("gluster", "volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
-    "database": ("galera", "database", "journalctl -u mariadb -u webha-galera-keeper"),
-    "web server": ("apache", "web-server", "crm_mon -1rf; journalctl -u webha-ready"),
-    "disk": ("galera", "database-disk", "df -h /var/lib/mysql"),
-    "public link": ("vip", "public-link", "ip address; journalctl -u webha-ready"),
+    "volume": ("volume", "systemctl restart webha-docroot.service; journalctl -u webha-docroot"),
+    "database": ("database", "journalctl -u mariadb -u webha-galera-keeper"),
+    "web server": ("web-server", "crm_mon -1rf; journalctl -u webha-ready"),
+    "disk": ("database-disk", "df -h /var/lib/mysql"),
+    "public link": ("public-link", "ip address; journalctl -u webha-ready"),
 }
 
 
@@ -59,10 +59,7 @@ class MonitorSnapshot:
     - ``slow_node``, ``evicted_node``: the node for which this one's writes wait, and the one that it shuts out.
     - ``overloaded_sites``: the sites that are overloaded, if there are several.
     - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
-    - ``inspected``: the findings of the node's last inspection.
-    - ``shortages``: the warnings about disk space, inodes and memory.
-    - ``brick_faults``: an outdated brick, or differences between the bricks.
-    - ``insecure``: the sites' insecure versions.
+    - ``found``, ``unverified``: the problems from the table of checks, and the codes of its checks without a result.
     """
 
     seen: Measurements
@@ -88,10 +85,8 @@ class MonitorSnapshot:
     overloaded_sites: tuple[str, ...] = ()
     failing_sites: Mapping[str, str] | None = field(default_factory=dict)
     further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)
-    inspected: tuple[Problem, ...] | None = ()
-    insecure: tuple[Problem, ...] | None = ()
-    shortages: tuple[Problem, ...] | None = ()
-    brick_faults: tuple[Problem, ...] | None = ()
+    found: tuple[Problem, ...] = ()
+    unverified: tuple[str, ...] = ()
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -102,7 +97,7 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("restore-space",): any(record.get("missing_bytes", 0) is None for record in records),
         ("node-away", "node-left", "no-quorum"): measurements.quorum is None,
         ("site-down",): facts.served is None,
-        (*(code for _, code, _ in _READINESS_PROBLEMS.values()), "galera-donor"): facts.findings is None,
+        (*(code for code, _ in _READINESS_PROBLEMS.values()), "galera-donor"): facts.findings is None,
         ("address-shared",): facts.answering is None,
         ("fence-failed", "fence-device", "node-fenced"): facts.fencing is None,
         ("disk-full",): not measurements.disk_free,
@@ -112,10 +107,7 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("certificate",): facts.https and measurements.certificate_expires is None,
         backup_problems.CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
         ("site-failing",): facts.failing_sites is None,
-        tuple(inspection.MESSAGES): facts.inspected is None,
-        (insecure_versions.CODE,): facts.insecure is None,
-        brick_problems.CODES: facts.brick_faults is None,
-        capacity.CODES: facts.shortages is None,
+        facts.unverified: True,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
 
@@ -138,21 +130,16 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     if facts.point_age:
         yield from backup_problems.find_problems(facts.points or {}, facts.seen, facts.point_age)
     yield from _find_site_problems(facts, now)
-    yield from facts.inspected or ()
-    yield from facts.shortages or ()
-    yield from facts.brick_faults or ()
-    yield from facts.insecure or ()
+    yield from facts.found
 
 
 def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     """Yield the problems of single sites, on a cluster that has several."""
     for name in facts.overloaded_sites:
         message = f"the site {name} is overloaded: its visitors get 503 because all of its PHP workers are busy"
-        yield Problem("overload", "apache", message, f"webha logs web --site {name}", name)
+        yield create_problem("overload", message, f"webha logs web --site {name}", name)
     for name, failure in (facts.failing_sites or {}).items():
-        yield Problem(
-            "site-failing", "drupal", f"the site {name} fails: {failure}", f"webha logs php --site {name}", name
-        )
+        yield create_problem("site-failing", f"the site {name} fails: {failure}", f"webha logs php --site {name}", name)
     for name, points in (facts.further_points or {}).items() if facts.point_age else ():
         ages = replace(
             facts.seen,
@@ -168,7 +155,7 @@ def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[P
     if facts.acme is not None:
         threshold, help_command = min(threshold, facts.acme.lifetime / 4 or threshold), "journalctl -u webha-acme"
         if facts.acme.problem:
-            yield Problem("acme", "apache", facts.acme.problem, help_command)
+            yield create_problem("acme", facts.acme.problem, help_command)
     if facts.seen.certificate_expires is not None and facts.seen.certificate_expires - now < threshold:
         days_left = (facts.seen.certificate_expires - now) / DAY_SECONDS
         message = (
@@ -176,81 +163,79 @@ def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[P
             if days_left > 0
             else "the site's certificate has ended"
         )
-        yield Problem("certificate", "apache", message, help_command)
+        yield create_problem("certificate", message, help_command)
 
 
 def _find_member_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
     if facts.slow_node and facts.slow_node not in facts.away:
-        yield Problem("node-slow", "hosts", *describe_slow_node(facts.slow_node), facts.slow_node)
+        yield create_problem("node-slow", *describe_slow_node(facts.slow_node), facts.slow_node)
     for name in facts.away:
         if name == facts.evicted_node:
-            yield Problem("node-away", "cluster", *describe_evicted_node(name), name)
+            yield create_problem("node-away", *describe_evicted_node(name), name)
         elif name in facts.departed:
-            yield Problem(
-                "node-left", "cluster", f"{name} left the cluster in order", f"crm_mon -1rf; ping {name}", name
-            )
+            yield create_problem("node-left", f"{name} left the cluster in order", f"crm_mon -1rf; ping {name}", name)
         else:
-            yield Problem("node-away", "cluster", f"{name} is not in the cluster", f"crm_mon -1rf; ping {name}", name)
+            yield create_problem("node-away", f"{name} is not in the cluster", f"crm_mon -1rf; ping {name}", name)
 
 
 def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     if facts.seen.quorum is False:
-        yield Problem("no-quorum", "cluster", "this node is not in the majority, so it does not serve", "crm_mon -1rf")
+        yield create_problem("no-quorum", "this node is not in the majority, so it does not serve", "crm_mon -1rf")
     elif facts.served is False:
-        yield Problem("site-down", "vip", "no node has the virtual IP and serves", "crm_mon -1rf")
+        yield create_problem("site-down", "no node has the virtual IP and serves", "crm_mon -1rf")
     for name in facts.silent:
         message = f"{name} is in the cluster, but does not report its state"
-        yield Problem("node-silent", "hosts", message, f"ssh {name} systemctl restart webha-watch", name)
+        yield create_problem("node-silent", message, f"ssh {name} systemctl restart webha-watch", name)
     if (
         sum(failover.code != "planned" and now - failover.at < HOUR_SECONDS for failover in facts.failovers)
         >= FLAPPING_FAILOVER_COUNT
     ):
         message = f"the virtual IP has moved {FLAPPING_FAILOVER_COUNT} times within an hour"
-        yield Problem("address-restless", "vip", message, _STATUS_COMMAND)
+        yield create_problem("address-restless", message, _STATUS_COMMAND)
     if facts.answering is not None and len(facts.answering) > 1:
         message = (
             f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): "
             "visitors may reach the wrong one"
         )
-        yield Problem("address-shared", "vip", message, _STATUS_COMMAND)
+        yield create_problem("address-shared", message, _STATUS_COMMAND)
     if facts.maintenance:
         message = "maintenance mode is on: failed resources are neither restarted nor moved"
-        yield Problem("maintenance", "cluster", message, "crm configure property maintenance-mode=false")
+        yield create_problem("maintenance", message, "crm configure property maintenance-mode=false")
 
 
 def _find_node_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
     if facts.findings is None:
-        yield Problem(
-            "readiness", "vip", "webha-ready does not report whether this node can serve", "journalctl -u webha-ready"
+        yield create_problem(
+            "readiness", "webha-ready does not report whether this node can serve", "journalctl -u webha-ready"
         )
     for check, detail in (facts.findings.wrong if facts.findings is not None else {}).items():
-        layer, code, help_command = _READINESS_PROBLEMS.get(check, ("hosts", check, _STATUS_COMMAND))
+        code, help_command = _READINESS_PROBLEMS.get(check, ("readiness", _STATUS_COMMAND))
         if is_donor_message(detail):
             code = "galera-donor"
-        yield Problem(code, layer, f"{check}: {detail}", help_command)
+        yield create_problem(code, f"{check}: {detail}", help_command)
     if facts.table_lock:
-        yield Problem("table-lock", "galera", facts.table_lock, "mariadb -e 'SHOW PROCESSLIST'")
+        yield create_problem("table-lock", facts.table_lock, "mariadb -e 'SHOW PROCESSLIST'")
     if facts.seen.overloaded and not facts.overloaded_sites:
         message = "overloaded: visitors get 503 because all PHP workers are busy"
-        yield Problem("overload", "apache", message, "tail /var/log/apache2/access.log; top")
+        yield create_problem("overload", message, "tail /var/log/apache2/access.log; top")
     for directory, free_ratio in facts.seen.disk_free.items():
         if free_ratio < capacity.FULL_RATIO:
-            yield Problem(
-                "disk-full", "hosts", f"{directory} is {1 - free_ratio:.0%} full", f"df -h {directory}", directory
+            yield create_problem(
+                "disk-full", f"{directory} is {1 - free_ratio:.0%} full", f"df -h {directory}", directory
             )
     for unit in facts.failed or ():
-        yield Problem("unit-failed", "hosts", f"{unit} has failed", f"journalctl -u {unit}", unit)
+        yield create_problem("unit-failed", f"{unit} has failed", f"journalctl -u {unit}", unit)
     if facts.upgrades is not None and now - facts.upgrades[0] > MAX_UPGRADE_DELAY_SECONDS:
         days = (now - facts.upgrades[0]) / DAY_SECONDS
         message = f"Debian's own upgrades have waited for {days:.0f} days: {facts.upgrades[1]}"
-        yield Problem("upgrades-wait", "hosts", message, _STATUS_COMMAND)
+        yield create_problem("upgrades-wait", message, _STATUS_COMMAND)
 
 
 def _find_volume_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
     measurements = facts.seen
     if measurements.bricks_up is not None and measurements.bricks_up < measurements.bricks - len(facts.away):
         message = f"the docroot is connected to {measurements.bricks_up} of {measurements.bricks} bricks"
-        yield Problem("brick-away", "gluster", message, "gluster volume status")
+        yield create_problem("brick-away", message, "gluster volume status")
     if measurements.files_to_heal:
         message = f"{measurements.files_to_heal} files of this node's brick are missing or old on another one"
-        yield Problem("gluster-heal", "gluster", message, f"gluster volume heal {facts.volume} info")
+        yield create_problem("gluster-heal", message, f"gluster volume heal {facts.volume} info")

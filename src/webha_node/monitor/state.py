@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from webha_node.monitor.codes import KINDS
 from webha_node.system import files
 
 FORMAT_VERSION = 1  # Increase this only if existing readers would go wrong, not for a new field.
@@ -29,6 +30,10 @@ class Problem:
     def key(self) -> tuple[str, str]:
         """The identity of the problem from one check to the next."""
         return self.code, self.about
+
+
+def create_problem(code: str, text: str, command: str, about: str = "") -> Problem:
+    return Problem(code, KINDS[code].layer, text, command, about)
 
 
 @dataclass(frozen=True)

@@ -27,6 +27,11 @@ def follow_current_release(root: Path) -> None:
         reload_with_current_release(root)
 
 
+def is_serving_former_release(root: Path) -> bool:
+    release = layout.get_current_release(root)
+    return release is not None and not _is_recorded(get_site_path(SERVED_RELEASE_FILE, root), release)
+
+
 def _is_recorded(served_file: Path, release: str) -> bool:
     """Return True if PHP has no other release in its caches. An empty name means code at the top of the volume."""
     try:

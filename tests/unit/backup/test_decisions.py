@@ -8,10 +8,11 @@ from webha.backup.decisions import (
     decide_repository_init,
     decide_restore,
 )
-from webha.backup.health import DISK_FULL_PERCENT, describe_last_backup, find_backup_problems
+from webha.backup.health import describe_last_backup, find_backup_problems
 from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
 from webha.ground.problem import list_messages
 from webha.site.state import SiteState
+from webha_node.monitor.conditions import TARGET_FULL_PERCENT
 
 NOW = 1_800_000_000.0
 NAMES = ("a", "b", "c")
@@ -127,7 +128,7 @@ def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
     [
         (replace(HEALTHY, target="absent"), "/b has no backup repository"),
         (replace(HEALTHY, writable=False), "/b cannot be written"),
-        (replace(HEALTHY, full=DISK_FULL_PERCENT), "/b is 90 % full"),
+        (replace(HEALTHY, full=TARGET_FULL_PERCENT), "/b is 90 % full"),
         (replace(HEALTHY, installed=False), "no timer makes restore points"),
         (replace(HEALTHY, failed=BackupFailure(NOW, "b", "it is full")), "b: the last backup failed: it is full"),
         (replace(HEALTHY, last=None), "no restore point was made yet"),

@@ -38,7 +38,7 @@ _NOT_CAPTURED = (
     "evicted",
     "capacity",
     "updates",
-    "brick problems",
+    "checks",
 )  # optional
 
 Questions = tuple[str, ...]

@@ -4,6 +4,7 @@ import pytest
 
 from webha.ground.problem import list_messages
 from webha.site import tables
+from webha_node.monitor import conditions
 
 from ..node.mariadb import PRESENT, server
 
@@ -33,7 +34,7 @@ UNSUITABLE_TABLES = {
 
 
 def find_table_problems(server):
-    return tables.parse_table_problems("drupal", server.run_query(tables.build_table_check_query("drupal")))
+    return tables.parse_table_problems("drupal", server.run_query(conditions.build_table_check_query("drupal")))
 
 
 @PRESENT

@@ -24,7 +24,7 @@ DAY = 86400
 @pytest.fixture
 def check(tmp_path, monkeypatch):
     """Return a function that runs a check which would find the given file. A result from 100 s ago is stored."""
-    monkeypatch.setattr(slow_checks, "RESULTS_DIR", tmp_path / "results")
+    monkeypatch.setattr("webha_node.monitor.inspection.RESULTS_DIR", tmp_path / "results")
     monkeypatch.setattr(slow_checks, "JOURNAL_FILE", tmp_path / "journal")
 
     def run_check(file: str, max_age: int = 3600, code: int = 0) -> tuple[str | None, int]:

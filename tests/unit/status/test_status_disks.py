@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from webha.status import facts
+from webha_node.monitor import conditions
 
 from ..stubs import fake_program
 
@@ -29,7 +30,7 @@ def test_disk_is_reported_read_only_if_a_test_write_fails_for_a_reason_other_tha
     if mktemp is not None:
         fake_program(tmp_path / "bin", "mktemp", mktemp)
         monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
-    script = facts.READ_ONLY_CHECK_SCRIPT.format(brick=tmp_path, scratch=scratch)
+    script = conditions.READ_ONLY_CHECK_SCRIPT.format(brick=tmp_path, scratch=scratch)
     result = subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True)
     unwritable = [path for path in ("/", "/var") if not os.access(path, os.W_OK)]  # both, unless the user is root
     assert result.stdout.splitlines() == unwritable + expected.format(scratch).splitlines()

@@ -16,6 +16,7 @@ from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
+from webha_node.monitor import conditions
 from webha_node.site.application import Application
 from webha_node.site.model import Site, list_further_sites
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
@@ -120,9 +121,8 @@ def read_backup_record(root: str) -> Mapping[str, object]:
 
 def _measure_missing_space(root: str, last_point: Mapping[str, int]) -> int | None:
     """Return the bytes that this node lacks for a restore of the site's last point, or None if that is unknown."""
-    needed = last_point.get("scratch_bytes", 0)
-    if not (sites.get_site_path(STAGING_DIR, root) / record.CHECKSUMS_FILE_NAME).exists():
-        needed += last_point.get("staged_bytes", 0)
+    is_staged = (sites.get_site_path(STAGING_DIR, root) / record.CHECKSUMS_FILE_NAME).exists()
+    needed = conditions.compute_restore_bytes(last_point, is_staged=is_staged)
     usage = shutil.disk_usage(BACKUP_WORK_DIR if BACKUP_WORK_DIR.exists() else BACKUP_WORK_DIR.parent)
     missing = needed + compute_reserve(usage.total) - usage.free
     if not needed or missing <= 0:

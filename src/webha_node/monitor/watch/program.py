@@ -6,17 +6,19 @@ import socket
 import time
 from collections.abc import Collection, Iterable
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from webha_node.acme import report as acme_report
 from webha_node.failover import eviction, slow_node
 from webha_node.galera.table_locks import find_table_lock
-from webha_node.monitor import brick_problems, capacity, insecure_versions, inspection, metrics, state
+from webha_node.monitor import capacity, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, query_fencing_state
+from webha_node.monitor.node_checks import CHECKS, Check, Values
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import (
@@ -42,37 +44,6 @@ SERVING_CHECKS = ("volume", "database", "web server", "public link")
 STALLED_FRACTION = 0.5  # of the time in which flow control pauses writes
 
 
-@dataclass(frozen=True)
-class Values:
-    """Settings of webha-watch.
-
-    - ``nodes``: node name to address.
-    - ``site``: the site's host name.
-    - ``https``: 1 if the site is served with a certificate.
-    - ``point_age``: the maximum age of the last restore point in hours, or 0 if restore points are off.
-    - ``cluster``: the cluster's name.
-    - ``page``: 1 if the status page is written.
-    - ``active_port``: the port of the health URL, or 0 if the nodes reach the virtual IP.
-    - ``acme``: 1 if webha-acme provides the certificate.
-    - ``fencing``: 1 if fencing is enabled.
-    """
-
-    name: str
-    nodes: dict[str, str]
-    vip: str
-    root: str
-    brick: str
-    volume: str
-    site: str
-    https: int
-    point_age: int
-    cluster: str
-    page: int
-    active_port: int = 0
-    acme: int = 0
-    fencing: int = 0
-
-
 class NodeMonitor:
     """The monitor that runs all of this node's checks and reports their results."""
 
@@ -83,9 +54,7 @@ class NodeMonitor:
         # After a Corosync restart only the second query succeeds.
         self.members = PeriodicCheck(lambda: corosync.query_membership() or corosync.query_membership(), 5)
         self.disks = PeriodicCheck(lambda: capacity.measure_free_space((*capacity.MONITORED_DIRS, values.brick)), 30)
-        self.shortages = PeriodicCheck(lambda: capacity.find_shortages(values.brick), 60)
         self.bricks = PeriodicCheck(lambda: checks.count_connected_bricks(values.root), 30)
-        self.brick_faults = PeriodicCheck(lambda: brick_problems.find_problems(values.brick), 30)
         self.heal = PeriodicCheck(lambda: checks.count_pending_heals(values.brick), 60)
         self.units = PeriodicCheck(checks.list_failed_units, 60)
         self.restore_points = PeriodicCheck(lambda: checks.read_backup_record(values.root), 60)
@@ -95,8 +64,11 @@ class NodeMonitor:
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
-        self.inspection = PeriodicCheck(inspection.poll_findings, 60)
-        self.insecure = PeriodicCheck(lambda: insecure_versions.find_problems(values.root), 60)
+        self.node_checks = {
+            check.codes: PeriodicCheck(partial(check.run, values), check.interval)
+            for check in (Check(inspection.CODES, lambda values: inspection.poll_findings(values.name)), *CHECKS)
+            if check.interval
+        }
         self.fencing = PeriodicCheck(query_fencing_state, 15)
         self.queue_timeouts: PeriodicCheck[None] = PeriodicCheck(QueueTimeoutWatcher().mark_overloaded_sites, 5)
         self.known_problems = state.read_previous_problems()
@@ -112,10 +84,8 @@ class NodeMonitor:
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
             check.start()
         self.failing_sites.start()
-        self.inspection.start()
-        self.shortages.start()
-        self.brick_faults.start()
-        self.insecure.start()
+        for node_check in self.node_checks.values():
+            node_check.start()
         self.queue_timeouts.start()
         if self.values.point_age:
             self.restore_points.start()
@@ -160,9 +130,7 @@ class NodeMonitor:
         )
         away = () if members is None else tuple(node for node in values.nodes if node not in members.members)
         self.departures.update_from_log()
-        inspected = self.inspection.get_latest_result()
-        if inspected and values.name in maintenance.read_out_of_service_nodes():
-            inspected = None  # an administrator works on this node
+        results = {codes: check.get_latest_result() for codes, check in self.node_checks.items()}
         return MonitorSnapshot(
             seen=measurements,
             volume=values.volume,
@@ -186,10 +154,8 @@ class NodeMonitor:
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
             failing_sites=self.failing_sites.get_latest_result(),
-            inspected=inspected,
-            insecure=self.insecure.get_latest_result(),
-            brick_faults=self.brick_faults.get_latest_result(),
-            shortages=self.shortages.get_latest_result(),
+            found=tuple(problem for problems in results.values() for problem in problems or ()),
+            unverified=tuple(code for codes, problems in results.items() if problems is None for code in codes),
             further_points=self.further_restore_points.get_latest_result(),
         )
 

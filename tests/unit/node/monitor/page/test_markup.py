@@ -63,8 +63,8 @@ def test_status_page_strings_have_the_same_placeholders_in_english_and_spanish()
 
 def test_every_monitor_problem_code_has_a_status_page_text() -> None:
     source = Path(webha_node.monitor.problems.__file__).read_text()
-    codes = set(re.findall(r'Problem\(\s*"([a-z-]+)"', source)) | {
-        code for _, code, _ in webha_node.monitor.problems._READINESS_PROBLEMS.values()
+    codes = set(re.findall(r'create_problem\(\s*"([a-z-]+)"', source)) | {
+        code for code, _ in webha_node.monitor.problems._READINESS_PROBLEMS.values()
     }
     assert len(codes) > 15
     assert {f"code {problem_code}" for problem_code in codes} <= STRINGS_BY_LANGUAGE["en"].keys()

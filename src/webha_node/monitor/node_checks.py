@@ -1,0 +1,71 @@
+"""The table of a node's own checks. webha-watch alerts on their problems, and this program tells the status."""
+
+import json
+from collections.abc import Callable, Iterable
+from dataclasses import asdict, dataclass
+from typing import NamedTuple
+
+from webha_node.monitor import brick_problems, capacity, insecure_versions
+from webha_node.monitor.state import Problem, create_problem
+
+
+@dataclass(frozen=True)
+class Values:
+    """Settings of webha-watch and of the checks.
+
+    - ``nodes``: node name to address.
+    - ``site``: the site's host name.
+    - ``https``: 1 if the site is served with a certificate.
+    - ``point_age``: the maximum age of the last restore point in hours, or 0 if restore points are off.
+    - ``cluster``: the cluster's name.
+    - ``page``: 1 if the status page is written.
+    - ``active_port``: the port of the health URL, or 0 if the nodes reach the virtual IP.
+    - ``acme``: 1 if webha-acme provides the certificate.
+    - ``fencing``: 1 if fencing is enabled.
+    """
+
+    name: str
+    nodes: dict[str, str]
+    vip: str
+    root: str
+    brick: str
+    volume: str
+    site: str
+    https: int
+    point_age: int
+    cluster: str
+    page: int
+    active_port: int = 0
+    acme: int = 0
+    fencing: int = 0
+
+
+class Check(NamedTuple):
+    """A function that finds problems with these ``codes``. If it returns None or raises OSError, its last ones stay."""
+
+    codes: tuple[str, ...]
+    find: Callable[[Values], Iterable[Problem] | None]
+    interval: float = 60  # seconds between the calls by webha-watch; with 0, only the status calls it
+    is_in_status: bool = True  # False if the status gets the same problems in another way
+
+    def run(self, values: Values) -> tuple[Problem, ...] | None:
+        problems = self.find(values)
+        return None if problems is None else tuple(problems)
+
+
+CHECKS = (
+    Check(capacity.CODES, lambda values: capacity.find_shortages(values.brick), is_in_status=False),
+    Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
+    Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=0),
+    Check((insecure_versions.CODE,), lambda values: insecure_versions.find_problems(values.root), is_in_status=False),
+)
+
+
+def main(values: Values) -> None:
+    problems: list[Problem] = []
+    for check in (check for check in CHECKS if check.is_in_status):
+        try:
+            problems += check.run(values) or ()
+        except (OSError, ValueError) as error:
+            problems.append(create_problem("checks-skipped", f"cannot check for {check.codes[0]}: {error}", ""))
+    print(json.dumps([asdict(problem) for problem in problems]))
