@@ -5,8 +5,7 @@ Options:
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, eviction, operations
 
@@ -15,7 +14,7 @@ if context.is_cluster_node():
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, context.get_settings().node, names)
 
-    machine.managed_files(name="Maintenance: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Maintenance", nodes)
 
     eviction.end_eviction(name=f"Maintenance: {node} is not shut out", node=node)
 

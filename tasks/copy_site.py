@@ -13,10 +13,10 @@ See docs/several-sites.md.
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.site import copies, copy_decisions, operations, update_commands
+from webha.steps import site_update
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -24,18 +24,11 @@ if context.is_cluster_node():
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     context.call_or_abort(copy_decisions.validate_overwrite, target)
 
-    machine.managed_files(name="Copy: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Copy", nodes)
 
     if context.is_first_node():
         if target.site.app.family == "wordpress":
-            update_commands.supply_wp_cli(
-                name="Copy: wp-cli on the nodes",
-                source=target.wp_cli_phar,
-                checksum=target.wp_cli_checksum,
-                release=None,
-                nodes=names,
-                where=origin.site,
-            )
+            site_update.supply_wp_cli("Copy", target, names, origin.site)
 
         copies.copy_site(
             name=f"Copy: {origin.site_name} to {target.site_name}",

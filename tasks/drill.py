@@ -8,15 +8,14 @@ Options:
 
 from webha.backup import operations
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context, deploy_lock
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
 
-    machine.managed_files(name="Drill: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Drill", nodes)
 
     for settings in context.iterate_sites(context.get_site_option()):
         name = f"{settings.site.name_step('Drill')}: try the newest restore point"

@@ -8,8 +8,7 @@ See docs/sites.md.
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.site.transfer import operations
 
@@ -17,7 +16,7 @@ if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_site_settings()
 
-    machine.managed_files(name="Site: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Site", nodes)
 
     operations.drush(
         name="Site: run drush",

@@ -11,7 +11,7 @@ from pyinfra.context import host
 
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, eviction
 
@@ -25,7 +25,7 @@ if context.is_cluster_node():
 
         machine.packages(name="Evict: packet filter", names=("nftables",))
 
-        machine.managed_files(name="Evict: programs on the nodes", files=build_program_files(nodes))
+        install_programs("Evict", nodes)
 
         eviction.evict_node(
             name=f"Evict: {node} is shut out",

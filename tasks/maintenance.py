@@ -8,8 +8,7 @@ See docs/operations.md.
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, operations
 
@@ -19,7 +18,7 @@ if context.is_cluster_node():
     names = [member.name for member in nodes]
     node = context.call_or_abort(decisions.validate_node_name, data.node, names)
 
-    machine.managed_files(name="Maintenance: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Maintenance", nodes)
 
     operations.take_out_of_service(
         name=f"Maintenance: {node} is out of service",

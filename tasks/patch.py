@@ -25,6 +25,7 @@ from webha.patch.selection import Selection
 from webha.run import context
 from webha.site import operations, preflight, update_commands
 from webha.site.source.requested import resolve_release
+from webha.steps import site_update
 
 if context.is_cluster_node():
     names = [node.name for node in deployment.start_step("update")]
@@ -49,14 +50,7 @@ if context.is_cluster_node():
             operations.unpack_release(name=f"{step}: release unpacked", wanted=release, where=site)
 
             if update_commands.needs_wp_cli(commands):
-                update_commands.supply_wp_cli(
-                    name=f"{step}: wp-cli on the nodes",
-                    source=data.wp_cli_phar,
-                    checksum=data.wp_cli_checksum,
-                    release=release.name,
-                    nodes=names,
-                    where=site,
-                )
+                site_update.supply_wp_cli(step, data, names, site, release.name)
 
             operations.activate_release(
                 name=f"{step}: release active and pages checked",
@@ -69,10 +63,4 @@ if context.is_cluster_node():
             if data is live:
                 store_updates(name=f"{step}: updates in site_source", plan=plan)
 
-            update_commands.run_after_commands(
-                name=f"{step}: commands after the update", commands=commands, nodes=names, where=site
-            )
-
-            operations.prune_releases(
-                name=f"{step}: old releases removed", keep=site.releases_to_keep, nodes=names, where=site
-            )
+            site_update.run_after_commands_and_prune(step, data, names, commands)

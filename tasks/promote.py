@@ -10,10 +10,10 @@ See docs/several-sites.md.
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
-from webha.site import copies, copy_decisions, operations, update_commands
+from webha.site import copies, copy_decisions, update_commands
+from webha.steps import site_update
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -21,18 +21,11 @@ if context.is_cluster_node():
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     site, commands = target.site, update_commands.read_update_commands(target)
 
-    machine.managed_files(name="Promote: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Promote", nodes)
 
     if context.is_first_node():
         if update_commands.needs_wp_cli(commands):
-            update_commands.supply_wp_cli(
-                name="Promote: wp-cli on the nodes",
-                source=target.wp_cli_phar,
-                checksum=target.wp_cli_checksum,
-                release=None,
-                nodes=names,
-                where=origin.site,
-            )
+            site_update.supply_wp_cli("Promote", target, names, origin.site)
 
         copies.promote_release(
             name=f"Promote: release of {origin.site_name} active for {site.name}",
@@ -42,10 +35,4 @@ if context.is_cluster_node():
             commands=commands,
         )
 
-        update_commands.run_after_commands(
-            name="Promote: commands after the update", commands=commands, nodes=names, where=site
-        )
-
-        operations.prune_releases(
-            name="Promote: old releases removed", keep=site.releases_to_keep, nodes=names, where=site
-        )
+        site_update.run_after_commands_and_prune("Promote", target, names, commands)

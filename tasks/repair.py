@@ -19,7 +19,7 @@ from webha.gluster.facts import RELEASED_MARKER_PATH, Gluster
 from webha.gluster.repair_plan import plan_repair
 from webha.gluster.state import get_mount_unit_name
 from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context, summary, survey
 
@@ -34,7 +34,7 @@ if context.is_cluster_node():
     if plan.note and host.name == plan.leader:
         summary.add_final_note(plan.note)
 
-    machine.managed_files(name="Repair: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Repair", nodes)
 
     if plan.refilled:
         brick_operations.repair_bricks(

@@ -6,8 +6,7 @@ Options:
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, rolling
 
@@ -15,7 +14,7 @@ if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
 
-    machine.managed_files(name="Restart: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Restart", nodes)
 
     rolling.upgrade_or_restart_nodes(
         name="Restart: one node after the other",

@@ -21,7 +21,7 @@ from webha.backup import decisions, operations, restore_plan
 from webha.deployment import run as deployment
 from webha.layers.lists import list_steps
 from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.run.folder import include_steps
@@ -55,7 +55,7 @@ if is_full_restore:
     include_steps(list_steps(needs_site=False))
 
 if context.is_cluster_node():
-    machine.managed_files(name="Restore: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Restore", nodes)
 
     for settings in context.iterate_sites(requested_site):
         site, step = settings.site, settings.site.name_step("Restore")

@@ -16,8 +16,7 @@ from pyinfra import local
 from webha.apache.acme import renew_certificate
 from webha.cluster import operations as cluster
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.recover.expired_certificates import reconnect_nodes
 from webha.replace.operations import wait_for_readiness
 from webha.run import context, summary
@@ -35,7 +34,7 @@ if context.is_cluster_node():
             name="Rotate: new Corosync key on all nodes", nodes=[node.name for node in nodes], _if=context.is_first_node
         )
     elif part == "acme":
-        machine.managed_files(name="Rotate: programs on the nodes", files=build_program_files(nodes))
+        install_programs("Rotate", nodes)
 
         renew_certificate(
             name="Rotate: new certificate from the CA", nodes=[node.name for node in nodes], _if=context.is_first_node

@@ -16,6 +16,7 @@ from webha.site import operations, preflight, update_commands
 from webha.site.changed_code import repair_code
 from webha.site.deploy_plan import plan_update
 from webha.site.settings_files import render_update_script
+from webha.steps import site_update
 
 if context.is_cluster_node():
     nodes = deployment.start_step("update")
@@ -38,14 +39,7 @@ if context.is_cluster_node():
         operations.unpack_release(name=f"{step}: release unpacked", wanted=desired_release, where=site)
 
         if update_commands.needs_wp_cli(commands):
-            update_commands.supply_wp_cli(
-                name=f"{step}: wp-cli on the nodes",
-                source=data.wp_cli_phar,
-                checksum=data.wp_cli_checksum,
-                release=desired_release.name,
-                nodes=names,
-                where=site,
-            )
+            site_update.supply_wp_cli(step, data, names, site, desired_release.name)
 
         operations.activate_release(
             name=f"{step}: release active on all nodes",
@@ -55,16 +49,7 @@ if context.is_cluster_node():
             commands=commands,
         )
 
-        update_commands.run_after_commands(
-            name=f"{step}: commands after the update", commands=commands, nodes=names, where=site
-        )
-
-        operations.prune_releases(
-            name=f"{step}: old releases removed",
-            keep=site.releases_to_keep,
-            nodes=names,
-            where=site,
-        )
+        site_update.run_after_commands_and_prune(step, data, names, commands)
 
         operations.report_code_files(
             name=f"{step}: scripts and settings among the code",

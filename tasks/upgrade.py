@@ -18,7 +18,7 @@ from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.machine import operations as machine
 from webha.machine.releases import is_new_upgrade
 from webha.machine.resources import read_sizes
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, next_debian, release_checks, rolling
 
@@ -27,7 +27,7 @@ if context.is_cluster_node():
     data = context.get_settings()
     names = [node.name for node in nodes]
 
-    machine.managed_files(name="Upgrade: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Upgrade", nodes)
 
     if data.release is None:
         rolling.upgrade_or_restart_nodes(

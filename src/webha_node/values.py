@@ -1,7 +1,7 @@
 """Loading and validation of /etc/webha/node.json, which has one section of settings per program."""
 
 import json
-from dataclasses import fields
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any, TypeVar, get_type_hints
 
@@ -15,6 +15,18 @@ _TYPE_DESCRIPTIONS: dict[Any, str] = {
     float: "a number",
     dict[str, str]: "names with their addresses",
 }
+
+
+@dataclass(frozen=True)
+class NodeName:
+    """The values of a program that needs only this node's name."""
+
+    name: str
+
+
+@dataclass(frozen=True)
+class Members(NodeName):
+    nodes: dict[str, str]  # the address of each node, in inventory order
 
 
 class ValuesError(ValueError):

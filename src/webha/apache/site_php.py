@@ -36,7 +36,7 @@ class SitePhp:
 
     @property
     def fpm_socket(self) -> str:
-        return add_label(fpm.SOCKET, self.account.label)
+        return fpm.get_socket_path(self.account.label)
 
     @property
     def fpm_health_socket(self) -> str:

@@ -12,12 +12,11 @@ from pyinfra.api.command import StringCommand
 from webha.ground import shell
 from webha.ground.scripts import load_script
 from webha.lock import state
+from webha.lock.facts import NO_LOCK_EXIT_STATUS, READ_LOCK_SCRIPT
 from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE, MAX_JOURNAL_LINES
 from webha_node.system.lock import MAX_LOCK_BYTES, LockHolder
 
 REPLY_NOT_ROOT, REPLY_ACQUIRED, REPLY_RELEASED = "no root", "taken", "given back"  # printed by the scripts
-# Succeeds if the lock belongs to a node program that died without releasing it: the kernel has dropped its flock.
-_STALE_LOCK_TEST = f"grep -q '\"flock\": true' {LOCK_FILE} && flock -n -s {LOCK_FILE} true"
 _SHARED_FUNCTIONS = load_script(
     "lock/functions",
     LOCK_DIR=LOCK_DIR,
@@ -26,7 +25,7 @@ _SHARED_FUNCTIONS = load_script(
     MAX_LOCK_BYTES=MAX_LOCK_BYTES,
 )
 _ACQUIRE_SCRIPT = f"""{_SHARED_FUNCTIONS}
-is_stale() {{ {_STALE_LOCK_TEST}; }}
+is_stale() {{ ( {READ_LOCK_SCRIPT} ) >/dev/null; [ $? = {NO_LOCK_EXIT_STATUS} ]; }}
 {load_script("lock/acquire")}
 """
 _RELEASE_SCRIPT = f"""{_SHARED_FUNCTIONS}

@@ -12,7 +12,7 @@ from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE
 from webha_node.system.lock import MAX_LOCK_BYTES
 
 NO_LOCK_EXIT_STATUS = 3  # the lock query exits with this if the node is not locked
-_READ_LOCK_SCRIPT = load_script(
+READ_LOCK_SCRIPT = load_script(
     "lock/read", LOCK_DIR=LOCK_DIR, LOCK_FILE=LOCK_FILE, MAX_LOCK_BYTES=MAX_LOCK_BYTES, NO_LOCK=NO_LOCK_EXIT_STATUS
 )
 
@@ -41,7 +41,7 @@ class LockAndJournal(Probe[state.NodeLockState]):
         )
         return probe.build_script(
             {
-                "lock": _READ_LOCK_SCRIPT,
+                "lock": READ_LOCK_SCRIPT,
                 "journal": f"[ ! -e {JOURNAL_FILE} ] || {{ [ -r {JOURNAL_FILE} ] && {{ {lines}; }} | base64 -w0; }}",
             }
         )

@@ -9,15 +9,14 @@ from webha.settings.schema import Settings
 from webha_node.acme import program as acme
 from webha_node.backup import coordinator
 from webha_node.bricks import model as bricks
-from webha_node.failover import departure, guard, join_check, public_link, ready, self_isolation
-from webha_node.galera import keeper
+from webha_node.failover import departure, guard, public_link, ready, self_isolation
 from webha_node.gluster import docroot, healing
-from webha_node.monitor import capacity, logs, node_checks
-from webha_node.monitor.alerts import delivery_check
+from webha_node.monitor import capacity, node_checks
 from webha_node.site import fetch
 from webha_node.site.model import Site
 from webha_node.system import ssh_ports
 from webha_node.upkeep import values as upkeep
+from webha_node.values import Members, NodeName
 
 
 def build_node_values(name: str, nodes: dict[str, str], settings: Settings, timers: Timers) -> Iterator[object]:
@@ -32,15 +31,13 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
     yield acme.Values(vip, root, " ".join(settings.all_dns_names), addresses, settings.acme_directory)
     yield bricks.Values(name, volume, brick, root)
     yield capacity.Values(brick)
-    yield delivery_check.Values(name)
     yield departure.Values(name, vip, grace)
     yield docroot.Values(volume, brick, root, unit, vip, nodes, name, grace)
     yield fetch.Values(site.root)
     yield guard.Values(name, nodes, vip, timers.guard_patience, timers.detection, confirm, vip6, active_port)
     yield healing.LocalBrick(name, brick, volume)
-    yield join_check.Values(name, nodes)
-    yield keeper.Values(name, nodes)
-    yield logs.Values(name)
+    yield Members(name, nodes)
+    yield NodeName(name)
     yield public_link.Values(settings.vip_interface, settings.vip_gateway)
     yield self_isolation.Values(name, nodes, window=max(10.0, 3 * timers.detection))
     yield Site(site.root, vip, site.database, site.user, site.hosts)

@@ -11,7 +11,7 @@ from pyinfra.context import host
 
 from webha.ground.inventory import Node
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, NODE_VALUES_FILE
-from webha.machine.operations import File
+from webha.machine.operations import File, managed_files
 from webha.programs.archive import build_zipapp
 from webha.programs.facts import ProgramValues
 from webha.programs.node_values import build_node_values
@@ -22,6 +22,10 @@ from webha_node.values import select_valid_values, validate_values
 
 _FIELDS_BY_SETTING = {"backup_limit": "limit", "backup_keep": "keep", "backup_max_age": "point_age"}
 _BACKUP_SWITCHES = ("point_age", "log_days")  # 0 while backups or binary logs are off
+
+
+def install_programs(step: str, nodes: Iterable[Node]) -> None:
+    managed_files(name=f"{step}: programs on the nodes", files=build_program_files(nodes))
 
 
 def build_program_files(nodes: Iterable[Node]) -> list[File]:

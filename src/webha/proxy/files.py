@@ -18,7 +18,7 @@ from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system import attributes, readiness, sql
-from webha_node.system.sites import add_label, get_site_path
+from webha_node.system.sites import get_site_path
 from webha_node.web import fpm, object_cache, proxy
 
 _CHECK_SECONDS = 3
@@ -73,7 +73,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         name=data.site_name,
         user=data.site.account.user,
         socket=proxy.get_socket_path(data.site_name),
-        fpm_socket=add_label(fpm.SOCKET, data.site.account.label),
+        fpm_socket=fpm.get_socket_path(data.site.account.label),
         is_shared=data.render_on_all_nodes,
         services=list_services(data),
         check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,
@@ -155,7 +155,7 @@ def render_check_page(data: Settings) -> File:
         report_seconds=readiness.MAX_REPORT_AGE_SECONDS,
         ready_score=attributes.MAX_READY_SCORE,
         complete_marker=str(COMPLETE_MARKER_PATH),
-        fpm_socket=add_label(fpm.SOCKET, data.site.account.label),
+        fpm_socket=fpm.get_socket_path(data.site.account.label),
         active_address=data.active_address,
     )
     return File(manifest.get_check_page(data.site_name), text)

@@ -10,7 +10,7 @@ from webha.cluster.facts import Cluster
 from webha.ground.inventory import Node
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.run import context, survey
 from webha.settings.schema import Settings
 from webha.upkeep import operations as upkeep
@@ -29,7 +29,7 @@ def switch_nodes(data: Settings, nodes: Sequence[Node], tier: WebTier, configura
     if tier.is_fpm:
         apache.sites(name="Apache: the new handler's configuration is valid", **configuration, check_only=True)
 
-    machine.managed_files(name="Apache: programs on the nodes", files=build_program_files(nodes))
+    install_programs("Apache", nodes)
 
     for name, is_here in context.iterate_node_turns(switch_order):
         step = f"Apache: {name} switches to {tier.handler}"

@@ -274,15 +274,19 @@ def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = R
     return shorten_snapshot_id(reported_id)
 
 
+def _list_snapshots(*options: str) -> list[RestorePoint]:
+    return parse_snapshots(run_restic("snapshots", *options, "--no-lock", timeout=600))
+
+
 def list_restore_points(cluster: str | None = None, tag: str = RESTORE_POINT_TAG) -> list[RestorePoint]:
     """Return the snapshots that have ``tag``, oldest first, optionally only those of one cluster."""
     host_options = ("--host", cluster) if cluster else ()
-    return parse_snapshots(run_restic("snapshots", "--tag", tag, "--no-lock", *host_options, timeout=600))
+    return _list_snapshots("--tag", tag, *host_options)
 
 
 def list_all_restore_points() -> list[RestorePoint]:
     """Return the restore points of all sites and clusters, oldest first."""
-    return [point for point in parse_snapshots(run_restic("snapshots", "--no-lock", timeout=600)) if point.site]
+    return [point for point in _list_snapshots() if point.site]
 
 
 def parse_snapshots(output: str) -> list[RestorePoint]:

@@ -9,24 +9,16 @@ import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 
 from webha_node.system.commands import capture_stdout
 from webha_node.system.reachability import find_unreachable_nodes
+from webha_node.values import Members as Values
 
 EXIT_TRY_AGAIN = 75  # sysexits.h: EX_TEMPFAIL. Any other exit status lets Corosync start.
 RETRY_SECONDS = 10.0
 # Now and then, the gluster command fails or hangs on a remote TLS connection. The check repeats for as long as the link
 # is broken, and one missing answer would let Corosync start.
 QUERY_ATTEMPTS = 5
-
-
-@dataclass(frozen=True)
-class Values:
-    """This node's name, and the addresses of all nodes by name."""
-
-    name: str
-    nodes: dict[str, str]
 
 
 def _resolve_address(hostname: str) -> str | None:

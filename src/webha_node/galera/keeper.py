@@ -32,22 +32,15 @@ failed and was not stopped by the keeper.
 
 import time
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from webha_node.galera import decisions
 from webha_node.galera.machine import Machine
 from webha_node.system.commands import capture_stdout
+from webha_node.values import Members as Values
 from webha_node.values import ValuesError
 
 ROUND_INTERVAL_SECONDS, REPUBLISH_SECONDS, STOP_TIMEOUT_SECONDS, RECOVERY_RETRY_SECONDS = 3.0, 60.0, 60.0, 300.0
-
-
-@dataclass(frozen=True)
-class Values:
-    """Settings of the Galera keeper; ``nodes`` maps node names to addresses, in inventory order."""
-
-    name: str
-    nodes: dict[str, str]
 
 
 class GaleraKeeper:

@@ -15,7 +15,6 @@ import threading
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
 from pathlib import Path
@@ -24,6 +23,7 @@ from typing import IO, cast
 from webha_node.protocol import ReadLogs
 from webha_node.system import sites
 from webha_node.system.hangup import call_on_hangup
+from webha_node.values import NodeName as Values
 from webha_node.web import fpm
 
 LOG_DIR = Path("/var/log")
@@ -59,13 +59,6 @@ _TIME_FORMATS = (
 )
 
 Entry = tuple[float, str, str]
-
-
-@dataclass(frozen=True)
-class Values:
-    """The program needs only this node's name."""
-
-    name: str
 
 
 def main(_: Values) -> None:

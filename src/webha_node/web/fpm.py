@@ -12,6 +12,7 @@ from pathlib import Path
 
 from webha_node.system import sites
 from webha_node.system.hints import TaskHint
+from webha_node.system.sites import add_label
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
@@ -69,3 +70,7 @@ def _encode_request(parameters: dict[str, str]) -> bytes:
     pairs = b"".join(bytes((len(name), len(value))) + f"{name}{value}".encode() for name, value in parameters.items())
     records = ((_BEGIN_REQUEST, struct.pack("!HB5x", 1, 0)), (_PARAMS, pairs), (_PARAMS, b""), (_STDIN, b""))
     return b"".join(struct.pack("!BBHH2x", 1, kind, 1, len(body)) + body for kind, body in records)
+
+
+def get_socket_path(account_label: str) -> str:
+    return add_label(SOCKET, account_label)

@@ -20,7 +20,7 @@ import webha_node
 from lab.patience import scale_timeout
 from webha.ground.manifest import MANAGED_HEADER, build_program_command
 from webha.programs.archive import build_zipapp
-from webha.programs.values import _compute_confirm_seconds
+from webha.programs.node_values import _compute_confirm_seconds
 from webha.run import context, inputs
 from webha_node import PROGRAMS, entry
 

@@ -5,19 +5,12 @@ It prints JSON that maps each channel to whether the message was delivered and t
 
 import json
 import time
-from dataclasses import dataclass
 
 from webha_node.monitor.alerts import channels
 from webha_node.monitor.alerts.message import Message
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import RefusedError, exit_with_error
-
-
-@dataclass(frozen=True)
-class Values:
-    """The program's only setting: this node's name."""
-
-    name: str
+from webha_node.values import NodeName as Values
 
 
 def main(values: Values) -> None:

@@ -1,0 +1,26 @@
+"""The operations that an update, a patch, a promotion and a copy share. ``step`` begins their names."""
+
+from webha.settings.schema import Settings
+from webha.site import operations, update_commands
+from webha_node.site.application import UpdateCommands
+from webha_node.site.model import Site
+
+
+def supply_wp_cli(step: str, data: Settings, nodes: list[str], site: Site, release: str | None = None) -> None:
+    """Send wp-cli to the nodes, unless that release of ``site``, or else its active one, has its own."""
+    update_commands.supply_wp_cli(
+        name=f"{step}: wp-cli on the nodes",
+        source=data.wp_cli_phar,
+        checksum=data.wp_cli_checksum,
+        release=release,
+        nodes=nodes,
+        where=site,
+    )
+
+
+def run_after_commands_and_prune(step: str, data: Settings, nodes: list[str], commands: UpdateCommands) -> None:
+    site = data.site
+    update_commands.run_after_commands(
+        name=f"{step}: commands after the update", commands=commands, nodes=nodes, where=site
+    )
+    operations.prune_releases(name=f"{step}: old releases removed", keep=site.releases_to_keep, nodes=nodes, where=site)
