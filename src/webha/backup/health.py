@@ -15,8 +15,7 @@ from webha.ground.problem import (
 )
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
 from webha_node.backup.staging import BACKUP_WORK_DIR
-from webha_node.monitor import conditions
-from webha_node.monitor.backup_problems import MAX_DRILL_AGE_SECONDS
+from webha_node.monitor import backup_problems, conditions
 from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 
@@ -46,8 +45,8 @@ def find_backup_problems(
     known = [state for state in states.values() if state is not None]
     if known:
         schedule_age = now - min((state.scheduled_at for state in known if state.installed), default=0)
-        problems += _find_last_backup_problems(known[0], now, max_age_hours, schedule_age)
-        problems += _find_drill_problems(known[0], now, schedule_age)
+        problems += _find_record_problems(known[0], now, max_age_hours * _HOUR_SECONDS, schedule_age)
+        problems += _find_future_dates(known[0], now)
         for name in states:
             problems += assign_node(name, _find_binlog_problems(known[0], name, now, binlog_interval_minutes))
     return problems
@@ -77,49 +76,32 @@ def _find_missing_space(state: BackupState) -> Iterator[Problem]:
         yield build_problem("restore-space", text, f"df -h {BACKUP_WORK_DIR}", advice)
 
 
-def _find_last_backup_problems(
-    state: BackupState, now: float, max_age_hours: float, schedule_age: float
-) -> Iterator[Problem]:
-    max_age, last = max_age_hours * _HOUR_SECONDS, state.last
-    if state.failed is not None:
-        text = f"the last backup failed: {state.failed.why}"
-        yield build_problem("backup-failed", text, _BACKUP, "").found_on(state.failed.node)
-    if last is None:
-        code = "backup-none" if schedule_age > max_age else "backup-pending"
-        yield build_problem(code, "no restore point was made yet", _BACKUP, f"run {_BACKUP}, then {_DRILL}")
-        return
-    if now - last.when > max_age:
-        text = (
-            f"the last restore point is {format_duration(now - last.when)} old (backup_max_age is {max_age_hours:g} "
-            "hours)"
-        )
-        yield build_problem("backup-old", text, _BACKUP)
-    if last.when > now + MAX_CLOCK_SKEW_SECONDS:
+def _find_record_problems(state: BackupState, now: float, max_age: float, schedule_age: float) -> Iterator[Problem]:
+    """Yield the problems on which the nodes alert, or else a note about a first backup or drill that is not due yet."""
+    alerts = list(backup_problems.find_problems(state.to_json() | {"schedule_age": schedule_age}, max_age, now))
+    advice = dict.fromkeys(("backup-failed", "backup-inconsistent", "drill-failed"), "")
+    advice["backup-none"] = f"run {_BACKUP}, then {_DRILL}"
+    advice["backup-unverified"] = f"when the volume is healthy, run {_BACKUP}"
+    for alert in alerts:
+        command = _DRILL if alert.code.startswith("drill") else _BACKUP
+        problem = build_problem(alert.code, alert.text, command, advice.get(alert.code))
+        failure = {"backup-failed": state.failed, "drill-failed": state.drill}.get(alert.code)
+        yield problem.found_on(failure.node) if failure else problem
+    codes = {alert.code for alert in alerts}
+    if state.last is None and "backup-none" not in codes:
+        yield build_problem("backup-pending", "no restore point was made yet", _BACKUP, advice["backup-none"])
+    if state.last and state.drill is None and "drill-old" not in codes:
+        yield build_problem("backup-pending", "no restore point was ever tested", _DRILL)
+
+
+def _find_future_dates(state: BackupState, now: float) -> Iterator[Problem]:
+    last, drill, question = state.last, state.drill, "is that node's clock right?"
+    if last and last.when > now + MAX_CLOCK_SKEW_SECONDS:
         text = f"the last restore point is dated {format_duration(last.when - now)} in the future"
-        yield build_problem("clock-skew", text, "timedatectl", "is that node's clock right?").found_on(last.node)
-    if last.why:
-        text = f"the last restore point's database and files are from different moments: {last.why}"
-        yield build_problem("backup-inconsistent", text, _BACKUP, "")
-    if last.doubt:
-        text = f"the last restore point is unverified ({last.doubt})"
-        yield build_problem("backup-unverified", text, _BACKUP, f"when the volume is healthy, run {_BACKUP}")
-
-
-def _find_drill_problems(state: BackupState, now: float, schedule_age: float) -> Iterator[Problem]:
-    drill = state.drill
-    if drill is None:
-        if state.last is not None:
-            code = "drill-old" if schedule_age > MAX_DRILL_AGE_SECONDS else "backup-pending"
-            yield build_problem(code, "no restore point was ever tested", _DRILL)
-    elif drill.why:
-        yield build_problem("drill-failed", f"the last drill failed: {drill.why}", _DRILL, "").found_on(drill.node)
-    elif drill.at > now + MAX_CLOCK_SKEW_SECONDS:
+        yield build_problem("clock-skew", text, "timedatectl", question).found_on(last.node)
+    if drill and not drill.why and drill.at > now + MAX_CLOCK_SKEW_SECONDS:
         text = f"the last drill is dated {format_duration(drill.at - now)} in the future"
-        yield build_problem("clock-skew", text, _DRILL, f"is that node's clock right? Run {_DRILL}").found_on(
-            drill.node
-        )
-    elif now - drill.at > MAX_DRILL_AGE_SECONDS:
-        yield build_problem("drill-old", f"the last drill was {format_duration(now - drill.at)} ago", _DRILL)
+        yield build_problem("clock-skew", text, _DRILL, f"{question} Run {_DRILL}").found_on(drill.node)
 
 
 def _find_binlog_problems(state: BackupState, node: str, now: float, interval_minutes: int) -> Iterator[Problem]:

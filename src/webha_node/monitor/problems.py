@@ -11,7 +11,6 @@ from webha_node.acme.report import AcmeReport
 from webha_node.failover.eviction import describe_evicted_node
 from webha_node.failover.slow_node import describe_slow_node
 from webha_node.monitor import backup_problems, capacity
-from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem, create_problem
 from webha_node.system.hints import TaskHint
@@ -128,7 +127,7 @@ def find_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]:
         yield from find_fencing_faults(facts.fencing)
         yield from find_recent_fencing(facts.fencing, now)
     if facts.point_age:
-        yield from backup_problems.find_problems(facts.points or {}, facts.seen, facts.point_age)
+        yield from backup_problems.find_problems(facts.points or {}, facts.point_age, now)
     yield from _find_site_problems(facts, now)
     yield from facts.found
 
@@ -141,12 +140,7 @@ def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
     for name, failure in (facts.failing_sites or {}).items():
         yield create_problem("site-failing", f"the site {name} fails: {failure}", f"webha logs php --site {name}", name)
     for name, points in (facts.further_points or {}).items() if facts.point_age else ():
-        ages = replace(
-            facts.seen,
-            restore_point_age=compute_record_age(points, "last", "when", now),
-            drill_age=compute_record_age(points, "drill", "at", now),
-        )
-        for problem in backup_problems.find_problems(points, ages, facts.point_age):
+        for problem in backup_problems.find_problems(points, facts.point_age, now):
             yield replace(problem, text=f"site {name}: {problem.text}", about=name)
 
 
