@@ -136,6 +136,7 @@ def _set_up_logging(_original: object, *_levels: int | None) -> None:
     logger.setLevel(logging.INFO)
     logger.addHandler(_handler)
     logger.propagate = False
+    logging.getLogger("paramiko").addHandler(logging.NullHandler())  # or a failed handshake would print a traceback
 
 
 def _print_plan(_original: object, state: State) -> None:
