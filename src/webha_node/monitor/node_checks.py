@@ -11,33 +11,22 @@ from webha_node.monitor.state import Problem, create_problem
 
 @dataclass(frozen=True)
 class Values:
-    """Settings of webha-watch and of the checks.
-
-    - ``nodes``: node name to address.
-    - ``site``: the site's host name.
-    - ``https``: 1 if the site is served with a certificate.
-    - ``point_age``: the maximum age of the last restore point in hours, or 0 if restore points are off.
-    - ``cluster``: the cluster's name.
-    - ``page``: 1 if the status page is written.
-    - ``active_port``: the port of the health URL, or 0 if the nodes reach the virtual IP.
-    - ``acme``: 1 if webha-acme provides the certificate.
-    - ``fencing``: 1 if fencing is enabled.
-    """
+    """Settings of webha-watch and of the checks."""
 
     name: str
-    nodes: dict[str, str]
+    nodes: dict[str, str]  # node name to address
     vip: str
     root: str
     brick: str
     volume: str
-    site: str
-    https: int
-    point_age: int
-    cluster: str
-    page: int
-    active_port: int = 0
-    acme: int = 0
-    fencing: int = 0
+    site: str  # the site's host name
+    https: int  # 1 if the site is served with a certificate
+    point_age: int  # the maximum age of the last restore point in hours, or 0 if restore points are off
+    cluster: str  # the cluster's name
+    page: int  # 1 if the status page is written
+    active_port: int = 0  # the port of the health URL, or 0 if the nodes reach the virtual IP
+    acme: int = 0  # 1 if webha-acme provides the certificate
+    fencing: int = 0  # 1 if fencing is enabled
 
 
 class Check(NamedTuple):

@@ -33,59 +33,32 @@ _READINESS_PROBLEMS = {
 
 @dataclass(frozen=True)
 class MonitorSnapshot:
-    """All the inputs from which problems are derived.
-
-    None means that a value is unknown or does not apply.
-
-    - ``seen``: the measurements.
-    - ``volume``: the name of the Gluster volume.
-    - ``away``: the nodes that are not members.
-    - ``departed``: the nodes that left cleanly.
-    - ``served``: True if a member holds the virtual IP and serves the site.
-    - ``findings``: the report of webha-ready.
-    - ``failed``: the failed systemd units.
-    - ``points``: the cluster's record of its restore points.
-    - ``point_age``: the maximum age of the last restore point in seconds, or 0 if restore points are off.
-    - ``https``: True if the site has a certificate.
-    - ``acme``: the report of webha-acme.
-    - ``silent``: the members that publish no report.
-    - ``failovers``: the most recent failovers.
-    - ``maintenance``: True in maintenance mode, when Pacemaker moves nothing.
-    - ``upgrades``: since when Debian's upgrades have been waiting for this node's turn, and why.
-    - ``answering``: the MAC addresses that answer for the virtual IP.
-    - ``table_lock``: a description of the lock on this node that stalls the cluster's writes.
-    - ``fencing``: the state of the fence devices, and the fencing events.
-    - ``slow_node``, ``evicted_node``: the node for which this one's writes wait, and the one that it shuts out.
-    - ``overloaded_sites``: the sites that are overloaded, if there are several.
-    - ``failing_sites``, ``further_points``: why a further site fails, and its record of restore points, by its name.
-    - ``found``, ``unverified``: the problems from the table of checks, and the codes of its checks without a result.
-    """
+    """All the inputs from which problems are derived. None means that a value is unknown or does not apply."""
 
     seen: Measurements
-    volume: str = ""
-    away: tuple[str, ...] = ()
-    departed: frozenset[str] = frozenset()
-    served: bool | None = None
-    findings: ReadinessReport | None = None
-    failed: tuple[str, ...] | None = ()
-    points: Mapping[str, Any] | None = field(default_factory=dict)
-    point_age: float = 0.0
-    https: bool = False
-    silent: tuple[str, ...] = ()
-    failovers: tuple[Failover, ...] = ()
-    maintenance: bool = False
-    upgrades: tuple[float, str] | None = None
-    answering: tuple[str, ...] | None = ()
-    table_lock: str = ""
-    acme: AcmeReport | None = None
-    fencing: FencingState | None = field(default_factory=FencingState)
-    slow_node: str = ""
-    evicted_node: str = ""
-    overloaded_sites: tuple[str, ...] = ()
-    failing_sites: Mapping[str, str] | None = field(default_factory=dict)
-    further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)
-    found: tuple[Problem, ...] = ()
-    unverified: tuple[str, ...] = ()
+    volume: str = ""  # the name of the Gluster volume
+    away: tuple[str, ...] = ()  # the nodes that are not members
+    departed: frozenset[str] = frozenset()  # the nodes that left cleanly
+    served: bool | None = None  # True if a member holds the virtual IP and serves the site
+    findings: ReadinessReport | None = None  # the report of webha-ready
+    failed: tuple[str, ...] | None = ()  # the failed systemd units
+    points: Mapping[str, Any] | None = field(default_factory=dict)  # the cluster's record of its restore points
+    point_age: float = 0.0  # the maximum age of the last restore point in seconds, or 0 if restore points are off
+    https: bool = False  # True if the site has a certificate
+    silent: tuple[str, ...] = ()  # the members that publish no report
+    failovers: tuple[Failover, ...] = ()  # the most recent failovers
+    maintenance: bool = False  # True in maintenance mode, when Pacemaker moves nothing
+    upgrades: tuple[float, str] | None = None  # since when Debian's upgrades have been waiting, and why
+    answering: tuple[str, ...] | None = ()  # the MAC addresses that answer for the virtual IP
+    table_lock: str = ""  # a description of the lock on this node that stalls the cluster's writes
+    acme: AcmeReport | None = None  # the report of webha-acme
+    fencing: FencingState | None = field(default_factory=FencingState)  # the fence devices and events
+    slow_node: str = ""  # the node for which this one's writes wait
+    evicted_node: str = ""  # the node that this one shuts out
+    overloaded_sites: tuple[str, ...] = ()  # the sites that are overloaded, if there are several
+    further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)  # by further site
+    found: tuple[Problem, ...] = ()  # the problems from the table of checks
+    unverified: tuple[str, ...] = ()  # the codes of the checks in that table that have no result
 
 
 def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
@@ -105,7 +78,6 @@ def find_unverifiable_codes(facts: MonitorSnapshot) -> set[str]:
         ("gluster-heal",): measurements.files_to_heal is None,
         ("certificate",): facts.https and measurements.certificate_expires is None,
         backup_problems.CODES: facts.point_age > 0 and None in (facts.points, facts.further_points),
-        ("site-failing",): facts.failing_sites is None,
         facts.unverified: True,
     }
     return {code for codes, is_unknown in unknown.items() if is_unknown for code in codes}
@@ -137,8 +109,6 @@ def _find_site_problems(facts: MonitorSnapshot, now: float) -> Iterator[Problem]
     for name in facts.overloaded_sites:
         message = f"the site {name} is overloaded: its visitors get 503 because all of its PHP workers are busy"
         yield create_problem("overload", message, f"webha logs web --site {name}", name)
-    for name, failure in (facts.failing_sites or {}).items():
-        yield create_problem("site-failing", f"the site {name} fails: {failure}", f"webha logs php --site {name}", name)
     for name, points in (facts.further_points or {}).items() if facts.point_age else ():
         for problem in backup_problems.find_problems(points, facts.point_age, now):
             yield replace(problem, text=f"site {name}: {problem.text}", about=name)

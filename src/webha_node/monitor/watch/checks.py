@@ -10,13 +10,14 @@ import ssl
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Generic, TypeVar
 
 from webha_node.backup import consistency, record
 from webha_node.backup.staging import BACKUP_WORK_DIR, STAGING_DIR
 from webha_node.monitor import conditions
+from webha_node.monitor.state import Problem, create_problem
 from webha_node.site.application import Application
 from webha_node.site.model import Site, list_further_sites
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
@@ -148,13 +149,12 @@ def list_overloaded_sites(now: float) -> tuple[str, ...]:
     return tuple(folder.name for folder in sorted(sites.CONFIG_DIR.glob("*")) if is_overloaded(now, folder.name))
 
 
-def find_failing_sites(active_address: str) -> dict[str, str]:
-    """Return why each failing further site fails. Only the active node checks them."""
-    return {
-        site.name: failure
-        for site in (list_further_sites() if is_vip_local(active_address) else ())
-        if (failure := _describe_failure(site)) and _has_data(site)
-    }
+def find_failing_sites(active_address: str) -> Iterator[Problem]:
+    """Yield a problem for each further site that fails. Only the active node checks them."""
+    for site in list_further_sites() if is_vip_local(active_address) else ():
+        if (failure := _describe_failure(site)) and _has_data(site):
+            text = f"the site {site.name} fails: {failure}"
+            yield create_problem("site-failing", text, f"webha logs php --site {site.name}", site.name)
 
 
 def _describe_failure(site: Site) -> str:

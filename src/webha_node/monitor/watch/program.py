@@ -42,6 +42,10 @@ ROUND_INTERVAL_SECONDS = 5.0  # Time between two writes of the state file.
 # The webha-ready checks that must pass to serve the site.
 SERVING_CHECKS = ("volume", "database", "web server", "public link")
 STALLED_FRACTION = 0.5  # of the time in which flow control pauses writes
+_OWN_CHECKS = (  # apart from CHECKS, because their imports would slow the status down
+    Check(inspection.CODES, lambda values: inspection.poll_findings(values.name)),
+    Check(("site-failing",), lambda values: checks.find_failing_sites(values.vip)),
+)
 
 
 class NodeMonitor:
@@ -59,14 +63,13 @@ class NodeMonitor:
         self.units = PeriodicCheck(checks.list_failed_units, 60)
         self.restore_points = PeriodicCheck(lambda: checks.read_backup_record(values.root), 60)
         self.further_restore_points = PeriodicCheck(checks.read_further_backup_records, 60)
-        self.failing_sites = PeriodicCheck(lambda: checks.find_failing_sites(values.vip), 60)
         self.certificate_expiry = PeriodicCheck(
             lambda: checks.fetch_certificate_expiry(values.site), 60 if values.acme else 3600
         )
         self.vip_responders = PeriodicCheck(lambda: checks.find_vip_mac_addresses(values.vip), 30)
         self.node_checks = {
             check.codes: PeriodicCheck(partial(check.run, values), check.interval)
-            for check in (Check(inspection.CODES, lambda values: inspection.poll_findings(values.name)), *CHECKS)
+            for check in (*_OWN_CHECKS, *CHECKS)
             if check.interval
         }
         self.fencing = PeriodicCheck(query_fencing_state, 15)
@@ -83,7 +86,6 @@ class NodeMonitor:
         """Start the threads for the checks that apply to this node and for sending alerts."""
         for check in (self.members, self.disks, self.bricks, self.heal, self.units, self.vip_responders):
             check.start()
-        self.failing_sites.start()
         for node_check in self.node_checks.values():
             node_check.start()
         self.queue_timeouts.start()
@@ -153,7 +155,6 @@ class NodeMonitor:
             slow_node=slow_node.read_slow_node(),
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
-            failing_sites=self.failing_sites.get_latest_result(),
             found=tuple(problem for problems in results.values() for problem in problems or ()),
             unverified=tuple(code for codes, problems in results.items() if problems is None for code in codes),
             further_points=self.further_restore_points.get_latest_result(),
