@@ -128,9 +128,8 @@ def order_suites(entries: Mapping[str, history.Entry]) -> list[tuple[str, ...]]:
     def find_last_turn(suite: tuple[str, ...]) -> int:
         ending = f" on {suite[0].removeprefix('--suite=')}"
         turns = [entry for name, entry in entries.items() if name.endswith(ending) and " core " not in name]
-        if any(turn.has_failed for turn in turns):
-            return -1
-        return max((turn.at for turn in turns), default=0)
+        last = max(turns, key=lambda turn: turn.at, default=history.Entry(""))
+        return -1 if last.has_failed else last.at
 
     return sorted((TRIXIE, BOOKWORM), key=find_last_turn)
 
