@@ -6,13 +6,7 @@ from shlex import quote
 from webha.backup.decisions import USABLE_TARGET_STATES
 from webha.backup.manifest import LOGS_SERVICE
 from webha.backup.state import BackupState
-from webha.ground.problem import (
-    DEPLOY_HINT,
-    Problem,
-    assign_node,
-    build_problem,
-    build_unknown,
-)
+from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS
 from webha_node.backup.staging import BACKUP_WORK_DIR
 from webha_node.monitor import backup_problems, conditions

@@ -11,14 +11,9 @@ from webha.deployment.values import Values
 from webha.ground.version import is_newer
 from webha.settings.declaration import Trait
 from webha.settings.schema import Settings
-from webha.settings.tables import (
-    CONTROL_KEYS,
-    FILE_KEYS,
-    INVENTORY_FIELDS,
-    SOURCE_KEYS,
-    has_trait,
-)
+from webha.settings.tables import CONTROL_KEYS, FILE_KEYS, INVENTORY_FIELDS, SOURCE_KEYS, has_trait
 from webha_node.system.hints import OptionHint
+from webha_node.system.task_commands import Scope
 
 
 @dataclass(frozen=True)
@@ -91,7 +86,7 @@ class Comparison:
             is_given = path in given or path.partition("/")[0] in given
             if is_given or not self.can_use_deployed_value(path):
                 continue
-            if self._is_pending(path):
+            if self.record.pending.get(path) == flat.compute_digest(self.folder, path):
                 continue  # an unfinished deploy may have applied it, and going back would be a change too
             if self._is_turned_off(path):
                 is_input = False
@@ -125,13 +120,21 @@ class Comparison:
         """Return True if a run of these steps applies the setting at least in part."""
         return scopes.is_whole_deploy(steps) or any(step in steps for step in self.list_steps(path))
 
-    def _is_pending(self, path: str) -> bool:
-        return self.record.pending.get(path) == flat.compute_digest(self.folder, path)
+    def has_main_step(self, path: str, steps: Collection[str]) -> bool:
+        own = self.list_steps(path)
+        return any(step in steps for step in own if step in (own[0], scopes.UPDATE_STEP))
+
+    def include_progress(self) -> "Comparison":
+        return replace(self, record=self.record.include_progress())
+
+    def has_begun_value(self, path: str) -> bool:
+        """Return True if the folder's value is the one that some steps have applied."""
+        progress = self.record.progress.get(path)
+        return progress is not None and path not in flat.list_differences(progress.values, self.folder)
 
     def list_finished_steps(self, path: str, is_finished_by_step: Mapping[str, bool]) -> list[str]:
         """Return the steps that have applied the folder's value, in this run or in earlier ones."""
-        progress = self.record.progress.get(path)
-        earlier = progress.steps if progress and self._is_pending(path) else []
+        earlier = self.record.progress[path].steps if self.has_begun_value(path) else []
         return [step for step in self.list_steps(path) if is_finished_by_step.get(step, step in earlier)]
 
     def list_missing_steps(self, path: str, is_finished_by_step: Mapping[str, bool]) -> list[str]:
@@ -150,36 +153,32 @@ class Comparison:
             return False
         return flat.has_key(path, inputs) or not self.list_missing_steps(path, is_finished_by_step)
 
-    def find_undone_progress(self, steps: Collection[str]) -> dict[str, Progress]:
-        """Return the partly applied changes that the folder lacks, and that a run of these steps takes back."""
-        return {
-            path: progress
-            for path, progress in self.record.progress.items()
-            if not self._is_pending(path) and any(step in steps for step in progress.steps)
-        }
-
     def begin_changes(self, paths: list[str], steps: Collection[str]) -> Record:
-        """Return the record in which the ``paths`` that these steps affect are pending."""
-        pending, progress = dict(self.record.pending), dict(self.record.progress)
-        for path, undone in self.find_undone_progress(steps).items():
-            progress[path] = replace(undone, steps=[step for step in undone.steps if step not in steps])
-        for path in paths:
-            if self.is_affected(path, steps) and not self._is_pending(path):
-                pending[path] = flat.compute_digest(self.folder, path)
-                progress.pop(path, None)
-        return replace(self.record, pending=pending, progress=progress)
+        """Return the record in which those ``paths`` are pending whose main step is about to run."""
+        begun = {path: flat.compute_digest(self.folder, path) for path in paths if self.has_main_step(path, steps)}
+        return replace(self.record, pending={**self.record.pending, **begun})
 
-    def finish_changes(self, paths: list[str], steps: Mapping[str, bool], inputs: tuple[str, ...] = ()) -> Record:
+    def finish_changes(self, paths: list[str], steps: Mapping[str, bool], scope: Scope | None = None) -> Record:
         """Return the record with the ``paths`` that are now fully applied, and with the progress of the others."""
-        old = self.record
-        applied = [path for path in paths if self.is_applied(path, steps, inputs)]
-        pending = {path: digest for path, digest in old.pending.items() if not self.is_applied(path, steps, inputs)}
-        progress = {path: entry for path, entry in old.progress.items() if path in pending}
+        old, finished = self.record, [step for step in steps if steps[step]]
+        progress = dict(old.progress)
+        for path, entry in old.progress.items():
+            # Only a command works with a partly applied value that its folder lacks.
+            if path in paths or not (scope and entry.is_in_effect):
+                kept = [step for step in entry.steps if step not in finished]
+                progress[path] = replace(entry, steps=kept, is_in_effect=self.has_main_step(path, kept))
         for path in paths:
-            if path in pending and self.is_affected(path, steps):
-                progress[path] = Progress(self.list_finished_steps(path, steps), self.reader)
-        record = old.change_values(flat.replace_values(old.values, self.folder, applied), self.reader)
-        return replace(record, pending=pending, progress=progress)
+            is_other_in_effect = path in progress and progress[path].is_in_effect and not self.has_begun_value(path)
+            if self.is_affected(path, finished) and not is_other_in_effect:
+                done = self.list_finished_steps(path, dict.fromkeys(finished, True))
+                values = flat.replace_values({}, self.folder, [path])
+                progress[path] = Progress(values, done, self.reader, self.has_main_step(path, done))
+        applied = [path for path in paths if self.is_applied(path, steps, scope.inputs if scope else ())]
+        return replace(
+            old.change_values(flat.replace_values(old.values, self.folder, applied), self.reader),
+            pending={path: digest for path, digest in old.pending.items() if not self.has_main_step(path, finished)},
+            progress={path: entry for path, entry in progress.items() if entry.steps and path not in applied},
+        )
 
 
 def describe_outdated_package(own_version: str, cluster_versions: Collection[str]) -> str:

@@ -12,11 +12,7 @@ from webha.deployment.values import Values
 from webha.run import context
 from webha.settings import further_sites
 from webha.settings.schema import VALIDATORS, Settings
-from webha.settings.tables import (
-    FILE_KEYS,
-    INVENTORY_FIELDS,
-    SITE_KEYS,
-)
+from webha.settings.tables import FILE_KEYS, INVENTORY_FIELDS, SITE_KEYS
 
 
 def read_folder_values() -> dict[str, Any]:

@@ -7,9 +7,7 @@ from typing import Any
 
 from webha.deployment import values as flat
 from webha.deployment.values import Values
-from webha.settings.tables import (
-    FILE_KEYS,
-)
+from webha.settings.tables import FILE_KEYS
 from webha_node.backup.record import DEPLOYMENT_FILE_NAME, OWNER_FILES_FILE_NAME
 from webha_node.backup.repository import format_utc_time
 from webha_node.system.lock import INVALID_LOCK_ERRORS, sanitize_for_display
@@ -36,10 +34,12 @@ class Author:
 
 @dataclass(frozen=True)
 class Progress:
-    """The steps that have applied a pending value, and who ran the last of them."""
+    """A value that only some of its steps have applied, and who ran the last of them."""
 
+    values: Values  # empty for the default
     steps: list[str]
     author: Author
+    is_in_effect: bool  # its main step is among them
 
 
 History = Mapping[str, Author]  # the digest of each former value, and who replaced it; the latest is last
@@ -55,7 +55,7 @@ class Record:
     authors: Mapping[str, Author] = field(default_factory=dict)  # by path, also for a value that was unset
     history: Mapping[str, History] = field(default_factory=dict)  # by path, or by a secret's name
     pending: Mapping[str, str] = field(default_factory=dict)  # digests of the values that a run has begun to apply
-    progress: Mapping[str, Progress] = field(default_factory=dict)  # by the path of a pending value
+    progress: Mapping[str, Progress] = field(default_factory=dict)  # by path
 
     def find_replacement(self, path: str, values: Values, reader: Author) -> Author | None:
         """Return the last other folder that has changed ``path`` since it was as in ``values``, if there is one."""
@@ -65,6 +65,15 @@ class Record:
             return None
         later = list(history.values())[list(history).index(digest) :]
         return next((author for author in reversed(later) if not author.has_same_folder(reader)), None)
+
+    def include_progress(self) -> "Record":
+        """Return the record with the partly applied values that are in effect. No command may take those back."""
+        record = self
+        for path, progress in self.progress.items():
+            if progress.is_in_effect:
+                values = {key: value for key, value in record.values.items() if key != path or progress.values}
+                record = record.change_values({**values, **progress.values}, progress.author)
+        return record
 
     def change_values(self, values: Values, author: Author) -> "Record":
         authors = {**self.authors, **dict.fromkeys(flat.list_differences(self.values, values), author)}
@@ -129,4 +138,4 @@ def _parse_author(entry: Any) -> Author:
 
 
 def _parse_progress(entry: Any) -> Progress:
-    return Progress([sanitize_for_display(step) for step in entry["steps"]], _parse_author(entry["author"]))
+    return Progress(dict(entry["values"]), list(entry["steps"]), _parse_author(entry["author"]), entry["is_in_effect"])

@@ -4,9 +4,7 @@ import re
 from typing import Any
 
 from webha.settings.declaration import Trait
-from webha.settings.tables import (
-    has_trait,
-)
+from webha.settings.tables import has_trait
 
 HIDDEN = "[hidden]"
 _SECRET_NAME = r"[\w.-]*(?:pass|pwd|secret|token|key|auth(?!\.|oritative)|licen[cs]e|community|credential|dsn)[\w.-]*"

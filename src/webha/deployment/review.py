@@ -13,9 +13,7 @@ from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import refuse_run
 from webha.settings.commands import UPDATE_KEYS
 from webha.settings.further_sites import ALL_SITES
-from webha.settings.tables import (
-    SOURCE_KEYS,
-)
+from webha.settings.tables import SOURCE_KEYS
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
 from webha_node.system.task_commands import Scope
@@ -34,13 +32,12 @@ def review_deploy(comparison: Comparison) -> list[str]:
     # The other settings matter to any step, because most steps rewrite the settings of the nodes' programs.
     risks = {
         name: risk
-        for name, risk in comparison.find_risks().items()
+        for name, risk in comparison.include_progress().find_risks().items()
         if "watch" in steps or not name.startswith("alert_")
     }
-    for path, progress in comparison.find_undone_progress(steps).items():
-        lines.append(f"{path}: this undoes a partly applied change by {progress.author}")
-        if (risk := flat.get_declaration(path).risk) and not progress.author.has_same_folder(comparison.reader):
-            risks[path] = risk
+    for path, progress in comparison.record.progress.items():
+        if not comparison.has_begun_value(path) and steps.keys() & progress.steps:
+            lines.append(f"{path}: this undoes a partly applied change by {progress.author}")
     _show_changes(lines)
     if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
         logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")

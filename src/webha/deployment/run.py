@@ -54,7 +54,7 @@ def start_step(step: str) -> tuple[Node, ...]:
     elif keeper.record is None:  # the step applies the folder's settings, so it must be this cluster's folder
         keeper.require_secrets(lambda difference: step in difference.steps and difference.name == keys.CA_FILE)
     elif step == scopes.LAST_STEP:
-        review.review_cloud(keeper.comparison)
+        review.review_cloud(keeper.comparison.include_progress())
     if step == scopes.UPDATE_STEP and context.is_first_node():
         review.review_source(keeper.comparison)
     return nodes
@@ -158,7 +158,7 @@ class _RecordKeeper:
             logger.info("The nodes keep their programs, because %s.", self.version_problem)
         if self.record and self.scope:
             targets = [deployment.backup_target for deployment in self.deployments.values()]
-            self.changing_paths = review.review_command(self.comparison, self.scope, targets)
+            self.changing_paths = review.review_command(self.comparison.include_progress(), self.scope, targets)
         elif self.record:
             self.changing_paths = review.review_deploy(self.comparison)
         self.settings = context.get_settings()
@@ -167,6 +167,7 @@ class _RecordKeeper:
         if self.deployments:  # an earlier task of this run has made the comparison
             return
         self._use_deployments(self.nodes.read_deployments_quickly())
+        self.comparison = self.comparison.include_progress()
         differing = self.comparison.list_ignored((), overrides.list_given_paths(), ())
         if any(map(self.comparison.find_replacement, differing)):
             review.use_deployed_values(self.comparison, differing)
@@ -177,7 +178,7 @@ class _RecordKeeper:
             logger.info("The status may be incomplete, because %s.", self.version_problem)
 
     def compare_secrets(self) -> None:
-        record, settings = self.comparison.record, self.settings
+        record, settings = self.comparison.record.include_progress(), self.settings
         self.live_secrets = self.nodes.read_secrets(settings, skipped=context.get_new_node_names())
 
         def was_replaced(name: str, value: str) -> bool:
@@ -258,8 +259,7 @@ class _RecordKeeper:
     def _build_record(self, steps: dict[str, bool], may_have_new_secrets: bool) -> Record:
         author = self.comparison.reader
         if self.record:
-            inputs = self.scope.inputs if self.scope else ()
-            record = replace(self.comparison, record=self.record).finish_changes(self.changing_paths, steps, inputs)
+            record = replace(self.comparison, record=self.record).finish_changes(self.changing_paths, steps, self.scope)
         else:
             record = Record().change_values(self.comparison.folder, author)
         if steps.get(scopes.LAST_STEP):

@@ -14,13 +14,7 @@ from typing import Any
 from webha.deployment.redaction import hide_secrets
 from webha.settings.declaration import Setting, Trait
 from webha.settings.schema import VALIDATORS, Settings
-from webha.settings.tables import (
-    CONTROL_KEYS,
-    DECLARATIONS,
-    FILE_KEYS,
-    INVENTORY_FIELDS,
-    has_trait,
-)
+from webha.settings.tables import CONTROL_KEYS, DECLARATIONS, FILE_KEYS, INVENTORY_FIELDS, has_trait
 from webha_node.system.sites import FIRST_SITE
 
 Values = Mapping[str, Any]

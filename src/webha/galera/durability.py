@@ -8,11 +8,7 @@ the settings that guarantee this.
 from collections.abc import Iterator, Mapping
 
 from webha.galera.state import GaleraNodeStates
-from webha.ground.problem import (
-    Problem,
-    assign_node,
-    build_problem,
-)
+from webha.ground.problem import Problem, assign_node, build_problem
 from webha_node.monitor import conditions
 
 _REMOVE_SETTING_ADVICE = "take it out of the files under /etc/mysql"

@@ -5,10 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from itertools import combinations
 
 from webha.ground.ports import Port
-from webha.ground.problem import (
-    Problem,
-    build_problem,
-)
+from webha.ground.problem import Problem, build_problem
 from webha.machine.state import Machine
 from webha.settings.schema import Settings
 from webha_node.monitor import conditions

@@ -82,11 +82,11 @@ _PROGRAM_RIGHTS = {
     ),
     "handover": UnitRights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
     "ready": UnitRights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),
-    # Finds out which process owns each socket, and loads nft rules.
-    # Reads certificates and the firewall's rules, and must see the host's own mounts
+    # Reads certificates and the firewall's rules, and must see the host's own mounts.
     "inspection": UnitRights(
         ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
     ),
+    # Finds out which process owns each socket, and loads nft rules.
     "ssh-ports": UnitRights(
         ("CAP_NET_ADMIN", "CAP_SYS_PTRACE"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK"), shared=True
     ),

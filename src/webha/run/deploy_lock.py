@@ -11,7 +11,6 @@ but does not acquire it.
 
 import random
 import time
-from collections.abc import Sequence
 from itertools import count
 from typing import Any, cast
 
@@ -65,9 +64,9 @@ class DeployLock(BaseStateCallback):
     pyinfra declares its callback methods as static, but calls them on the handler instance.
     """
 
-    def __init__(self, hosts: Sequence[Host] = (), takeover: bool = False) -> None:
-        """Start without holding the lock. ``takeover`` means the user has declared its holder dead."""
-        self.hosts, self.takeover = hosts, takeover
+    def __init__(self) -> None:
+        self.hosts: list[Host] = []
+        self.takeover = False  # the user has declared the lock's holder dead
         self.should_acquire = pyinfra_patches.is_cli_loaded()
         self.should_remove_journal = False
         self.tasks: list[str] = []

@@ -6,9 +6,7 @@ from ipaddress import IPv6Address
 from itertools import combinations
 
 from webha.settings.schema import Settings
-from webha.settings.tables import (
-    DECLARATIONS,
-)
+from webha.settings.tables import DECLARATIONS
 from webha_node.site.apps import APPS
 
 

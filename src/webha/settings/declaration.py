@@ -38,7 +38,7 @@ class Risk(StrEnum):
 class Setting:
     """The declaration in a field such as ``name: Annotated[bool, Setting("apache", Trait.PER_SITE)] = False``."""
 
-    steps: str  # the steps that apply it, separated by spaces; "programs" stands for the values in node.json
+    steps: str  # the steps that apply it, the main one first; "programs" stands for the values in node.json
     traits: Trait = Trait.NONE
     risk: Risk | None = None
     alias: str = ""  # the name that users see; the code and the record use the field's name

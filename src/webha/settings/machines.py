@@ -31,7 +31,7 @@ class MachineSettings:
     # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
     # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
     # pause long enough to cause a needless failover. See docs/failover.md.
-    failover: Annotated[types.Identifier, Setting("galera cluster gluster vip programs")] = "document"
+    failover: Annotated[types.Identifier, Setting("cluster galera gluster vip programs")] = "document"
 
     # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
     # excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
@@ -40,7 +40,7 @@ class MachineSettings:
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
     # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that
     # you use. A profile that you omit keeps its default timers.
-    failovers: Annotated[FailoverProfiles, Setting("galera cluster gluster vip programs")] = {
+    failovers: Annotated[FailoverProfiles, Setting("cluster galera gluster vip programs")] = {
         "document": {
             "corosync_token": 3000,  # milliseconds, as in the how-to
             "corosync_token_coefficient": None,  # Corosync's default, 650 ms: a lost node is detected after 8.0 s
@@ -122,7 +122,7 @@ class MachineSettings:
 
     # The cluster's name in Corosync (§2.3.2). You also type it to confirm a reset.
     cluster_name: Annotated[
-        types.Identifier, Setting("apache cluster drupal backups watch vip programs", Trait.IDENTITY)
+        types.Identifier, Setting("cluster apache drupal backups watch vip programs", Trait.IDENTITY)
     ] = "hacloud"
 
     # The DNS domain. A node's fully qualified name is its host name followed by this domain (§2.1.2).
@@ -134,7 +134,7 @@ class MachineSettings:
     vip: Annotated[
         types.Address | None,
         Setting(
-            "firewall galera apache gluster drupal backups watch vip programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE
+            "vip firewall galera apache gluster drupal backups watch programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE
         ),
     ] = "10.0.0.250"
 
@@ -145,7 +145,7 @@ class MachineSettings:
     # on every node. None: use the interface that has the node's own address.
     vip_interface: Annotated[
         types.InterfaceName | None,
-        Setting("firewall apache watch vip programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE, requires="vip"),
+        Setting("vip firewall apache watch programs", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE, requires="vip"),
     ] = None
 
     # The gateway for outgoing traffic from the virtual IP. Requires vip_interface. None: use the node's own routes.
@@ -156,7 +156,7 @@ class MachineSettings:
     # An IPv6 address for visitors, which moves between the nodes together with the virtual IP. Requires vip_interface.
     vip6: Annotated[
         types.Ipv6Address | None,
-        Setting("firewall apache drupal vip programs", risk=Risk.OUTAGE, requires="vip_interface"),
+        Setting("vip firewall apache drupal programs", risk=Risk.OUTAGE, requires="vip_interface"),
     ] = None
 
     # The gateway for outgoing traffic from the `vip6` address. Example: "fe80::1". None: use the node's own routes.
@@ -165,11 +165,11 @@ class MachineSettings:
     # The port of the health URL for a load balancer. The URL returns status 200 only on the active node. The port is
     # open to the nodes and to the addresses in web_sources. The URL exists only if vip is None, or if vip_interface is
     # set.
-    active_port: Annotated[types.Port, Setting("firewall apache watch vip programs", risk=Risk.OUTAGE)] = 8082
+    active_port: Annotated[types.Port, Setting("apache firewall watch vip programs", risk=Risk.OUTAGE)] = 8082
 
     # The number of seconds for which the previously active node keeps serving after a planned switchover. The load
     # balancer's health checks must notice the change within this time. Used only if `vip` is None.
-    balancer_grace_seconds: Annotated[int, accept_number(0, 100), Setting("gluster vip programs")] = 10
+    balancer_grace_seconds: Annotated[int, accept_number(0, 100), Setting("vip gluster programs")] = 10
 
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # A deploy refuses machines that do not meet the following requirements.
@@ -232,7 +232,7 @@ class MachineSettings:
     # --- Metrics for Prometheus ---------------------------------------------------------------------------------------
 
     # True: every node runs Debian's Prometheus exporters for the machine, MariaDB, Apache and Pacemaker.
-    metrics: Annotated[bool, Setting("firewall packages metrics vip")] = False
+    metrics: Annotated[bool, Setting("metrics firewall packages vip")] = False
 
     # The addresses and networks that may read the metrics, usually your Prometheus server.
     metrics_sources: Annotated[Sequence[types.Network], Setting("firewall")] = []

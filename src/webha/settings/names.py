@@ -3,9 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from webha.settings.tables import (
-    DECLARATIONS,
-)
+from webha.settings.tables import DECLARATIONS
 
 ALIASES = {setting.alias: key for key, setting in DECLARATIONS.items() if setting.alias}
 _PREFERRED_NAMES = {key: alias for alias, key in ALIASES.items()}

@@ -15,10 +15,7 @@ from webha.settings.machines import MachineSettings
 from webha.settings.names import ALIASES, get_preferred_name, resolve_aliases
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings, StagingSettings
-from webha.settings.tables import (
-    SECRET_SETTINGS,
-    SITE_KEYS,
-)
+from webha.settings.tables import SECRET_SETTINGS, SITE_KEYS
 from webha.settings.validators import (
     ANY_VALUE_VALIDATOR,
     Validator,

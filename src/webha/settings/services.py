@@ -19,19 +19,19 @@ class ServiceSettings:
 
     # The Debian packages for MariaDB and Galera.
     galera_packages: Annotated[
-        types.Packages, Setting("packages galera")
+        types.Packages, Setting("galera packages")
     ] = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]
 
     # The URL of a MariaDB apt repository, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
-    mariadb_repository: Annotated[types.PackageSource, Setting("packages galera", Trait.DESTINATION)] = None
+    mariadb_repository: Annotated[types.PackageSource, Setting("galera packages", Trait.DESTINATION)] = None
 
     # The repository's signing key, as a file on the control machine.
     mariadb_repository_key: Annotated[
-        str | types.FilePath | None, Setting("packages galera", file="files/mariadb-key{}.pgp")
+        str | types.FilePath | None, Setting("galera packages", file="files/mariadb-key{}.pgp")
     ] = None
 
     # The signing key's fingerprint, as published by the repository's owner.
-    mariadb_repository_fingerprint: Annotated[types.Fingerprint | None, Setting("packages galera")] = None
+    mariadb_repository_fingerprint: Annotated[types.Fingerprint | None, Setting("galera packages")] = None
 
     # The cluster's name in Galera.
     galera_cluster_name: Annotated[types.Identifier, Setting("galera", Trait.IDENTITY)] = "warner"
@@ -47,7 +47,7 @@ class ServiceSettings:
 
     # The method for a state snapshot transfer (SST), which copies the whole database to a node. The how-to uses rsync,
     # which blocks the node that sends the copy.
-    wsrep_sst_method: Annotated[Literal["mariabackup", "rsync"], Setting("packages galera")] = "mariabackup"
+    wsrep_sst_method: Annotated[Literal["mariabackup", "rsync"], Setting("galera packages")] = "mariabackup"
 
     # True: every node keeps binary logs, so that you can restore the database to a given second (docs/backup.md). Each
     # commit then needs one more disk write. The logs also take disk space, because they hold every change for the
@@ -79,7 +79,7 @@ class ServiceSettings:
 
     # The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
     # Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
-    apache_packages: Annotated[types.Packages, Setting("packages apache")] = [
+    apache_packages: Annotated[types.Packages, Setting("apache packages")] = [
         "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
     ]  # fmt: skip
@@ -92,12 +92,12 @@ class ServiceSettings:
     # The way Apache runs PHP. With "fpm", Apache uses PHP-FPM, the event MPM and HTTP/2. With "mod_php", Apache uses
     # its own PHP module, as in the how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current
     # handler.
-    php_handler: Annotated[Literal["fpm", "mod_php"] | None, Setting("packages apache")] = None
+    php_handler: Annotated[Literal["fpm", "mod_php"] | None, Setting("apache packages")] = None
 
     # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
     # and CPU cores.
     php_workers: Annotated[
-        Annotated[int, accept_number(1, 200)] | None, Setting("galera apache", Trait.PER_SITE)
+        Annotated[int, accept_number(1, 200)] | None, Setting("apache galera", Trait.PER_SITE)
     ] = None
 
     # The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
@@ -116,7 +116,7 @@ class ServiceSettings:
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site
     # needs the redis module, and a WordPress site needs the plugin Redis Object Cache.
-    object_cache: Annotated[bool, Setting("packages apache drupal vip", Trait.INHERITED)] = False
+    object_cache: Annotated[bool, Setting("apache packages drupal vip", Trait.INHERITED)] = False
 
     # The size of the object cache, in MB. None: the sites share 1/32 of the node's memory, but each site gets at least
     # 32 MB and at most 512 MB.
@@ -126,15 +126,15 @@ class ServiceSettings:
 
     # True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
     # visitors. Requires galera_tls and PHP-FPM (see php_handler).
-    render_on_all_nodes: Annotated[bool, Setting("firewall packages apache drupal vip", Trait.PER_SITE)] = False
+    render_on_all_nodes: Annotated[bool, Setting("apache firewall packages drupal vip", Trait.PER_SITE)] = False
 
     # The port on which the passive nodes receive page requests from the active node. Used only if render_on_all_nodes
     # is True.
-    render_port: Annotated[types.Port, Setting("firewall apache vip")] = 8083
+    render_port: Annotated[types.Port, Setting("apache firewall vip")] = 8083
 
     # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
     # down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
-    client_limits: Annotated[bool, Setting("packages apache")] = False
+    client_limits: Annotated[bool, Setting("apache packages")] = False
 
     # The addresses and networks to which client_limits does not apply.
     client_limits_exempt: Annotated[Sequence[types.Network], Setting("apache")] = []
@@ -147,13 +147,13 @@ class ServiceSettings:
 
     # The site's host name.
     server_name: Annotated[
-        types.HostName, Setting("hosts apache drupal watch programs", Trait.PER_SITE, Risk.OUTAGE)
+        types.HostName, Setting("apache hosts drupal watch programs", Trait.PER_SITE, Risk.OUTAGE)
     ] = "www.gonzalonazareno.com"
 
     # The site's other host names, such as ["example.org"]. The site accepts requests for these names, and the names are
     # added to its certificate.
     server_aliases: Annotated[
-        Sequence[types.HostName], Setting("hosts apache drupal programs", Trait.PER_SITE, Risk.OUTAGE)
+        Sequence[types.HostName], Setting("apache hosts drupal programs", Trait.PER_SITE, Risk.OUTAGE)
     ] = []
 
     # True: redirect visitors from server_aliases to server_name.
@@ -171,7 +171,7 @@ class ServiceSettings:
     # 80 to HTTPS. With "off", the nodes serve only plain HTTP.
     https: Annotated[
         Literal["off", "self-signed", "acme", "files"],
-        Setting("hosts firewall packages apache drupal watch vip programs", risk=Risk.OUTAGE),
+        Setting("apache hosts firewall packages drupal watch vip programs", risk=Risk.OUTAGE),
     ] = "self-signed"
 
     # The directory URL of the CA, used if `https` is "acme". The default CA is Let's Encrypt.
@@ -192,12 +192,12 @@ class ServiceSettings:
 
     # The addresses and networks of proxies that terminate TLS in front of the site. These proxies send the visitor's
     # address in the X-Forwarded-For header. Access rules, logs and PHP then use that address.
-    trusted_proxies: Annotated[Sequence[types.Network], Setting("hosts apache drupal", risk=Risk.OUTAGE)] = []
+    trusted_proxies: Annotated[Sequence[types.Network], Setting("apache hosts drupal", risk=Risk.OUTAGE)] = []
 
     # True: the proxies in trusted_proxies forward TCP connections without terminating TLS, and send the visitor's
     # address with the PROXY protocol. X-Forwarded headers from these proxies are then ignored. All other clients
     # connect without the PROXY protocol.
-    proxy_protocol: Annotated[bool, Setting("hosts apache drupal", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)] = False
+    proxy_protocol: Annotated[bool, Setting("apache hosts drupal", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)] = False
 
     # True: the proxies in trusted_proxies also use the PROXY protocol when they request the health URL (see
     # active_port). Used only if proxy_protocol is True.
@@ -238,7 +238,7 @@ class ServiceSettings:
     # --- §2.3 Corosync and Pacemaker ----------------------------------------------------------------------------------
 
     # The Debian packages for Corosync and Pacemaker.
-    cluster_packages: Annotated[types.Packages, Setting("packages cluster")] = [
+    cluster_packages: Annotated[types.Packages, Setting("cluster packages")] = [
         "corosync",
         "pacemaker",
         "pacemaker-cli-utils",
@@ -271,7 +271,7 @@ class ServiceSettings:
     ] = "sha256"
 
     # Corosync's UDP port (mcastport in the how-to).
-    corosync_port: Annotated[types.Port, Setting("firewall cluster vip")] = 5405
+    corosync_port: Annotated[types.Port, Setting("cluster firewall vip")] = 5405
 
     # The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
     # unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every
@@ -279,7 +279,7 @@ class ServiceSettings:
     fencing: Annotated[
         types.FenceDevices,
         Setting(
-            "cluster watch fencing vip programs",
+            "fencing cluster watch vip programs",
             Trait.SECRET | Trait.DESTINATION | Trait.HARDWARE | Trait.FREE_FORM,
             Risk.FENCING,
         ),
@@ -289,12 +289,12 @@ class ServiceSettings:
     # is cut off from the cluster, its watchdog reboots it. If a node also has a fence device, SBD is used when that
     # device fails. SBD does not work in containers.
     sbd_nodes: Annotated[
-        Sequence[types.HostName], Setting("cluster watch fencing vip programs", Trait.HARDWARE, Risk.FENCING)
+        Sequence[types.HostName], Setting("fencing cluster watch vip programs", Trait.HARDWARE, Risk.FENCING)
     ] = []
 
     # The number of seconds after which the watchdog reboots a node that is cut off (see sbd_nodes). The other nodes
     # wait twice as long before they take over.
-    sbd_timeout: Annotated[int, accept_number(5, 30), Setting("cluster fencing")] = 5
+    sbd_timeout: Annotated[int, accept_number(5, 30), Setting("fencing cluster")] = 5
 
     # True: enable fencing with devices that you have configured in Pacemaker yourself. A deploy does not change these
     # devices.
@@ -339,7 +339,7 @@ class ServiceSettings:
 
     # The Debian packages for GlusterFS.
     gluster_packages: Annotated[
-        types.Packages, Setting("packages gluster")
+        types.Packages, Setting("gluster packages")
     ] = ["glusterfs-server", "glusterfs-client", "attr", "e2fsprogs"]
 
     # The name of the GlusterFS volume, which holds the files that the nodes share.

@@ -30,7 +30,7 @@ class SiteSettings:
     # The mount point of the shared volume.
     drupal_root: Annotated[
         types.FolderPath,
-        Setting("apache gluster drupal backups watch vip programs", Trait.IDENTITY, alias="site_mount_point"),
+        Setting("drupal apache gluster backups watch vip programs", Trait.IDENTITY, alias="site_mount_point"),
     ] = "/var/www/html/drupal"
 
     # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
@@ -64,7 +64,7 @@ class SiteSettings:
 
     # The application: "drupal", "wordpress", "bedrock", or "php" for your own code.
     app: Annotated[
-        types.Application, Setting("packages apache drupal watch", Trait.INHERITED | Trait.IDENTITY)
+        types.Application, Setting("apache packages drupal watch", Trait.INHERITED | Trait.IDENTITY)
     ] = "drupal"
 
     # Your site's own code, which is deployed instead of a stock release. Give a git URL, or the path of a folder or
@@ -135,7 +135,7 @@ class SiteSettings:
     # The location of the site's code. With "local", the code is on each node's disk. With "volume", the code is on the
     # shared volume, as in the how-to. None: a new site uses "local", and an existing site keeps its current location.
     # After changing this setting, run `webha update` to move the code.
-    site_code: Annotated[Literal["volume", "local"] | None, Setting("apache drupal")] = None
+    site_code: Annotated[Literal["volume", "local"] | None, Setting("drupal apache")] = None
 
     # Additional folders that the site may write to, each with its type. Example: {"wp-content/exports": "private"}. A
     # folder of type "public" is served to visitors and backed up. A folder of type "private" is backed up but not
@@ -150,7 +150,7 @@ class SiteSettings:
     # False: the deploy does not run the application's installer. You can then install the site in the browser or import
     # an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change this
     # setting back to True to close the installer.
-    drupal_install: Annotated[bool, Setting("apache drupal watch vip", Trait.PER_SITE, alias="site_install")] = True
+    drupal_install: Annotated[bool, Setting("drupal apache watch vip", Trait.PER_SITE, alias="site_install")] = True
 
     # Drupal's installation profile.
     drupal_profile: Annotated[types.ProfileName, Setting("drupal", Trait.PER_SITE)] = "standard"
@@ -166,7 +166,7 @@ class SiteSettings:
 
     # The mail address of the administrator and of the site.
     drupal_admin_mail: Annotated[
-        types.MailAddress, Setting("apache drupal watch", Trait.SHARED, alias="site_admin_mail")
+        types.MailAddress, Setting("drupal apache watch", Trait.SHARED, alias="site_admin_mail")
     ] = "admin@example.org"
 
     # The name of the site's database.
@@ -197,7 +197,7 @@ class SiteSettings:
     # settings such as server_name and site_source. The site that you configure outside further_sites is named "main".
     # If further_sites is set, each site runs under its own Unix account. See docs/several-sites.md.
     further_sites: Annotated[
-        types.FurtherSites | None, Setting("hosts packages apache drupal backups watch programs", Trait.SECRET)
+        types.FurtherSites | None, Setting("apache hosts packages drupal backups watch programs", Trait.SECRET)
     ] = None
 
     # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
@@ -210,7 +210,7 @@ class SiteSettings:
     # bucket ("s3:https://host/bucket"). If you give a directory, it must be a network share (such as NFS) that every
     # node mounts at the same path. None: no backups are made.
     backup_target: Annotated[
-        types.BackupTarget | None, Setting("packages backups watch programs", Trait.DESTINATION, Risk.BACKUPS)
+        types.BackupTarget | None, Setting("backups packages watch programs", Trait.DESTINATION, Risk.BACKUPS)
     ] = None
 
     # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
@@ -230,7 +230,7 @@ class SiteSettings:
     backup_keep: Annotated[types.Retention, Setting("backups programs")] = {"daily": 7, "weekly": 5, "monthly": 12}
 
     # The age in hours at which `webha status` reports the newest restore point as too old.
-    backup_max_age: Annotated[int, accept_number(1, 100_000), Setting("watch programs")] = 48
+    backup_max_age: Annotated[int, accept_number(1, 100_000), Setting("backups watch programs")] = 48
 
     # The number of minutes between two backups of the binary logs. Used only if galera_binlog is True.
     backup_log_minutes: Annotated[int, accept_number(1, 30), Setting("backups")] = 5
@@ -239,7 +239,7 @@ class SiteSettings:
     backup_limit: Annotated[int, accept_number(0, 10**9), Setting("backups programs")] = 0
 
     # The Debian packages for backups.
-    backup_packages: Annotated[types.Packages, Setting("packages backups")] = ["restic", "rsync"]
+    backup_packages: Annotated[types.Packages, Setting("backups packages")] = ["restic", "rsync"]
 
     # --- §2.3.3 OpenStack ---------------------------------------------------------------------------------------------
 
@@ -250,7 +250,7 @@ class SiteSettings:
     # The OpenStack floating IP to associate with the virtual IP. The default is the address that the how-to uses. None:
     # allocate a floating IP. `webha init` sets this to None.
     floating_ip: Annotated[
-        types.FloatingAddress, Setting("apache drupal vip programs", Trait.DESTINATION, Risk.OUTAGE)
+        types.FloatingAddress, Setting("vip apache drupal programs", Trait.DESTINATION, Risk.OUTAGE)
     ] = "172.22.206.1"
 
     # True: take over the floating IP even if it is attached elsewhere.

@@ -11,7 +11,7 @@ DECLARATIONS: dict[str, Setting] = {
     for key, hint in settings_class.__annotations__.items()
 }
 INVENTORY_FIELDS = {
-    "address": Setting("hosts firewall galera cluster gluster programs", risk=Risk.OUTAGE),
+    "address": Setting("galera hosts firewall cluster gluster programs", risk=Risk.OUTAGE),
     "ssh_hostname": Setting("guards"),
     "ssh_port": Setting("guards"),
 }

@@ -11,11 +11,7 @@ from dataclasses import dataclass
 from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
-from webha.ground.problem import (
-    STATUS_HINT,
-    Problem,
-    build_problem,
-)
+from webha.ground.problem import STATUS_HINT, Problem, build_problem
 from webha_node.system.sql import quote_identifier
 
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix

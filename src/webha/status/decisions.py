@@ -13,17 +13,7 @@ from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_proble
 from webha.layers import table
 from webha.layers.record import Layer
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
-from webha.status import (
-    active_node,
-    database,
-    diagnosis,
-    hosts,
-    pacemaker,
-    restore_points,
-    site,
-    volume,
-    web_server,
-)
+from webha.status import active_node, database, diagnosis, hosts, pacemaker, restore_points, site, volume, web_server
 from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha_node.monitor.alerts.events import CLUSTER_WIDE_CODES
 from webha_node.monitor.codes import KINDS

@@ -4,13 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import combinations
 from shlex import quote
 
-from webha.ground.problem import (
-    DEPLOY_HINT,
-    Problem,
-    assign_node,
-    build_problem,
-    build_unknown,
-)
+from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus

@@ -7,13 +7,7 @@ from webha.cluster.admin_overrides import describe_overrides
 from webha.cluster.decisions import decide_config_activation, find_membership_problems
 from webha.cluster.safety import build_cluster_properties, find_unsafe_properties
 from webha.cluster.state import ClusterNodeState
-from webha.ground.problem import (
-    SHOW_RESOURCES,
-    Problem,
-    assign_node,
-    build_problem,
-    build_unknown,
-)
+from webha.ground.problem import SHOW_RESOURCES, Problem, assign_node, build_problem, build_unknown
 from webha.ground.verdict import Action
 from webha.status import hosts
 from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus

@@ -9,9 +9,7 @@ from pathlib import Path
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import state
 
-from webha.ground.problem import (
-    STATUS_HINT,
-)
+from webha.ground.problem import STATUS_HINT
 from webha.run import outcome
 from webha.run.arguments import STATUS_TASK_FILE, get_deploy_files
 from webha.run.pyinfra_patches import get_cli_parameter

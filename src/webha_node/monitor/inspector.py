@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from threading import Thread
+from xml.etree.ElementTree import ParseError
 
 from webha_node.monitor import capacity, conditions
 from webha_node.monitor.inspection import FINDINGS_PATH, PLAN_PATH, get_result_path
@@ -106,7 +107,8 @@ def _has_unsafe_variable() -> bool:
 
 
 def _read_cluster() -> crm_mon.CrmStatus:
-    return crm_mon.parse_output(_read_output("crm_mon", "-1r", "--output-as=xml")).status
+    """Return Pacemaker's status, which has no resources while Pacemaker is stopped."""
+    return crm_mon.parse_output(run("crm_mon", "-1r", "--output-as=xml", seconds=CHECK_SECONDS).stdout).status
 
 
 def _is_address_stopped() -> bool:
@@ -194,7 +196,7 @@ def evaluate_condition(condition: Callable[[], object], last_result: bool) -> bo
     results = [last_result]
 
     def store_result() -> None:
-        with suppress(OSError, layout.LayoutError):
+        with suppress(OSError, ParseError, layout.LayoutError):
             results.append(bool(condition()))
 
     thread = Thread(target=store_result, daemon=True)

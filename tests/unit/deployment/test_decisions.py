@@ -104,12 +104,12 @@ def test_alert_with_a_new_relay_does_not_send_the_former_relays_login():
     assert comparison.list_ignored(SCOPES["alert.py"].inputs, (), ()) == []
 
 
-def run_steps(record, steps, author=LAPTOP, inputs=(), **folder):
+def run_steps(record, steps, author=LAPTOP, scope=None, **folder):
     """Return the record as the nodes store it after a run of these steps."""
     comparison = Comparison(record, build_values(**folder), author)
     paths = comparison.list_deploy_changes()
     comparison = replace(comparison, record=comparison.begin_changes(paths, steps))
-    return parse_files(format_files(comparison.finish_changes(paths, dict.fromkeys(steps, True), inputs)))
+    return parse_files(format_files(comparison.finish_changes(paths, dict.fromkeys(steps, True), scope)))
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_step_that_has_since_run_with_another_value_must_run_again(other):
 
 def test_command_records_its_own_inputs_and_a_deploy_without_some_layers_records_all():
     record, folder = build_record((LAPTOP, {})), {"backup_target": "/srv/a", "galera_binlog": True}
-    after_backup = run_steps(record, ["backups"], inputs=("backup_target",), **folder)
+    after_backup = run_steps(record, ["backups"], scope=SCOPES["backup.py"], **folder)
     assert after_backup.values == build_values(backup_target="/srv/a")
     assert run_steps(after_backup, MAIN_STEPS, **folder).values == build_values(**folder)
 
@@ -156,3 +156,11 @@ def test_deploy_that_would_undo_another_folders_partly_applied_backups_is_refuse
     assert review.review_deploy(Comparison(record, build_values(), CI)) == []
     with pytest.raises(PyinfraError, match="backup_target would turn off"):
         review.review_deploy(Comparison(record, build_values(), LAPTOP))
+
+
+@pytest.mark.parametrize(("step", "deployed"), [("packages", {}), ("hosts", {}), ("apache", {"https": "off"})])
+def test_commands_use_a_partly_applied_value_once_its_main_step_has_run(step, deployed):
+    record = run_steps(build_record((LAPTOP, {})), [step], https="off")
+    assert (record.include_progress().values, record.pending) == (build_values(**deployed), {})
+    assert run_steps(record, MAIN_STEPS, CI, SCOPES["nodes.py"]).include_progress().values == build_values(**deployed)
+    assert run_steps(record, ["hosts", "packages", *MAIN_STEPS]).progress == {}

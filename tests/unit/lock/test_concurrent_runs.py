@@ -59,7 +59,8 @@ class SimulatedRun:
         self.simulation, self.run = simulation, run(number, nodes=NAMES)
         self.has_checked = self.is_working = self.refused = self.dead = False
         self.changes = {"An operation": ("nodoha",)} if changes else {}
-        self.holder = deploy_lock.DeployLock(list(simulation.nodes.values()), takeover)
+        self.holder = deploy_lock.DeployLock()
+        self.holder.hosts, self.holder.takeover = list(simulation.nodes.values()), takeover
         self.thread = greenlet(self._run_steps)
 
     def _run_steps(self):

@@ -26,6 +26,8 @@ def test_setting_declares_the_steps_that_it_changes(planner, key):
     changed = planner.find_changed_steps(key)
     if key in UPDATE_KEYS or key.startswith("wp_cli_"):  # some of these matter only to a later update
         changed.add("drupal")
+    if key == "backup_max_age":  # webha backup applies it through that step
+        changed.add("backups")
     declared = set(DECLARATIONS[key].steps.split()) - {"guards"}  # that step only checks
     assert declared == changed, f"{key} changes the steps {sorted(changed)}: correct its Setting(...)"
 

@@ -21,12 +21,7 @@ from webha_node.monitor.fencing import FencingState, query_fencing_state
 from webha_node.monitor.node_checks import CHECKS, Check, Values
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
-from webha_node.monitor.problems import (
-    MonitorSnapshot,
-    find_problems,
-    find_unverifiable_codes,
-    is_donor_message,
-)
+from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
 from webha_node.monitor.state import Measurements, Problem
 from webha_node.monitor.watch import checks
 from webha_node.monitor.watch.checks import PeriodicCheck
