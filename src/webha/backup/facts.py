@@ -95,6 +95,7 @@ def _build_scratch_script(root: str) -> str:
     return (
         f'[ ! -e {lock} ] || flock -ns {lock} true || echo "activity $(cat {lock})"; '
         f"[ ! -e {checksums} ] || echo staged; "
+        f"systemctl is-active {get_site_path(BACKUP_TIMER, root)} 2>/dev/null | grep -x inactive; "
         f"! pgrep -f '{JOB_PATTERN}' >/dev/null || exit 0; "  # a running job's data would count twice
         f"stat -f -c 'disk %S %b %a' {BACKUP_WORK_DIR} {BACKUP_WORK_DIR.parent} 2>/dev/null | head -n 1"
     )
@@ -109,6 +110,7 @@ def _parse_local_state(lines: Iterable[str]) -> dict[str, Any]:
     return {
         "activity": fields.get("activity", ""),
         "usable_bytes": usable_bytes,
+        "is_timer_stopped": "inactive" in fields,
         "is_staged": "staged" in fields,
         "scheduled_at": float(fields.get("scheduled", 0)),
     }

@@ -56,7 +56,7 @@ def _find_target_problems(state: BackupState, target: str) -> Iterator[Problem]:
     if state.full is not None and state.full >= conditions.TARGET_FULL_PERCENT:
         advice = "make room, or keep fewer points (backup_keep)"
         yield build_problem("backup-target", f"{target} is {state.full} % full", show_disk, advice)
-    if not state.installed:
+    if not state.installed or state.is_timer_stopped:
         yield build_problem("backup-timer", "no timer makes restore points", DEPLOY_HINT)
 
 

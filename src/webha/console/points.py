@@ -1,6 +1,7 @@
 """List the restore points, without a lock and without changing anything."""
 
 import json
+import sys
 import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -18,10 +19,7 @@ def format_restore_points(cluster: Cluster, site: str | None, *, as_json: bool) 
     """Return the restore points of one site, or of all in the repository. Raises ConsoleError."""
     settings, repository = cluster.settings, _read_listing(cluster.logins)
     if settings.backup_target not in (None, repository.target):
-        raise ssh.InvalidSetupError(
-            f"the nodes back up to {repository.target}, but backup_target is {settings.backup_target}: correct the "
-            f"setting, or run {TaskHint('deploy')} to change the target"
-        )
+        print(f"The nodes back up to {repository.target}, not to {settings.backup_target}.", file=sys.stderr)
     points, cluster_name = repository.points, settings.cluster_name
     all_sites = list(dict.fromkeys([*settings.by_site, *(point.site for point in points)]))
     if site not in (None, "all", *all_sites):

@@ -107,7 +107,8 @@ def pull_from_repository(
 
 
 def _read_record(login: ssh.Login) -> Record | None:
-    return node_files.parse_deployment(ssh.run_private_script(login, node_files.DEPLOYMENT_QUERY)).record
+    found = node_files.parse_deployment(ssh.run_private_script(login, node_files.DEPLOYMENT_QUERY)).record
+    return found.include_progress() if found else None
 
 
 def _read_secrets(login: ssh.Login, node: str, *all_settings: Settings) -> dict[str, str]:

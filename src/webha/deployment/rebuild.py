@@ -64,7 +64,6 @@ def plan_folder(record: Record, overrides: Values, new_nodes: Sequence[Inventory
     """Return the folder for a record, with ``new_nodes`` in place of the lost ones. Raises ValueError."""
     if problem := describe_outdated_package(get_package_version(), [record.version]):
         raise ValueError(problem)
-    record = record.include_progress()
     values: dict[str, Any] = {}
     files, tasks = {}, []
     for path, value in {**record.values, **overrides}.items():

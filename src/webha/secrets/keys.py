@@ -9,6 +9,7 @@ A folder without the CA's key can issue nothing, and works with the certificates
 """
 
 import re
+import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -165,7 +166,8 @@ def _get_or_issue_certificate(
         reason = certificates.describe_renewal_reason(pair, ca_pair, name_list, now, client=client)
         if reason or (extend and certificates.is_ending_before_ca(pair, ca_pair)):
             pair = certificates.issue_certificate(ca_pair, name_list, now, client=client)
-            credentials.write_secret_file(file, pair, directory)
+            if "--dry" not in sys.argv or directory != SECRETS_DIR:
+                credentials.write_secret_file(file, pair, directory)
     except certificates.ExpiredCaError as error:
         raise ValueError(f"{error}: create a new one with {TaskHint('rotate', part='ca')}") from error
     except (TypeError, ValueError) as error:

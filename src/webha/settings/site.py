@@ -176,7 +176,7 @@ class SiteSettings:
 
     # The site's database user, at localhost.
     drupal_db_user: Annotated[
-        types.SqlName, Setting("drupal backups programs", Trait.IDENTITY, alias="site_database_user")
+        types.SqlName, Setting("drupal backups watch programs", Trait.IDENTITY, alias="site_database_user")
     ] = "drupal"
 
     # Additional host names that Drupal accepts, as regular expressions. Drupal always accepts server_name,

@@ -128,6 +128,7 @@ def test_healthy_backups_report_no_problems_and_show_the_last_restore_point():
     [
         (replace(HEALTHY, target="absent"), "/b has no backup repository"),
         (replace(HEALTHY, writable=False), "/b cannot be written"),
+        (replace(HEALTHY, is_timer_stopped=True), "no timer makes restore points"),
         (replace(HEALTHY, full=TARGET_FULL_PERCENT), "/b is 90 % full"),
         (replace(HEALTHY, installed=False), "no timer makes restore points"),
         (replace(HEALTHY, failed=BackupFailure(NOW, "b", "it is full")), "b: the last backup failed: it is full"),

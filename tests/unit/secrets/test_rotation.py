@@ -1,12 +1,14 @@
 """The content of secrets/ at each stage of a rotation, and after an interrupted one."""
 
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from webha.ground.inventory import Node
+from webha.run.current import Run
 from webha.secrets import certificates, credentials, keys, rotation
 from webha.secrets.decisions import find_foreign_ca_problems
 from webha.settings.schema import Settings, find_invalid_value_problems
@@ -129,7 +131,10 @@ def test_database_password_rotation_changes_no_other_secret(folder: Path) -> Non
     assert credentials.get_or_create_secret("drupal_db_password") == (folder / "drupal_db_password").read_text().strip()
 
 
-def test_new_certificates_for_a_rotation_are_generated_once_per_run_and_not_once_per_node(folder: Path) -> None:
+def test_new_certificates_for_a_rotation_are_generated_once_per_run_and_not_once_per_node(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(rotation, "get_run", cache(Run))
     first = rotation.prepare_stages("certificates", NODES, SETTINGS)
     assert rotation.prepare_stages("certificates", NODES, SETTINGS) is first
     assert folder.exists()
@@ -167,3 +172,11 @@ def test_node_that_trusts_a_different_ca_than_the_one_in_the_secrets_folder_is_r
 @pytest.mark.parametrize("part", rotation.ROTATABLE_PARTS)
 def test_option_that_selects_the_secret_to_rotate_accepts_every_rotatable_secret(part):
     assert find_invalid_value_problems({"part": part}) == []
+
+
+def test_dry_run_with_another_name_keeps_the_sites_certificate(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    stored = (folder / keys.SITE_FILE).read_text()
+    monkeypatch.setattr("sys.argv", ["pyinfra", "--dry"])
+    planned = keys.build_site_pem("self-signed", "hacloud", ["new.example.org"], None, None)
+    assert "new.example.org" in certificates.parse_pem_certificates(planned)[0].names
+    assert (folder / keys.SITE_FILE).read_text() == stored
