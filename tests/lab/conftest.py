@@ -34,6 +34,7 @@ patching.prevent()
 MACHINES = pytest.StashKey[Machines]()
 _SKIPPED = pytest.StashKey[list[str]]()
 _IS_LATE = pytest.StashKey[dict[Path, bool]]()  # by module
+_EXIT_CODE = pytest.StashKey[int]()
 _SPOIL_REASONS = pytest.StashKey[set[str]]()
 
 
@@ -78,14 +79,15 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def _list_modules_not_passed(config: pytest.Config, items: list[pytest.Item], commit: str) -> None:
-    """Print the modules and end pytest, with exit code 1 if there are any."""
+    """Print the modules instead of running tests. The exit code is 1 if there are any."""
     if history.run_git("rev-parse", "--verify", "--end-of-options", f"{commit}^{{commit}}") is None:
         raise pytest.UsageError(f"--since {commit}: this repository has no such commit; git log lists them")
     lines = rotation.describe_modules_not_passed(items, commit)
-    for line in lines:
-        config.get_terminal_writer().line(line)
     count = f"{len(lines)} of {len({item.path for item in items})}"
-    pytest.exit(f"{count} modules have not passed on {config.getoption('--suite')} since {commit}", int(bool(lines)))
+    for line in (*lines, f"{count} modules have not passed on {config.getoption('--suite')} since {commit}."):
+        config.get_terminal_writer().line(line)
+    config.stash[_EXIT_CODE] = int(bool(lines))
+    items.clear()
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -135,6 +137,7 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
     stash = session.config.stash
+    session.exitstatus = stash.get(_EXIT_CODE, session.exitstatus)
     if MACHINES in stash:
         stash[MACHINES].end()
     file = session.config.getoption("--left")

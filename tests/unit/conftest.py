@@ -5,6 +5,7 @@ Hypothesis draws a few examples, the same on every run. A test that needs more s
 
 import gc
 import os
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pyinfra_cli  # noqa: F401
@@ -39,7 +40,7 @@ def pytest_sessionfinish() -> None:
 @pytest.fixture(scope="session", autouse=True)
 def _discard_final_notes():
     """Discard the runs' final notes, such as "Drupal is INSECURE", so that they are not printed at exit."""
-    with patch.object(summary, "atexit"):
+    with patch.object(summary, "atexit", SimpleNamespace(register=lambda _: None)):
         yield
 
 

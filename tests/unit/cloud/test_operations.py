@@ -3,6 +3,7 @@ import os
 import shlex
 import sys
 from dataclasses import replace
+from functools import cache
 from types import SimpleNamespace
 
 import pytest
@@ -16,6 +17,7 @@ from webha.cloud.decisions import plan_address_pairs, plan_vip_port
 from webha.cloud.facts import OpenStackProject
 from webha.cloud.state import Cloud
 from webha.ground.probe import SET_ENGLISH_LOCALE
+from webha.run.current import Run
 
 from ..stubs import execute, execute_operation
 from .test_decisions import DESIRED, PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
@@ -39,6 +41,7 @@ ALL_OPERATIONS = [
 
 @pytest.fixture(autouse=True)
 def run_on_control_host_without_cache(monkeypatch):
+    monkeypatch.setattr(cloud, "get_run", cache(Run))
     monkeypatch.setattr(cloud, "is_control_host", lambda: True)
     monkeypatch.setattr(cloud, "get_control_hosts", lambda: [cloud.host])
 

@@ -98,9 +98,7 @@ def test_status_page_shows_other_nodes_as_unknown_without_corosync() -> None:
 
 
 def test_status_page_shows_an_outdated_backup_as_a_problem_of_the_cluster_and_not_of_one_node() -> None:
-    page = build_page(
-        build_snapshot(seen=replace(HEALTHY_MEASUREMENTS, restore_point_age=50 * 3600.0)), {B: PASSIVE, C: PASSIVE}
-    )
+    page = build_page(build_snapshot(points={"last": {"when": NOW - 50 * 3600}}), {B: PASSIVE, C: PASSIVE})
     assert [(problem.nodes, problem.code) for problem in page.troubles] == [((), "backup-old")]
     assert {page.get_layer_state("backup", node) for node in NODES} == {STATE_PROBLEM}
 
