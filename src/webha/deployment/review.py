@@ -16,7 +16,7 @@ from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import SOURCE_KEYS
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
-from webha_node.system.task_commands import Scope
+from webha_node.system.task_commands import STEPS, Scope
 
 
 def list_confirmed_names() -> list[str]:
@@ -38,6 +38,8 @@ def review_deploy(comparison: Comparison) -> list[str]:
     for path, progress in comparison.record.progress.items():
         if not comparison.has_begun_value(path) and steps.keys() & progress.steps:
             lines.append(f"{path}: this undoes a partly applied change by {progress.author}")
+    if lines and any(file.removesuffix(".py") not in ("deploy", *STEPS) for file in arguments.get_deploy_files()):
+        lines.append("Your own deploy file applies only those that belong to its layers.")
     _show_changes(lines)
     if any(flat.has_key(path, SOURCE_KEYS) for path in paths) and "drupal" in steps:
         logger.info(f"A site that has code keeps it. Its source and commands take effect with {TaskHint('site')}.")
