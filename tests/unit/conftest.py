@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 import pyinfra_cli  # noqa: F401
 import pytest
-from gevent import monkey
+from gevent import monkey, sleep
 from hypothesis import settings
 
 from tests import history
@@ -42,6 +42,12 @@ def _discard_final_notes():
     """Discard the runs' final notes, such as "Drupal is INSECURE", so that they are not printed at exit."""
     with patch.object(summary, "atexit", SimpleNamespace(register=lambda _: None)):
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _close_deferred_descriptors():
+    """Let gevent's loop close what earlier modules have left, because select() takes no descriptor above 1023."""
+    sleep(0.001)
 
 
 @pytest.fixture
