@@ -130,7 +130,8 @@ class Comparison:
     def has_begun_value(self, path: str) -> bool:
         """Return True if the folder's value is the one that some steps have applied."""
         progress = self.record.progress.get(path)
-        return progress is not None and path not in flat.list_differences(progress.values, self.folder)
+        digest = flat.compute_digest(self.folder, path)
+        return progress is not None and flat.compute_digest(progress.values, path) == digest
 
     def list_finished_steps(self, path: str, is_finished_by_step: Mapping[str, bool]) -> list[str]:
         """Return the steps that have applied the folder's value, in this run or in earlier ones."""

@@ -45,7 +45,7 @@ class Run:
 
 def get_run() -> Run:
     """Return the run that belongs to pyinfra's current state."""
-    state = ctx_state.get()  # type: ignore[no-untyped-call]
+    state = ctx_state.get()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     if state is None:  # outside a run, nothing is kept
         return Run()
     if not hasattr(state, "webha_run"):

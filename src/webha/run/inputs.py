@@ -49,7 +49,8 @@ def _read_host_data() -> dict[str, Any]:
     if not hasattr(loaded, "has_resolved_aliases"):
         resolve_inventory_aliases(loaded)
         loaded.has_resolved_aliases = True
-    return {**host.data.dict(), **get_run().deployed_settings.get(host.name, {})}  # type: ignore[no-untyped-call]
+    data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
+    return data | get_run().deployed_settings.get(host.name, {})
 
 
 def _route_overrides(data: dict[str, Any]) -> dict[str, Any]:
@@ -156,7 +157,7 @@ def validate_all_nodes(state: State) -> None:
         )
     for node in nodes:
         with ctx_host.use(node):
-            if get_deploy_files() != [STATUS_TASK_FILE]:  # it has always accepted misspelt keys and --serial
+            if get_deploy_files() != [STATUS_TASK_FILE]:  # the status accepts misspelt keys and --serial
                 validate_settings()
             elif errors := schema.find_invalid_value_problems(_route_overrides(_read_host_data()), get_raw_cli_data()):
                 refuse_run(*errors)

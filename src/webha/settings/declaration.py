@@ -1,4 +1,4 @@
-"""What a setting's field declares besides its type and its default."""
+"""A setting's declaration: its steps, its traits and its risk."""
 
 from dataclasses import dataclass
 from enum import Flag, StrEnum, auto

@@ -39,7 +39,7 @@ class InspectedSite(Site):
 
 @dataclass(frozen=True)
 class Plan:
-    """What the settings expect of a node. tasks/watch.py writes it to ``PLAN_PATH``."""
+    """The units, files and sites to inspect. tasks/watch.py writes this plan to ``PLAN_PATH``."""
 
     running_units: list[str]
     enabled_units: list[str]
