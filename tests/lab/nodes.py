@@ -293,7 +293,8 @@ def wait_for_healthy_cluster(seconds: float = 120) -> float:
     start_time = time.monotonic()
     while problem := find_health_problem() or find_gluster_problem():
         assert time.monotonic() - start_time < scale_timeout(seconds), (
-            f"after {scale_timeout(seconds)} s still not whole: {problem}"
+            f"after {scale_timeout(seconds)} s still not healthy: {problem}\n"
+            + on("nodoha", "timeout 20 gluster volume heal fs_ha info | head -40", check=False, timeout=40)
         )
         time.sleep(scale_timeout(1))  # each check takes CPU time from the nodes
     return time.monotonic() - start_time

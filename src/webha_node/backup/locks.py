@@ -49,8 +49,11 @@ def prepare_control_dir(root: Path, timeout: float = 0.0) -> Path:
     volume = sites.get_volume_mount(root)
     if not wait_until(volume.is_mount, timeout, 1):
         raise BackupError(f"the volume {volume} is not mounted here: see journalctl -u webha-docroot")
-    for folder in (volume, root):
-        (folder / CONTROL_DIR_NAME).mkdir(mode=0o700, exist_ok=True)
+    (volume / CONTROL_DIR_NAME).mkdir(mode=0o700, exist_ok=True)
+    if root != volume and root / CONTROL_DIR_NAME not in root.iterdir():
+        # All nodes' timers get here together, and Gluster can damage a folder that several nodes create at once.
+        with hold_lock(_STATE, volume):
+            (root / CONTROL_DIR_NAME).mkdir(mode=0o700, exist_ok=True)
     return root / CONTROL_DIR_NAME
 
 

@@ -67,6 +67,10 @@ class Scheduler:
         if not Path(values.brick, ".webha-release").exists() or maintenance.is_enabled():
             return  # the volume has no site yet, or an administrator works on it
         is_due = are_names_due(self._record, values.name) or are_contents_due(self._record)
+        # The first comparison creates the exchange folder. If several nodes create a folder at the same instant,
+        # Gluster can leave it damaged on one brick, and never heals that (posix_lookup, "stale gfid handle").
+        if self._record == record.Record() and values.name != min(values.read_brick_nodes().values(), default=""):
+            is_due = False
         if durability.needs_attribute(Path(values.brick)):
             _start_unit("check", protocol.MakeBrickSynchronous())
         elif is_due and not comparison.find_offline_nodes(values.read_brick_nodes().values()):

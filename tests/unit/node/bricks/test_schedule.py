@@ -1,0 +1,23 @@
+"""Which nodes start a comparison of the bricks."""
+
+import pytest
+
+from webha_node.bricks import comparison, durability, record, schedule
+from webha_node.bricks.model import Values
+from webha_node.system import maintenance
+
+
+@pytest.mark.parametrize(("stored", "expected"), [(record.Record(), "a"), (record.Record(compared_at=1), "abc")])
+def test_only_one_node_starts_the_comparison_that_creates_the_shared_folder(tmp_path, monkeypatch, stored, expected):
+    (tmp_path / ".webha-release").touch()
+    monkeypatch.setattr(Values, "read_brick_nodes", lambda _: {"0": "b", "1": "a", "2": "c"})
+    monkeypatch.setattr(maintenance, "is_enabled", lambda: False)
+    monkeypatch.setattr(durability, "needs_attribute", lambda _: False)
+    monkeypatch.setattr(comparison, "find_offline_nodes", lambda _: [])
+    started = []
+    for node in "abc":
+        monkeypatch.setattr(schedule, "_start_unit", lambda *_, node=node: started.append(node))
+        scheduler = schedule.Scheduler(Values(node, "volume", str(tmp_path), str(tmp_path)))
+        monkeypatch.setattr(scheduler, "_record", stored)
+        scheduler.start_due_check()
+    assert "".join(started) == expected
