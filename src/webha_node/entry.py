@@ -2,7 +2,7 @@
 
 ``node.pyz PROGRAM [UNIT]`` runs a program. If UNIT is given, the program records its digest when it starts. ``node.pyz
 digest PROGRAM UNIT`` prints the digest. The exit code is 78 (configuration error) if the program's settings are
-invalid.
+invalid. ``node.pyz sandbox`` is described in :mod:`webha_node.web.sandbox`.
 """
 
 import sys
@@ -12,6 +12,7 @@ from importlib import import_module
 from webha_node import PROGRAMS, digest
 from webha_node.system import hints
 from webha_node.values import ValuesError, load_values
+from webha_node.web import sandbox
 
 EXIT_CONFIG_ERROR = 78  # sysexits.h: EX_CONFIG
 EXIT_USAGE = 64
@@ -20,6 +21,8 @@ EXIT_USAGE = 64
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command given on the command line, and return the exit code."""
     arguments = list(sys.argv[1:] if argv is None else argv)
+    if arguments[:1] == ["sandbox"] and arguments[3:]:
+        sandbox.launch_command(arguments[1], arguments[2], arguments[3:])
     wants_digest = arguments[:1] == ["digest"]
     program, *units = (arguments[1:] if wants_digest else arguments) or [""]
     if program not in PROGRAMS or len(units) > 1 or (wants_digest and not units):

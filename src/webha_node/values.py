@@ -7,6 +7,7 @@ from typing import Any, TypeVar, get_type_hints
 
 T = TypeVar("T")
 NODE_CONFIG_PATH = Path("/etc/webha/node.json")
+NODE_ARCHIVE = "/usr/local/lib/webha/node.pyz"  # this package as a zip archive
 # The supported value types, with their descriptions for error messages.
 _TYPE_DESCRIPTIONS: dict[Any, str] = {
     str: "a text",

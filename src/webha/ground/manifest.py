@@ -9,7 +9,7 @@ from webha_node import values
 
 MANAGED_HEADER = "Written by pyinfra-webha"  # appears in the first lines of every managed file
 PROGRAM_DIR = "/usr/local/lib/webha"
-NODE_ARCHIVE = f"{PROGRAM_DIR}/node.pyz"  # the webha_node package as a zip archive
+NODE_ARCHIVE = values.NODE_ARCHIVE
 NODE_VALUES_FILE = str(values.NODE_CONFIG_PATH)
 UNIT_DIR = "/etc/systemd/system"
 RUNTIME_DIR = "/run/webha"  # holds each daemon's start-up digest and its last message

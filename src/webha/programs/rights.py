@@ -61,9 +61,9 @@ _PROGRAM_RIGHTS = {
     # Tests Apache's configuration, which may name the owner's keys, before it reloads Apache.
     "acme": UnitRights(("CAP_DAC_OVERRIDE",), reads=("/etc/apache2", "/etc/ssl/private")),
     "aside": UnitRights(("CAP_DAC_READ_SEARCH",)),
-    # Copies other users' files with their ownership, and lowers its own priority (nice, ionice).
+    # Copies other users' files with their ownership, stops the scratch database, and lowers its own priority.
     "backup": UnitRights(
-        ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_FSETID", "CAP_MKNOD", "CAP_SETGID", "CAP_SETUID"),
+        ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_FSETID", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"),
         calls=("@resources",),
         reads=(_MYSQL_CONFIG_DIR, "/etc/corosync", "/var/lib/glusterd", "/etc/ssl/glusterfs.key"),
     ),

@@ -127,10 +127,11 @@ def _find_database_problems(folder: Path, backup_record: record.BackupRecord, ro
         DRILL_DIR, backup_record.database, backup_record.charset, backup_record.collation, max_write_set_bytes
     ) as server:
         server.load_dump(folder / record.DUMP_FILE_NAME)
-        tables = server.run_query(
-            "SELECT table_name FROM information_schema.tables WHERE table_schema=DATABASE() AND table_type IN ('BASE "
-            "TABLE', 'SYSTEM VERSIONED')"
-        ).splitlines()
+        listing = server.run_query(
+            "SELECT HEX(table_name) FROM information_schema.tables WHERE table_schema=DATABASE() "
+            "AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')"
+        )
+        tables = [name for (name,) in sql.decode_hex_rows(listing)]
         rows = {table: int(server.run_query(f"SELECT COUNT(*) FROM {sql.quote_identifier(table)}")) for table in tables}
         mismatches = [
             f"{table}: {rows.get(table)} of {backup_record.rows.get(table)} rows"

@@ -19,7 +19,7 @@ from webha_node.site.layout import RELEASES_DIR
 from webha_node.system.disk_space import require_free_space, round_to_blocks
 from webha_node.system.hints import TaskHint
 from webha_node.trees.comparison import Comparison, Differences
-from webha_node.trees.copying import copy_to_volume, run_rsync
+from webha_node.trees.copying import copy_to_volume
 from webha_node.trees.paths import TOP, Exclusions
 from webha_node.web.account import find_account
 
@@ -113,7 +113,7 @@ def plan_replacement(
 
 
 def _add_skipped_archives(source: Path, target: Path) -> None:
-    """Copy the releases' archives that rsync took for present. Raises BackupError if one is still missing.
+    """Copy the releases' archives that the comparison took for present. Raises BackupError if one is still missing.
 
     After another node has deleted a hard link, Gluster's client still finds that name while it caches the file under
     another name. Only a listing of the folder shows the truth.
@@ -135,7 +135,7 @@ def restore_lost_settings(files: Path, root: Path, app: apps.App) -> list[str]:
     missing = [name for name in names if not os.path.lexists(root / name)]
     for name in missing:
         require_restorable_path(files / name, root / name)
-        run_rsync("the settings could not be restored", "--relative", f"{files}/./{name}", f"{root}/")
+        copy_to_volume(Comparison(files, root).find_differences([name]), files, root)
     return missing
 
 

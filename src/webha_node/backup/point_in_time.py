@@ -98,7 +98,7 @@ def roll_dump_forward(backup_record: record.BackupRecord, folder: Path, logs: li
         folder, backup_record.database, backup_record.charset, backup_record.collation
     ) as server:
         server.load_dump(dump)
-        server.load_dump(replay_file)
+        server.load_dump(replay_file, as_site=False)  # BINLOG statements need privileges
         server.write_dump(dump)
     replay_file.unlink()
     return unfiltered.transactions

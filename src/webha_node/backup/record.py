@@ -2,12 +2,12 @@
 
 import hashlib
 import json
-import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from webha_node.sql import own_dump
 from webha_node.system.files import write_atomically
 
 UNVERIFIED_FILE_NAME = "unverified"  # a flag from a recovery that may lack files to the next backup
@@ -23,7 +23,6 @@ RECORD_FILE_NAME, DUMP_FILE_NAME, FILES_DIR_NAME, CHECKSUMS_FILE_NAME, MACHINE_D
 # How the cluster was deployed, and the owner's rule files. A restore point has copies in MACHINE_DIR_NAME.
 DEPLOYMENT_DIR = "/var/lib/webha"
 DEPLOYMENT_FILE_NAME, OWNER_FILES_FILE_NAME = "deployment.json", "deployment-files.json"
-_CREATE_TABLE_PATTERN = re.compile(rb"^CREATE TABLE `((?:[^`]|``)+)` \(")
 _BINLOG_HEAD_BYTES = 1024  # how much of a binary log's start identifies it
 _BINLOG_FLAGS_SLICE = slice(21, 23)  # flags of the first event, which tell MariaDB whether the log was closed
 
@@ -69,20 +68,8 @@ def read_record(folder: Path) -> BackupRecord:
 
 def count_dump_rows(dump: Path) -> dict[str, int]:
     """Count the rows of each table in a dump, in which mariadb-dump writes one row per line."""
-    row_counts: dict[str, int] = {}
-    table, inserting = "", False
     with dump.open("rb") as file:
-        for line in file:
-            if inserting and line.startswith(b"("):
-                row_counts[table] += 1
-                inserting = not line.endswith(b";\n")
-            elif line.startswith(b"INSERT INTO "):
-                inserting = not line.endswith(b";\n")
-                row_counts[table] += 0 if inserting else 1
-            elif (table_match := _CREATE_TABLE_PATTERN.match(line)) is not None:
-                table = table_match[1].replace(b"``", b"`").decode("utf-8", "replace")
-                row_counts[table] = 0
-    return row_counts
+        return own_dump.count_rows(file)
 
 
 def read_backup_state(folder: Path) -> dict[str, Any]:

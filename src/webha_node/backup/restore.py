@@ -32,12 +32,13 @@ from webha_node.site import apps, layout, own_settings, ownership, replacement, 
 from webha_node.site.application import Application
 from webha_node.site.program import create_writable_folders, lock_releases
 from webha_node.site.transfer import importer
-from webha_node.sql import database
+from webha_node.sql import database, restoring
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.files import sync_file_system
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.trees.copying import copy_to_volume
 from webha_node.web import object_cache
+from webha_node.web.account import find_account
 
 RESTORE_DIR = BACKUP_WORK_DIR / "back"
 _PART_DESCRIPTIONS = {
@@ -273,7 +274,7 @@ def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) 
         require_free_space({database.get_data_dir(): table_dump.stat().st_size}, f"the table {request.table}")
     _save_if_requested(values, request)
     try:
-        table_restore.load_table(table_dump, request.table, values.database)
+        restoring.restore_database(values.database, table_dump, values.user, find_account(values.root), is_partial=True)
         _sync_database()
     finally:
         object_cache.empty_cache(values.root)
@@ -329,7 +330,7 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
                 )
             importer.forget_imports(root, "files", "private")
         if request.part != "files":
-            database.restore_database(values.database, extracted.dump, values.user)
+            restoring.restore_database(values.database, extracted.dump, values.user, find_account(root))
             _sync_database()
         writable.remove_cache_folders(root, app)
         web_server.follow_current_release(root)  # or the former code could migrate the restored database

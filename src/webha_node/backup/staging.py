@@ -166,7 +166,8 @@ class StagingArea:
     def reserve(self, activity: str, lock_options: int = 0) -> Iterator[None]:
         """Keep this node's other backups and copies out of the directory. Afterwards, only the staged files stay."""
         self.files.mkdir(parents=True, exist_ok=True)
-        BACKUP_WORK_DIR.chmod(0o700)
+        BACKUP_WORK_DIR.chmod(0o710)  # a scratch database may be running in it
+        self.stage.chmod(0o700)
         with sites.get_site_path(STAGING_LOCK_FILE, self.root).open("a") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | lock_options)
             Path(lock.name).write_text(activity, encoding="utf-8")

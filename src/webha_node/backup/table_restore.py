@@ -5,10 +5,9 @@ import re
 from difflib import get_close_matches
 from pathlib import Path
 
-from webha_node.backup.repository import BackupError, BackupRefusedError
-from webha_node.sql import database
+from webha_node.backup.repository import BackupRefusedError
+from webha_node.sql import own_dump
 from webha_node.system.disk_space import require_free_space
-from webha_node.system.sql import build_client_command
 
 _MAX_TABLES_SHOWN = 40
 # The section headings of mariadb-dump. Sequences come before all tables and the final definitions of views after them.
@@ -37,21 +36,24 @@ def extract_table(dump: Path, table: str) -> Path:
     return table_dump
 
 
-def load_table(table_dump: Path, table: str, database_name: str) -> None:
-    with database.open_dump(table_dump) as lines:
-        failure = database.load_dump(lines, (*build_client_command(), "--binary-mode", database_name))
-    if failure:
-        raise BackupError(f"the table {table} could not be restored: {failure}")
-
-
 def find_table_sections(dump: bytes | mmap.mmap, table: str) -> tuple[slice, ...]:
     """Return the byte ranges of a dump that recreate one table or view.
 
     These are the dump's header, the table's own sections and the dump's footer. Raises BackupError if the dump has no
     such table.
     """
-    headings = [(match.start(), match[1]) for match in _SECTION_HEADING_PATTERN.finditer(dump)]
-    names = [name.replace(b"``", b"`").decode("utf-8", "replace") if name else None for _, name in headings]
+    headings, offset, heading_end = [], 0, 0
+    for text in own_dump.split_dump(line[0] for line in re.finditer(rb".*\n|.+", dump)):
+        if (
+            text.startswith(b"-- ")
+            and offset >= heading_end
+            and (match := _SECTION_HEADING_PATTERN.match(dump, offset))
+        ):
+            headings.append((offset, match[1]))
+            heading_end = match.end()
+        offset += len(text)
+    # In a heading, each line of a name is a comment.
+    names = [own_dump.decode_name(name.replace(b"\n-- ", b"\n")) if name else None for _, name in headings]
     if table not in names:
         available = list(dict.fromkeys(filter(None, names)))
         shown = ", ".join(available)

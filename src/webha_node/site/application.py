@@ -4,21 +4,18 @@ import http.client
 import json
 import os
 import shlex
-import signal
-import subprocess
-import tempfile
 import time
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from webha_node.site import apps, drush_runner, layout, tools, web_server
+from webha_node.site.code_runner import run_site_code
 from webha_node.site.model import Site
-from webha_node.sql import database, dumping
+from webha_node.sql import database, dumping, restoring
 from webha_node.system import files
-from webha_node.system.commands import run
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sites import get_site_name, get_site_path
 from webha_node.web import front_page, object_cache, proxy
@@ -28,6 +25,7 @@ from webha_node.web.account import find_account
 RESTORE_PID_FILE = Path("/run/webha/site.restoring")
 UPDATE_TIMEOUT_SECONDS = 3600.0  # for database updates
 PAGE_TIMEOUT_SECONDS = 30.0  # for a good response
+_NO_UPDATES: dict[str, Any] = {"updates": [], "post": [], "wrong": [], "closed": False}
 
 
 @contextmanager
@@ -122,27 +120,12 @@ class Application:
         program, *arguments = shlex.split(line)
         words = [program, *(["--yes"] if program == "drush" else []), *arguments]
         command = tools.build_command(self.site, release, words, commands.url, commands.wp_cli)
-        with tempfile.TemporaryFile("w+", errors="replace") as output:  # a process left behind would keep a pipe open
-            process = subprocess.Popen(
-                command.argv,
-                cwd=command.cwd,
-                env=command.env,
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=output,
-                start_new_session=True,
-            )
-            try:
-                status = process.wait(UPDATE_TIMEOUT_SECONDS)
-            finally:  # nothing that it started may write while the database is restored
-                with suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
-            output.seek(0)
-            text = output.read()
+        process = run_site_code(command.argv, UPDATE_TIMEOUT_SECONDS, cwd=command.cwd, env=command.env)
+        status, text = process.returncode, process.stdout + process.stderr
         end = " ".join(text.split())[-drush_runner.MAX_ERROR_CHARS :]
         if status:
             raise ChangeError(f"`{line}` exited with status {status}: {end}")
-        if end.endswith("[y/n]"):  # WP_CLI::confirm exits with 0 if it gets no answer
+        if process.stdout.rstrip().endswith("[y/n]"):  # WP_CLI::confirm exits with 0 if it gets no answer
             raise ChangeError(f"`{line}` stopped at a question, so add --yes to it: {end}")
         return text
 
@@ -168,7 +151,7 @@ class Application:
         Meanwhile, pages on this node, which is the active node, answer 503.
         """
         with block_pages_during_restore(self.root):
-            database.restore_database(self.site.database, path, self.site.user)
+            restoring.restore_database(self.site.database, path, self.site.user, find_account(self.root))
 
     def reload_web_server(self) -> None:
         """Switch this node's web server to the current release."""
@@ -219,7 +202,7 @@ class Application:
     def _run_update_script(self, release: str, action: str) -> dict[str, Any]:
         app, served_dir = layout.detect_app_and_served_dir(layout.get_code_dir(self.root, release))
         if not app.program:
-            return {"updates": [], "post": [], "wrong": [], "closed": False}
+            return _NO_UPDATES
         request = {"root": str(served_dir), "host": self.site.vip, "action": action}
         command = (
             *find_account(self.root).run_as,
@@ -228,7 +211,7 @@ class Application:
             "memory_limit=512M",
             get_site_path(app.program, self.root),
         )
-        process = run(*command, seconds=UPDATE_TIMEOUT_SECONDS, stdin_text=json.dumps(request))
+        process = run_site_code(command, UPDATE_TIMEOUT_SECONDS, json.dumps(request))
         try:
             result = json.loads(process.stdout.splitlines()[-1])
         except (IndexError, ValueError):
@@ -239,4 +222,4 @@ class Application:
             raise ChangeError(
                 f"the site's code of the release {release} fails ({action}): {output[:600] or process.returncode}"
             )
-        return result
+        return _NO_UPDATES | result

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.site import layout
+from webha_node.site.code_runner import run_site_code
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web.account import Account, find_account
@@ -36,7 +37,16 @@ def build_drush_command(
     drush builds links from ``--uri``, which is set to ``host`` unless the arguments already include it.
     """
     uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
-    return (*account.run_as, "php", "-d", "memory_limit=512M", str(drush_path), f"--root={root}", *uri, *arguments)
+    return (
+        *account.run_owner_command,
+        "php",
+        "-d",
+        "memory_limit=512M",
+        str(drush_path),
+        f"--root={root}",
+        *uri,
+        *arguments,
+    )
 
 
 def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
@@ -56,18 +66,10 @@ def run_drush(root: Path, host: str, arguments: Sequence[str]) -> int:
 
 def run_updatedb(account: Account, drush_path: Path, root: Path, host: str, seconds: float) -> None:
     """Run ``drush updatedb``; raise ChangeError with the end of its output if it fails."""
-    process = subprocess.run(
-        build_drush_command(account, drush_path, root, host, ("updatedb", "--yes", "--no-interaction")),
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        errors="replace",
-        timeout=seconds,
-        check=False,
-    )
+    command = build_drush_command(account, drush_path, root, host, ("updatedb", "--yes", "--no-interaction"))
+    process = run_site_code(command, seconds)
     if process.returncode != 0:
         raise ChangeError(
             f"drush updatedb ended with exit code {process.returncode}: "
-            f"{' '.join(process.stdout.split())[-MAX_ERROR_CHARS:]}"
+            f"{' '.join((process.stdout + process.stderr).split())[-MAX_ERROR_CHARS:]}"
         )

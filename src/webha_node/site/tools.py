@@ -40,7 +40,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
     account = find_account(site.root)
     environment = {name: value for name, value in os.environ.items() if name in ("PATH", "TERM")}
     environment |= {"HOME": pwd.getpwnam(account.user).pw_dir, "USER": account.user, "LANG": "C.UTF-8"}
-    argv = (*account.run_as, *words)
+    argv = (*account.run_owner_command, *words)
     if program == "drush":
         if (drush := drush_runner.find_drush(release_dir)) is None:
             raise ChangeRefusedError(drush_runner.DRUSH_MISSING_MESSAGE)
@@ -50,7 +50,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
         if not Path(script).is_file():
             raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
         argv = (
-            *account.run_as,
+            *account.run_owner_command,
             "php",
             "-d",
             "memory_limit=512M",
@@ -60,7 +60,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
         )
     elif program == "sql":
         login = ("--socket", str(SOCKET_PATH), "--user", site.user, "--database", site.database)
-        argv = (*account.run_as, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)
+        argv = (*account.run_owner_command, "mariadb", *login, "--default-character-set=utf8mb4", *arguments)
         environment["MYSQL_PWD"] = _read_database_password(get_site_path(DATABASE_PASSWORD_PATH, site.root))
     return Command(argv, release_dir, environment)
 

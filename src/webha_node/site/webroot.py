@@ -70,6 +70,10 @@ def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:
 def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[str, Path]:
     """Return ``targets`` with the adapted copy of the top-level .htaccess in its place, or without it."""
     app, served_dir = layout.detect_app_and_served_dir(layout.get_release_dir(root, release))
+    if path := targets.get(htaccess.FILE_NAME):
+        release_dir = layout.get_release_dir(root, release).resolve()
+        if path.is_symlink() and not path.resolve().is_relative_to(release_dir):
+            return targets  # the site may choose where it leads, so only Apache reads it
     others = {name: path for name, path in targets.items() if name != htaccess.FILE_NAME}
     original, template = _read_text(targets.get(htaccess.FILE_NAME)), _read_text(served_dir / htaccess.DRUPAL_TEMPLATE)
     text = htaccess.adapt_top_level_file(original, template, app)

@@ -1,9 +1,9 @@
-"""Query the site's database, and load or restore it from a dump."""
+"""Query the site's database, and load it from a dump."""
 
 import gzip
 import subprocess
 import time
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -44,28 +44,6 @@ class TableSizes(NamedTuple):
     with_indexes: int
 
 
-def restore_database(database: str, path: Path, account: str = "") -> None:
-    """Replace the entire contents of the database with the dump at ``path``.
-
-    A dump whose name ends in .gz is tested first, so that nothing is dropped if it is corrupt.
-
-    Meanwhile, the site's ``account`` is locked on all nodes. Otherwise a page that found only half of the tables could
-    write wrong results to the site's caches after they were rebuilt. Repeating an interrupted restore unlocks the
-    account at the end.
-    """
-    is_gzipped = path.suffix == ".gz"
-    test_command = ("gzip", "-t", str(path)) if is_gzipped else ("test", "-r", str(path))
-    test_result = subprocess.run(test_command, capture_output=True, check=False, text=True)
-    problem = test_result.stderr.strip() or ("it is damaged" if test_result.returncode else "")
-    if not problem:
-        with _lock_account(account):
-            drop_all_objects(database)
-            with open_dump(path) as lines:
-                problem = load_dump(lines, (*build_client_command(), "--binary-mode", database))
-    if problem:
-        raise DatabaseError(f"{path} could not be restored into the database {database}: {problem}")
-
-
 @contextmanager
 def open_dump(path: Path) -> Generator[Iterator[bytes]]:
     """Yield the lines of a plain or gzipped dump, and report the progress while they are read."""
@@ -86,16 +64,18 @@ def load_dump(
     command: Sequence[str],
     environment: Mapping[str, str] | None = None,
     output_file: IO[bytes] | None = None,
+    on_start: Callable[["subprocess.Popen[bytes]"], None] | None = None,
 ) -> str:
     """Load a dump into this cluster; return an error message, or an empty string on success.
 
     All dumps, whatever their origin, enter the cluster through this function. ``command`` runs the MariaDB client, in
     ``environment`` or by default in this process's environment. The client's output goes to ``output_file``.
+    ``on_start`` gets the client's process before the first line is sent.
     """
     previous_values = {name: run_sql(f"SELECT @@GLOBAL.{name}").strip() for name in LOAD_VARIABLES}
     run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in LOAD_VARIABLES.items()))
     try:
-        return pipe_dump_to_client(lines, command, environment, output_file)
+        return pipe_dump_to_client(lines, command, environment, output_file, on_start)
     finally:
         run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in previous_values.items()))
 
@@ -105,13 +85,14 @@ def pipe_dump_to_client(
     command: Sequence[str],
     environment: Mapping[str, str] | None = None,
     output_file: IO[bytes] | None = None,
+    on_start: Callable[["subprocess.Popen[bytes]"], None] | None = None,
 ) -> str:
     """Feed a dump to the MariaDB client; return an error message, or an empty string on success.
 
     The server must already have ``LOAD_VARIABLES`` set, as the scratch server of a restore drill always does.
     """
     process = subprocess.Popen(
-        (*command, f"--max-allowed-packet={MAX_PACKET_BYTES}"),
+        (*command, f"--max-allowed-packet={MAX_PACKET_BYTES}", "--local-infile=0"),
         stdin=subprocess.PIPE,
         stdout=subprocess.DEVNULL if output_file is None else output_file,
         stderr=subprocess.PIPE,
@@ -123,6 +104,8 @@ def pipe_dump_to_client(
     with ThreadPoolExecutor(1) as executor:
         stderr_tail = executor.submit(_read_stream_tail, process.stderr)
         try:
+            if on_start:
+                on_start(process)
             process.stdin.writelines(strip_transaction_starts(lines))
         except BrokenPipeError:
             pass  # the client stopped at a statement, and reports which one
@@ -151,18 +134,6 @@ def _read_stream_tail(stream: IO[bytes]) -> bytes:
     while chunk := stream.read(_STDERR_TAIL_BYTES):
         tail = (tail + chunk)[-_STDERR_TAIL_BYTES:]
     return tail
-
-
-@contextmanager
-def _lock_account(account: str) -> Generator[None]:
-    if not account:
-        yield
-        return
-    run_sql(f"ALTER USER '{account}'@localhost ACCOUNT LOCK; KILL HARD USER '{account}'@localhost")
-    try:
-        yield
-    finally:
-        unlock_account(account)
 
 
 def unlock_account(account: str) -> None:
@@ -209,10 +180,10 @@ def run_sql(statements: str) -> str:
         "--binary-mode",  # turns off client commands such as "system" and "source" (mariadb(1))
         "--default-character-set=utf8mb4",
     )
-    process = subprocess.run(command, input=statements, capture_output=True, check=False, text=True)
+    process = subprocess.run(command, input=statements.encode(), capture_output=True, check=False)
     if process.returncode != 0:
-        raise DatabaseError(process.stderr.strip())
-    return process.stdout
+        raise DatabaseError(process.stderr.decode(errors="replace").strip())
+    return process.stdout.decode(errors="replace")  # text mode would change a carriage return in a name
 
 
 def measure_tables(database: str) -> TableSizes:

@@ -33,8 +33,8 @@ DUMP_OPTIONS = (
     *("--skip-no-autocommit", "--max-allowed-packet=1G"),
 )
 RETRY_DELAYS_SECONDS = (1, 5, 20, 60)  # a job that optimizes all tables takes a while
-# A dropped table, a deadlock, an interrupted query, and a changed definition.
-_SCHEMA_CHANGE_PATTERN = re.compile(r"(?:[Ee]rror:? |\()(?:1146|1213|1317|1412)\b")
+# A dropped table, one that has become a view, a deadlock, an interrupted query, and a changed definition.
+_SCHEMA_CHANGE_PATTERN = re.compile(r"(?:[Ee]rror:? |\()(?:1146|1176|1213|1317|1412)\b")
 _COMPRESSION_RATIO = 5  # of a typical dump
 
 
@@ -73,9 +73,8 @@ def start_dump(name: str, output: IO[bytes], *options: str, is_retry: bool = Fal
     """Dump a database into ``output``, and stop that if it still runs at the end of the block."""
     with ExitStack() as stack:
         socket, errors = str(sql.SOCKET_PATH), stack.enter_context(tempfile.TemporaryFile())
-        if is_retry:
-            socket = stack.enter_context(open_relay(socket, "SET SESSION sql_log_bin=0"))
-            options = (*options, "--skip-ssl", "--order-by-size")
+        socket = stack.enter_context(open_relay(socket, "SET SESSION sql_log_bin=0" if is_retry else ""))
+        options = (*options, "--skip-ssl", *(["--order-by-size"] if is_retry else []))
         login = ("--no-defaults", "--protocol=socket", f"--socket={socket}", "--user=root")
         command = ("mariadb-dump", *login, *DUMP_OPTIONS, *options, name)
         process = stack.enter_context(subprocess.Popen(command, stdout=output, stderr=errors))

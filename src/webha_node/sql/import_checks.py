@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from webha_node.sql import database
 from webha_node.sql.dump import decode_for_display
 from webha_node.sql.login import Login
-from webha_node.system.sql import quote_identifier
+from webha_node.system.sql import decode_hex_rows, quote_identifier
 
 MAX_LISTED_PROBLEMS = 5  # problems that are reported in full
 _OBJECT_KINDS = ("table", "view", "trigger", "function", "procedure", "event")
@@ -21,9 +21,9 @@ table_type<>'VIEW' AND table_name<>'{1}'),
 _SCHEDULER_OFF_MESSAGE = (
     "the events do not run, because MariaDB's event scheduler is off: have the site's cron do their work"
 )
-_VIEWS_QUERY = "SELECT table_name FROM information_schema.views WHERE table_schema='{0}' ORDER BY 1"
+_VIEWS_QUERY = "SELECT HEX(table_name) FROM information_schema.views WHERE table_schema='{0}' ORDER BY 1"
 # Each table with triggers, the event that fires them, and a writable column.
-_TRIGGERS_QUERY = """SELECT t.event_object_table, t.event_manipulation, MIN(c.column_name) FROM \
+_TRIGGERS_QUERY = """SELECT HEX(t.event_object_table), HEX(t.event_manipulation), HEX(MIN(c.column_name)) FROM \
 information_schema.triggers t
 JOIN information_schema.columns c ON c.table_schema=t.trigger_schema AND c.table_name=t.event_object_table AND \
 c.generation_expression IS NULL
@@ -66,14 +66,15 @@ def find_view_and_trigger_problems(database_name: str, login: Login) -> list[str
 
     Triggers are tested by writing one row in a transaction that is rolled back, so nothing changes.
     """
-    views = database.run_sql(_VIEWS_QUERY.format(database_name)).splitlines()
-    triggers = [line.split("\t") for line in database.run_sql(_TRIGGERS_QUERY.format(database_name)).splitlines()]
+    views = [name for (name,) in decode_hex_rows(database.run_sql(_VIEWS_QUERY.format(database_name)))]
+    triggers = decode_hex_rows(database.run_sql(_TRIGGERS_QUERY.format(database_name)))
     tests = {f"the view {view} cannot be read": f"SELECT * FROM {quote_identifier(view)} LIMIT 0" for view in views} | {
         f"a trigger of the table {table} fails ({event})": _TRIGGER_TEST_STATEMENTS[event].format(
             quote_identifier(table), quote_identifier(column)
         )
         for table, event, column in triggers
     }
+    tests = {text: test for text, test in tests.items() if test.isprintable()}  # errors are matched by line
     statements = [f"START TRANSACTION; {statement}; ROLLBACK;" for statement in tests.values()]
     _, errors = login.run_sql_despite_errors("\n".join(("SET SESSION sql_mode='';", *statements)), database_name)
     errors_by_line = {

@@ -38,7 +38,7 @@ class Login:
 
     def run_sql_despite_errors(self, statements: str, database_name: str) -> tuple[str, str]:
         """Run all statements in the database, even if some fail; return the output and the errors."""
-        command = (*self.words, "--force", "--raw", database_name)
+        command = (*self.words, "--force", "--raw", "--binary-mode", database_name)
         process = run(*command, seconds=None, stdin_text=statements, env=self.environment)
         return process.stdout, process.stderr
 
@@ -47,13 +47,12 @@ class Login:
 def open_temporary_login(account: str, runner: Account) -> Generator[Login]:
     """Yield a login for ``account`` that uses a temporary, random second password. Its client runs as ``runner``.
 
-    If this process is killed, the second password remains, unknown to anyone, until the next deploy removes it. Raises
-    ChangeError if the account has no password at all.
+    If this process is killed, the second password remains, unknown to anyone, until the next deploy removes it.
+    It also remains if the site has removed its own password. Raises ChangeError if the account cannot have one.
     """
-    existing_hashes = _PASSWORD_HASH_PATTERN.findall(
-        database.run_sql(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
-    )
-    if not existing_hashes:
+    entry = database.run_sql(f"SELECT Priv FROM mysql.global_priv WHERE User='{account}' AND Host='localhost'")
+    existing_hashes = _PASSWORD_HASH_PATTERN.findall(entry)
+    if not existing_hashes and "mysql_native_password" not in entry:
         raise ChangeError(
             f"MariaDB's account {account}@localhost has no password set, but needs one: run {TaskHint('drupal')}"
         )
@@ -63,7 +62,7 @@ def open_temporary_login(account: str, runner: Account) -> Generator[Login]:
         command = (*runner.run_as, *build_client_command(account), "--sandbox", "--default-character-set=utf8mb4")
         yield Login(command, {**os.environ, "MYSQL_PWD": password})
     finally:
-        _set_password_hashes(account, existing_hashes)
+        _set_password_hashes(account, existing_hashes or [hash_native_password(password)])
 
 
 def _set_password_hashes(account: str, hashes: tuple[str, ...] | list[str]) -> None:

@@ -1,9 +1,13 @@
-"""Run a statement at the start of a client's session, for mariadb-dump, which has no --init-command.
+"""Adjust mariadb-dump's session in two ways for which it has no option.
+
+A statement can run at the start. And each SELECT of a table's rows gets an empty index hint, which is an error for a
+view. A site could otherwise replace a table by a view during the dump, and root would call that view's functions.
 
 The client connects to a socket of ours, without TLS. A packet of MariaDB's protocol starts with three bytes of length
 and a sequence number, and the client's first packet with the number 0 is its first command after the login.
 """
 
+import re
 import socket
 import threading
 from collections.abc import Iterator
@@ -13,6 +17,7 @@ from tempfile import TemporaryDirectory
 
 _HEADER_BYTES = 4
 _COM_QUERY, _OK_PACKET = b"\x03", b"\x00"
+_SELECT_ROWS_PATTERN = re.compile(rb"\x00\x03SELECT .* FROM `.*`", re.DOTALL)
 
 
 @contextmanager
@@ -32,7 +37,7 @@ def _relay_connection(listener: socket.socket, server_socket: str, statement: st
     """Pass on the data until either side closes. The client reports any failure, as a lost connection."""
     with suppress(OSError), listener.accept()[0] as client, socket.socket(socket.AF_UNIX) as server:
         server.connect(server_socket)
-        is_prepared = False
+        is_prepared = not statement
         while True:
             if server in select((client, server), (), ())[0]:
                 if not (data := server.recv(1 << 20)):
@@ -43,12 +48,17 @@ def _relay_connection(listener: socket.socket, server_socket: str, statement: st
             if not is_prepared and packet[_HEADER_BYTES - 1] == 0:
                 _run_statement(server, statement)
                 is_prepared = True
+            if _SELECT_ROWS_PATTERN.fullmatch(packet, _HEADER_BYTES - 1):
+                packet = _build_packet(packet[_HEADER_BYTES:] + b" USE INDEX ()")
             server.sendall(packet)
 
 
+def _build_packet(command: bytes) -> bytes:
+    return len(command).to_bytes(_HEADER_BYTES, "little") + command
+
+
 def _run_statement(server: socket.socket, statement: str) -> None:
-    command = _COM_QUERY + statement.encode()
-    server.sendall(len(command).to_bytes(_HEADER_BYTES, "little") + command)
+    server.sendall(_build_packet(_COM_QUERY + statement.encode()))
     if not _read_packet(server)[_HEADER_BYTES:].startswith(_OK_PACKET):
         raise ConnectionError(f"MariaDB refuses {statement}")
 

@@ -53,6 +53,13 @@ def quote_identifier(name: str) -> str:
     return f"`{name.replace('`', '``')}`"
 
 
+def decode_hex_rows(output: str) -> list[list[str]]:
+    """Parse rows whose columns were all selected with HEX(), because a site's text may contain any separator."""
+    return [
+        [bytes.fromhex(field).decode(errors="replace") for field in line.split("\t")] for line in output.splitlines()
+    ]
+
+
 def find_login_error(output: str) -> str | None:
     """Return MariaDB's error line if ``output`` shows that it rejected the login, otherwise None."""
     match = re.search(f"{LOGIN_DENIED_PATTERN}.*$", output, re.MULTILINE)

@@ -23,7 +23,7 @@ class Differences:
     removed_folders: list[str] = field(default_factory=list)  # each one after its subfolders
     folders: list[str] = field(default_factory=list)  # those that are missing or have other permissions
     created: list[str] = field(default_factory=list)  # missing regular files
-    replaced: list[str] = field(default_factory=list)  # changed files, and links or special files
+    replaced: list[str] = field(default_factory=list)  # changed files, and links
     hard_linked: list[str] = field(default_factory=list)  # missing or changed files that have several names
     adjusted: list[str] = field(default_factory=list)  # only their permissions or times differ
     growth: int = 0  # the bytes by which the target grows
@@ -84,6 +84,8 @@ class Comparison:
     def _compare(
         self, path: str, source: os.stat_result | None, target: os.stat_result | None, differences: Differences
     ) -> None:
+        if source and stat.S_IFMT(source.st_mode) not in (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK):
+            source = None  # pipes and sockets hold no data
         if target and (source is None or stat.S_IFMT(source.st_mode) != stat.S_IFMT(target.st_mode)):
             if _is_folder(target):
                 self._compare_children(path, False, True, differences)

@@ -2,9 +2,6 @@
 
 import errno
 import os
-import shutil
-import stat
-import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -12,57 +9,37 @@ from functools import partial
 from itertools import groupby
 from pathlib import Path
 
-from webha_node.system.files import use_file_ids
 from webha_node.system.progress import ProgressMeter
 from webha_node.trees.comparison import Differences
+from webha_node.trees.entries import Copier
 from webha_node.trees.paths import get_parent, open_folder, split_into_batches, spread_over_folders
 
 # Creating a file on the volume takes a dozen round trips, so several are written at once
 # (docs/decisions/0005-docroot.md).
 PARALLEL_WRITERS = 8
 _VOLUME_BATCH_FILES, _LOCAL_BATCH_FILES = 50, 5000
-_RSYNC_FILES_VANISHED = 24
-
-
-class CopyError(OSError):
-    """A failure of rsync."""
-
-
-def run_rsync(error_prefix: str, *args: str, stdin: bytes = b"", live: bool = False) -> None:
-    """Copy files with rsync, preserving owners, modes and times.
-
-    ``live`` tolerates source files that vanish during the copy. On failure, raise CopyError with ``error_prefix`` and
-    the end of rsync's standard error.
-    """
-    result = subprocess.run(("rsync", "-a", "--numeric-ids", *args), input=stdin, capture_output=True, check=False)
-    if result.returncode not in ((0, _RSYNC_FILES_VANISHED) if live else (0,)):
-        raise CopyError(f"{error_prefix}: {result.stderr.decode('utf-8', 'replace').strip()[-400:]}")
 
 
 def copy_from_brick(differences: Differences, source: Path, target: Path) -> None:
     """Update a copy on the local disk, while the site may change the source. Raises OSError."""
     _remove_files(target, differences.removed)
     _remove_folders(target, differences.removed_folders)
-    paths = [*differences.folders, *differences.created, *differences.replaced, *differences.adjusted]
-    # By default, rsync skips a file that was rewritten with the same size in the same second.
-    copy = partial(_copy_paths, source, target, ("--modify-window=-1", "--ignore-missing-args"), live=True)
+    paths = [*differences.folders, *differences.created, *differences.replaced]
+    target.mkdir(exist_ok=True)
     with ProgressMeter("staging", len(paths), "files") as meter:
         for batch in split_into_batches(paths, _LOCAL_BATCH_FILES):
-            copy(batch)
+            Copier(source, target, is_source_live=True, are_files_new=True).copy_paths(batch)
             meter.advance(len(batch))
-    copy(differences.hard_linked)
+    Copier(source, target, is_source_live=True, keeps_contents=True).copy_paths(differences.adjusted)
+    Copier(source, target, is_source_live=True, keeps_hard_links=True).copy_paths(differences.hard_linked)
 
 
 def copy_to_volume(differences: Differences, source: Path, target: Path) -> None:
     """Make ``target``, which is below the volume's mount, match ``source``. Raises OSError."""
-    replace = partial(_copy_paths, source, target, ("--ignore-times",))
-    adjust = partial(_copy_paths, source, target, ("--size-only",))
-
-    def create(paths: Sequence[str]) -> None:
-        entries = _open_parents(target, paths)
-        created = {path for path, folder, name in entries if _try_create_file(source / path, folder, name)}
-        replace([path for path in paths if path not in created])
-
+    create = Copier(source, target, are_files_new=True).copy_paths
+    replace = Copier(source, target).copy_paths
+    adjust = Copier(source, target, keeps_contents=True).copy_paths
+    target.mkdir(exist_ok=True)
     former_umask = os.umask(0)  # saves a chmod of each new file
     try:
         with ProgressMeter("writing", len(differences.paths) - len(differences.removed_folders), "files") as meter:
@@ -74,7 +51,7 @@ def copy_to_volume(differences: Differences, source: Path, target: Path) -> None
             run_in_separate_folders(create, differences.created, meter)
             run_in_separate_folders(replace, differences.replaced, meter)
             run_in_separate_folders(adjust, differences.adjusted, meter)
-            replace(differences.hard_linked)
+            Copier(source, target, keeps_hard_links=True).copy_paths(differences.hard_linked)
     finally:
         os.umask(former_umask)
 
@@ -90,23 +67,6 @@ def run_in_separate_folders(
                 meter.advance(len(batch))
 
 
-def _copy_paths(source: Path, target: Path, options: Sequence[str], paths: Sequence[str], live: bool = False) -> None:
-    if paths:
-        run_rsync(
-            f"files could not be copied to {target}",
-            *(*options, "--hard-links", "--force", "--omit-dir-times", "--from0", "--files-from=-"),
-            *(f"{source}/", f"{target}/"),
-            # The prefix keeps a name that starts with "#" or ";" from being read as a comment.
-            stdin=os.fsencode("\0".join(f"./{path}" for path in paths if path)),
-            live=live,
-        )
-    if "" in paths:  # rsync would also copy the files in the top folder
-        status = source.stat()
-        target.mkdir(exist_ok=True)
-        os.chown(target, status.st_uid, status.st_gid)
-        target.chmod(stat.S_IMODE(status.st_mode))
-
-
 def _open_parents(tree: Path, paths: Sequence[str]) -> Iterator[tuple[str, int, str]]:
     """Yield each path with a descriptor of its folder, and its name. Skip it if that is no real folder any more."""
     for parent, children in groupby(paths, get_parent):
@@ -116,30 +76,6 @@ def _open_parents(tree: Path, paths: Sequence[str]) -> Iterator[tuple[str, int, 
         except (FileNotFoundError, NotADirectoryError):
             if not tree.is_dir():
                 raise
-
-
-def _try_create_file(source: Path, folder: int, name: str) -> bool:
-    """Create a file with its final owner and mode, and return False if rsync must do it.
-
-    rsync sets each attribute afterwards, which on the volume takes as long as writing the file.
-    """
-    with source.open("rb") as content:
-        status = os.fstat(content.fileno())
-        owner, mode = (status.st_uid, status.st_gid), stat.S_IMODE(status.st_mode)
-        try:
-            with use_file_ids(*owner):
-                descriptor = os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode, dir_fd=folder)
-        except (PermissionError, FileExistsError):
-            return False
-        with os.fdopen(descriptor, "wb") as file:
-            created = os.fstat(descriptor)
-            shutil.copyfileobj(content, file, 1 << 20)
-            file.flush()
-            if (created.st_uid, created.st_gid, created.st_mode) != (*owner, status.st_mode):
-                os.fchown(descriptor, *owner)
-                os.fchmod(descriptor, mode)
-            os.utime(descriptor, ns=(status.st_atime_ns, status.st_mtime_ns))
-    return True
 
 
 def _remove_files(target: Path, paths: Sequence[str]) -> None:

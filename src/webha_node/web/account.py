@@ -5,9 +5,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node.system import sites
+from webha_node.values import NODE_ARCHIVE
+from webha_node.web import sandbox
 
 WEB_SERVER_USER = "www-data"
 SITE_USER_PREFIX = "webha-"
+SITES_SLICE = "webha.slice"  # contains the slices of all sites
 # A site's outermost folders belong to Apache's user and the site's group, so nobody else can enter them.
 FENCE_MODE = 0o550
 
@@ -29,8 +32,27 @@ class Account:
         return sites.CONFIG_DIR / self.label
 
     @property
+    def slice(self) -> str:
+        """The unit that limits all processes of a site that has an account of its own. A dash would nest it."""
+        return f"{SITE_USER_PREFIX}{self.label.replace('-', '_')}.slice"
+
+    @property
     def run_as(self) -> tuple[str, ...]:
-        """The words that run a command under this account, with its settings for PHP.
+        """The words that run a command in the site's slice, sandbox and account."""
+        return self._build_launcher(sandbox.CONFINED)
+
+    @property
+    def run_owner_command(self) -> tuple[str, ...]:
+        """The same for wp, drush and the owner's other commands, which may make links and use the node's /tmp."""
+        return self._build_launcher(sandbox.OWNER_COMMAND)
+
+    def _build_launcher(self, mode: str) -> tuple[str, ...]:
+        launcher = ("/usr/bin/python3", "-I", NODE_ARCHIVE, "sandbox", self.slice, mode) if self.label else ()
+        return *launcher, *self.switch_user
+
+    @property
+    def switch_user(self) -> tuple[str, ...]:
+        """The words that run a command under this account, with its settings for PHP. Only units use them directly.
 
         The command is killed when this process ends for any reason, so a rollback never starts while the command is
         still changing the database.

@@ -68,7 +68,7 @@ def fetch_front_page(
 def _run_curl(url: str, address: str, *options: str) -> CompletedProcess[str]:
     return run(
         *("curl", "-q", "--noproxy", "*", "-sSkg", "-m", str(REQUEST_TIMEOUT_SECONDS), "-b", CACHE_BYPASS_COOKIE),
-        *("--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
+        *("--max-filesize", "100M", "--connect-to", f"::{address}:{PORTS[url.partition(':')[0].lower()]}"),
         *("-w", "\n%{http_code}\t%{redirect_url}\t%header{x-webha-state}", *options, url),
         seconds=REQUEST_TIMEOUT_SECONDS + 5,
     )

@@ -30,5 +30,8 @@ def server():
             Path(directory), "drupal", "utf8mb4", "utf8mb4_general_ci", LARGEST
         ) as scratch_server,
     ):
-        monkeypatch.setattr(sql, "SOCKET_PATH", f"{directory}/mysql.sock")
+        monkeypatch.setattr(sql, "SOCKET_PATH", f"{directory}/server/mysql.sock")
+        for folder in (Path(directory), Path(directory, "server")):
+            folder.chmod(0o755)  # a site's client runs as the web server's user
+        scratch_server.run_query("GRANT ALL ON drupal.* TO web@localhost IDENTIFIED BY 'of the site'")
         yield scratch_server

@@ -40,7 +40,7 @@ def open_workspace() -> Iterator[Path]:
         pytest.MonkeyPatch.context() as monkeypatch,
     ):
         workspace = Path(directory)
-        monkeypatch.setattr(sql, "SOCKET_PATH", f"{workspace}/mysql.sock")
+        monkeypatch.setattr(sql, "SOCKET_PATH", f"{workspace}/server/mysql.sock")
         shortcuts.reuse_empty_data_directory(monkeypatch, workspace / "empty-database")
         shortcuts.skip_restic_locks(monkeypatch)
         shortcuts.reuse_snapshot_listings(monkeypatch)
@@ -86,7 +86,7 @@ def stub_cluster(monkeypatch: pytest.MonkeyPatch, volume: Path) -> None:
     monkeypatch.setattr(staging, "_MACHINE_INFO_COMMANDS", {})
     monkeypatch.setattr(staging, "_MACHINE_CONFIG_FILES", ())
     monkeypatch.setattr(Account, "user", "root")
-    monkeypatch.setattr(Account, "run_as", ())
+    monkeypatch.setattr(Account, "_build_launcher", lambda *_: ())
     for module, name in (
         (healing, "wait_until_healed"),
         (apache, "reload_apache"),

@@ -1,7 +1,6 @@
 """Remove fixed costs that a sequence would pay hundreds of times, and that have no effect on the data."""
 
 import math
-import shutil
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -40,14 +39,14 @@ def reuse_empty_data_directory(monkeypatch: pytest.MonkeyPatch, template: Path) 
     """Run mariadb-install-db for the first scratch server only, and give the others a copy of its result."""
 
     def run(*command: str, **options: float) -> CompletedProcess[str]:
-        if command[0] != "mariadb-install-db":
+        if "mariadb-install-db" not in command:
             return commands.run(*command, **options)
         data = next(word.removeprefix("--datadir=") for word in command if word.startswith("--datadir="))
         if template.exists():
-            shutil.copytree(template, data, dirs_exist_ok=True)
+            commands.run("cp", "-a", str(template), data, **options).check_returncode()
         else:
             commands.run(*command, **options).check_returncode()
-            shutil.copytree(data, template)
+            commands.run("cp", "-a", data, str(template), **options).check_returncode()
         return CompletedProcess(command, 0)
 
     monkeypatch.setattr(scratch_database, "run", run)

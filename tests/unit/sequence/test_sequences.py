@@ -18,7 +18,7 @@ from ..node.mariadb import PRESENT
 
 ROOT = Path(__file__).parents[3]
 DEFAULT_STEPS = 150
-MISSING = [name for name in ("restic", "rsync", "mariadb-dump", "mariadb-binlog") if shutil.which(name) is None]
+MISSING = [name for name in ("restic", "mariadb-dump", "mariadb-binlog") if shutil.which(name) is None]
 pytestmark = [PRESENT, pytest.mark.skipif(bool(MISSING), reason=f"needs {', '.join(MISSING)}")]
 
 

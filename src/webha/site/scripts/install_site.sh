@@ -1,6 +1,6 @@
 #!/bin/sh
-# Install the site into the database $1 with the PHP script $2, which gets this script's standard input and runs as
-# the user $3, with the additional PHP settings in $4. Needs the function run_sql.
+# Install the site into the database $1 with the PHP script $2, which gets this script's standard input. The
+# other arguments are the launcher of the site's code. Needs the function run_sql.
 #
 # The script runs under a lock and uses a marker table. It therefore waits for the installer of a killed run and does
 # not repeat a finished installation. It empties a database only if this installer left it partly filled.
@@ -9,8 +9,10 @@
 # $REFUSAL: the message for an interrupted import
 # $COMMENT: the comment of a managed database
 database=$1 installer=$2
+shift 2
 configuration=$(cat)
 exec 9>/run/webha-install.lock
+chmod 600 /run/webha-install.lock
 flock -w 3600 9
 count="SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='$database'"
 tables=$(run_sql "$count")
@@ -23,6 +25,6 @@ if [ "$mark" = 1 ]; then
     CREATE DATABASE $database CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci COMMENT '$COMMENT'"
 fi
 run_sql "CREATE TABLE $database.$INSTALLING (id INT PRIMARY KEY)"
-printf '%s' "$configuration" | PHP_INI_SCAN_DIR=:$4 timeout 3600 runuser -u "$3" -- \
+printf '%s' "$configuration" | timeout 3600 sh -c 'exec "$@" 9>&-' sh "$@" \
   php -d memory_limit=512M "$installer" >&2
 run_sql "DROP TABLE $database.$INSTALLING"

@@ -1,6 +1,7 @@
 """Have WordPress's updater unpack the updates into an unserved folder, and pack them for the control machine."""
 
 import json
+import os
 import shutil
 import subprocess
 import time
@@ -25,7 +26,7 @@ _TIMEOUT_SECONDS = 3600
 def download_updates(application: Application, selection: Mapping[str, Sequence[str]], with_code: bool = False) -> None:
     """Print the folder that has the updates, their description, and the list of the running release's files."""
     for leftover in SCRATCH_DIR.glob(f"{FOLDER_PREFIX}*"):  # of a run that was killed
-        if time.time() - leftover.lstat().st_mtime > 2 * _TIMEOUT_SECONDS:
+        if leftover.lstat().st_uid == os.geteuid() and time.time() - leftover.lstat().st_mtime > 2 * _TIMEOUT_SECONDS:
             shutil.rmtree(leftover, ignore_errors=True)
     require_free_space({SCRATCH_DIR: _NEEDED_BYTES}, "the download of the updates")
     folder = Path(mkdtemp(prefix=FOLDER_PREFIX, dir=SCRATCH_DIR))

@@ -7,7 +7,7 @@ from typing import Any
 from webha_node.site import layout
 from webha_node.site.application import Application
 from webha_node.site.apps import SCRIPTS_DIR, App
-from webha_node.system.commands import run
+from webha_node.site.code_runner import run_site_code
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sites import get_site_path
@@ -30,7 +30,7 @@ def run_script(application: Application, seconds: float, **request: object) -> d
         raise ChangeError(f"{script} is missing: run {TaskHint('deploy')}")
     command = (*find_account(root).run_as, "php", "-d", "memory_limit=512M", script)
     text = json.dumps({"root": str(served_dir), "host": application.site.vip, **request})
-    process = run(*command, seconds=seconds, stdin_text=text)
+    process = run_site_code(command, seconds, text)
     try:
         result = dict(json.loads(process.stdout.rpartition(RESULT_PREFIX)[2].partition("\n")[0]))
     except (ValueError, TypeError):

@@ -15,9 +15,8 @@ from webha_node.protocol import Restore
 from webha_node.site import replacement
 from webha_node.site.model import Site
 
-from .test_staging import needs_rsync, read_files, write_files
+from .test_staging import read_files, write_files
 
-pytestmark = needs_rsync
 UPLOADS = "sites/default/files"
 SAVED = {"photo.jpg": "", "empty.txt": "", "deleted.txt": "", "changed.txt": "old"}
 SELECTIONS = [{}, {"part": "files"}, {"path": UPLOADS}, {"path": f"{UPLOADS}/photo.jpg"}]
@@ -39,7 +38,7 @@ def run_restore(root, tmp_path, monkeypatch):
     """Restore real files from an extracted point, without a database or a web server."""
     for module, name in (
         (restore.database, "require_table_space"),
-        (restore.database, "restore_database"),
+        (restore.restoring, "restore_database"),
         (restore.web_server, "follow_current_release"),
         (restore.database, "get_data_dir"),
         (restore, "sync_file_system"),

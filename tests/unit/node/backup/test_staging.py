@@ -1,4 +1,4 @@
-"""The copies that rsync makes for a restore point, a restore and a copy of a site."""
+"""The copies for a restore point, a restore and a copy of a site."""
 
 import os
 import shutil
@@ -12,9 +12,7 @@ from webha_node.gluster.healing import LocalBrick
 from webha_node.site.apps import DRUPAL, App
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.trees.comparison import Comparison
-from webha_node.trees.copying import CopyError, copy_from_brick, copy_to_volume, run_rsync
-
-needs_rsync = pytest.mark.skipif(shutil.which("rsync") is None, reason="needs rsync")
+from webha_node.trees.copying import copy_from_brick, copy_to_volume
 
 
 def write_files(folder: Path, files: dict[str, str]) -> Path:
@@ -41,18 +39,6 @@ def restore_path(files: Path, root: Path, path: str) -> None:
     copy_to_volume(file_restore.plan_path_restore(files, root, path, root), files, root)
 
 
-def test_rsync_vanished_files_error_is_ignored_when_backing_up_the_live_volume_but_fails_a_restore(
-    tmp_path, monkeypatch
-):
-    (tmp_path / "rsync").write_text("#!/bin/sh\necho vanished >&2\nexit 24\n")
-    (tmp_path / "rsync").chmod(0o755)
-    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
-    run_rsync("the volume could not be copied", "a/", "b/", live=True)
-    with pytest.raises(CopyError, match="the files could not be restored: vanished"):
-        run_rsync("the files could not be restored", "a/", "b/")
-
-
-@needs_rsync
 def test_snapshot_has_a_file_rewritten_within_a_second_and_tolerates_a_file_that_vanishes(tmp_path):
     uploads = write_files(tmp_path / "brick/sites", {"counter": "2", "temporary": ""})
     staged = write_files(tmp_path / "stage", {"counter": "1"})
@@ -64,14 +50,12 @@ def test_snapshot_has_a_file_rewritten_within_a_second_and_tolerates_a_file_that
     assert read_files(staged) == {"counter": "2"}
 
 
-@needs_rsync
 def test_restore_replaces_a_folder_by_a_file_of_the_same_name(tmp_path):
     source, target = write_files(tmp_path / "a", {"x": "file"}), write_files(tmp_path / "b", {"x/y": "folder"})
     restore_directory(source, target)
     assert read_files(target) == {"x": "file"}
 
 
-@needs_rsync
 @pytest.mark.parametrize("path", ["files", "files/x"])
 def test_restore_of_a_path_replaces_a_changed_file_with_the_same_size_and_time(tmp_path, path):
     source, target = write_files(tmp_path / "a", {"files/x": "good"}), write_files(tmp_path / "b", {"files/x": "evil"})
@@ -80,7 +64,6 @@ def test_restore_of_a_path_replaces_a_changed_file_with_the_same_size_and_time(t
     assert read_files(target) == {"files/x": "good"}
 
 
-@needs_rsync
 def test_copy_of_a_site_keeps_the_targets_settings_files(tmp_path):
     names = ("default/settings.local.php", "default/local.settings.php", "default/settings/live.php", ".env")
     source = write_files(tmp_path / "a/sites", dict.fromkeys((*names, "default/files/a.txt"), "production"))
@@ -89,7 +72,6 @@ def test_copy_of_a_site_keeps_the_targets_settings_files(tmp_path):
     assert read_files(target) == dict.fromkeys(names, "staging") | {"default/files/a.txt": "production"}
 
 
-@needs_rsync
 def test_restore_replaces_a_file_that_was_rewritten_with_the_same_size_in_the_second_of_the_backup(tmp_path):
     source, target = write_files(tmp_path / "a", {"stock": "10"}), write_files(tmp_path / "b", {"stock": "11"})
     os.utime(source / "stock", (1000.1, 1000.1))

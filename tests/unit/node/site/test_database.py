@@ -5,7 +5,8 @@ import os
 
 import pytest
 
-from webha_node.sql import database, dumping
+from webha_node.sql import database, dumping, restoring
+from webha_node.web.account import APACHE_ACCOUNT
 
 from ...stubs import fake_program
 
@@ -37,35 +38,12 @@ def test_database_dump_fails_if_mariadb_dump_exits_with_an_error_after_partial_o
         dumping.dump_database("drupal", tmp_path / "d.sql.gz")
 
 
-def test_site_database_account_is_unlocked_after_a_failed_restore(monkeypatch, tmp_path):
-    statements = []
-    path = tmp_path / "d.sql.gz"
-    with gzip.open(path, "wb") as file:
-        file.write(b"CREATE TABLE x (a int);")
-    monkeypatch.setattr(database, "run_sql", lambda statement: statements.append(statement) or "")
-    monkeypatch.setattr(database, "load_dump", lambda *_: "refused")
-    with pytest.raises(database.DatabaseError, match="could not be restored"):
-        database.restore_database("drupal", path, "web")
-    assert "ACCOUNT LOCK; KILL HARD USER 'web'@localhost" in statements[0]
-    assert statements[-1] == "ALTER USER 'web'@localhost ACCOUNT UNLOCK"
-
-
-def test_database_restore_fails_with_the_error_of_a_rejected_statement(programs, tmp_path):
-    path = tmp_path / "d.sql.gz"
-    path.write_bytes(gzip.compress(bytes(300000)))
-    fake_program(
-        programs, "mariadb", "case $* in *--raw*) cat >/dev/null;; *) echo 'ERROR 1213 Deadlock' >&2; exit 1;; esac"
-    )
-    with pytest.raises(database.DatabaseError, match="ERROR 1213 Deadlock"):
-        database.restore_database("drupal", path)
-
-
 def test_restore_of_a_truncated_dump_does_not_touch_the_database(programs, tmp_path):
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(os.urandom(5000))[:-20])
     fake_program(programs, "mariadb", f"touch {tmp_path}/asked; cat > /dev/null")
     with pytest.raises(database.DatabaseError, match="could not be restored"):
-        database.restore_database("drupal", path)
+        restoring.restore_database("drupal", path, "web", APACHE_ACCOUNT)
     assert not (tmp_path / "asked").exists()
 
 

@@ -6,8 +6,9 @@ import pytest
 
 from webha_node.backup import table_restore
 from webha_node.backup.repository import BackupError
-from webha_node.sql import database, dumping
+from webha_node.sql import database, dumping, restoring
 from webha_node.sql.dump import strip_transaction_starts
+from webha_node.web.account import APACHE_ACCOUNT
 
 from ..mariadb import LARGEST, PRESENT, server
 
@@ -53,12 +54,14 @@ def test_table_larger_than_galeras_write_set_limit_is_restored_from_a_mariadb_11
     assert ROWS * ROW_BYTES > LARGEST
     path = tmp_path / "d.sql.gz"
     path.write_bytes(gzip.compress(MARIADB_11_DUMP, 1))
-    database.restore_database("drupal", path)
+    restoring.restore_database("drupal", path, "web", APACHE_ACCOUNT)
     assert count_rows(server) == ROWS
     server.run_query("DELETE FROM large LIMIT 3")
     plain = tmp_path / "d.sql"
     plain.write_bytes(MARIADB_11_DUMP)
-    table_restore.load_table(table_restore.extract_table(plain, "large"), "large", "drupal")
+    restoring.restore_database(
+        "drupal", table_restore.extract_table(plain, "large"), "web", APACHE_ACCOUNT, is_partial=True
+    )
     assert count_rows(server) == ROWS
     server.run_query("DROP TABLE large")
     server.load_dump(plain)  # as the restore drill does
@@ -86,7 +89,7 @@ def test_database_restore_succeeds_for_a_row_whose_escaped_text_exceeds_max_allo
     server.run_query(f"SET GLOBAL max_allowed_packet={1 << 20}")
     server.run_query("CREATE TABLE quotes AS SELECT REPEAT('\\'', 600000) AS v")
     dumping.dump_database("drupal", tmp_path / "d.sql.gz")
-    database.restore_database("drupal", tmp_path / "d.sql.gz")
+    restoring.restore_database("drupal", tmp_path / "d.sql.gz", "web", APACHE_ACCOUNT)
     assert server.run_query("SELECT LENGTH(v) FROM quotes").strip() == "600000"
     assert server.run_query("SELECT @@GLOBAL.max_allowed_packet").strip() == str(1 << 20)
 
@@ -97,7 +100,7 @@ def test_database_restore_error_shows_the_sql_error_without_the_long_statement(t
     path = tmp_path / "d.sql"
     path.write_bytes(b"INSERT INTO nowhere VALUES ('" + b"x" * 100_000 + b"');\n")
     with pytest.raises(database.DatabaseError, match=r"ERROR 1146 .*nowhere' doesn't exist$"):
-        database.restore_database("drupal", path)
+        restoring.restore_database("drupal", path, "web", APACHE_ACCOUNT)
 
 
 @PRESENT
@@ -105,7 +108,7 @@ def test_database_restore_recreates_a_non_deterministic_stored_function(server, 
     server.run_query("CREATE FUNCTION dice() RETURNS INT RETURN 4")
     dumping.dump_database("drupal", tmp_path / "d.sql.gz")
     server.run_query("SET GLOBAL log_bin_trust_function_creators=0")
-    database.restore_database("drupal", tmp_path / "d.sql.gz")
+    restoring.restore_database("drupal", tmp_path / "d.sql.gz", "web", APACHE_ACCOUNT)
     assert server.run_query("SELECT dice(), @@GLOBAL.log_bin_trust_function_creators").split() == ["4", "0"]
     server.run_query("SET GLOBAL log_bin_trust_function_creators=1")
 
@@ -120,10 +123,14 @@ def test_restoring_a_single_table_or_view_restores_no_other_database_objects(ser
     plain = tmp_path / "d.sql"
     plain.write_bytes(gzip.decompress((tmp_path / "d.sql.gz").read_bytes()))
     server.run_query("DROP VIEW b; DROP TABLE z; DROP PROCEDURE p; SELECT NEXT VALUE FOR s")
-    table_restore.load_table(table_restore.extract_table(plain, "z"), "z", "drupal")
+    restoring.restore_database(
+        "drupal", table_restore.extract_table(plain, "z"), "web", APACHE_ACCOUNT, is_partial=True
+    )
     assert server.run_query("SELECT NEXT VALUE FOR s").strip() != "1"
     assert server.run_query("SHOW PROCEDURE STATUS WHERE db='drupal'") == ""
-    table_restore.load_table(table_restore.extract_table(plain, "b"), "b", "drupal")
+    restoring.restore_database(
+        "drupal", table_restore.extract_table(plain, "b"), "web", APACHE_ACCOUNT, is_partial=True
+    )
     assert server.run_query("SELECT j FROM b").strip() == "2"
 
 
@@ -163,7 +170,7 @@ def test_database_restore_drops_objects_created_after_the_dump(server, tmp_path)
         "FUNCTION f() RETURNS INT RETURN 1; CREATE PROCEDURE p() SELECT 1; "
         "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1"
     )
-    database.restore_database("drupal", tmp_path / "d.sql.gz")
+    restoring.restore_database("drupal", tmp_path / "d.sql.gz", "web", APACHE_ACCOUNT)
     assert server.run_query("SHOW TABLES").split() == ["kept"]
     assert server.run_query("SELECT name FROM mysql.proc WHERE db='drupal' UNION SELECT name FROM mysql.event") == ""
 

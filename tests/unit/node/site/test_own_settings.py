@@ -13,7 +13,7 @@ from webha_node.site.model import Site
 from webha_node.site_copy.data import rewrite_style_sheets
 from webha_node.site_copy.release import copy_release
 
-from ..backup.test_staging import needs_rsync, read_files, restore_directory, restore_path, write_files
+from ..backup.test_staging import read_files, restore_directory, restore_path, write_files
 
 CODE = {"index.php": "<?php", WORDPRESS.sign: "<?php", "wp-config-sample.php": "sample"}
 MANAGED = "<?php\n// Written by pyinfra-webha\n"
@@ -66,7 +66,6 @@ def test_generated_style_sheets_name_the_copys_host(tmp_path):
     }
 
 
-@needs_rsync
 def test_restore_keeps_the_current_password_and_only_a_full_one_reverts_the_owners_settings(tmp_path):
     old = {"wp-config.php": f"{MANAGED}old", "wp-config.local.php": "old", "uploads/settings.php": "old"}
     new = {name: text.replace("old", "newer") for name, text in old.items()}
@@ -79,7 +78,6 @@ def test_restore_keeps_the_current_password_and_only_a_full_one_reverts_the_owne
     assert read_files(shared) == old | {"wp-config.php": new["wp-config.php"]}
 
 
-@needs_rsync
 def test_upload_is_restored_by_its_url_path_and_its_deleted_folder_gets_its_former_mode(tmp_path):
     point = write_files(tmp_path / "point", {".webha-site/uploads/2026/a.png": "image"})
     root = write_files(tmp_path / "root", {".webha-site/uploads/b.png": "other"})
@@ -90,7 +88,6 @@ def test_upload_is_restored_by_its_url_path_and_its_deleted_folder_gets_its_form
     assert (root / path).parent.stat().st_mode & 0o777 == 0o770
 
 
-@needs_rsync
 def test_missing_settings_return_with_the_uploads_only_if_the_site_has_lost_its_main_settings_file(tmp_path):
     files = {".webha-site/wp-config.local.php": "own", ".webha-site/wp-config.php": MANAGED}
     point, root = write_files(tmp_path / "point", files), write_files(tmp_path / "root", {WORDPRESS.settings: "new"})

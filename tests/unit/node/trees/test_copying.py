@@ -11,9 +11,8 @@ from webha_node.trees.comparison import Comparison
 from webha_node.trees.copying import copy_from_brick, copy_to_volume
 from webha_node.trees.paths import Exclusions, get_parent, spread_over_folders
 
-from ..backup.test_staging import needs_rsync, read_files, write_files
+from ..backup.test_staging import read_files, write_files
 
-pytestmark = needs_rsync
 NAMES = st.sampled_from(["a", "b", "#c", "-d [*]", "line\nbreak", "caf\udce9", "back\\slash"])
 LEAVES = st.tuples(st.sampled_from(["", "one", "two"]), st.sampled_from([0o644, 0o400, 0o666])) | st.just("link")
 TREES = st.dictionaries(NAMES, st.recursive(LEAVES, lambda child: st.dictionaries(NAMES, child), max_leaves=5))
@@ -89,5 +88,21 @@ def test_folder_that_becomes_a_symlink_during_a_restore_leads_nowhere(tmp_path):
     source, target = write_files(tmp_path / "a", {"x/new": ""}), write_files(tmp_path / "b", {"x/old": "kept"})
     differences = Comparison(source, target).find_differences()
     (target / "x").symlink_to((target / "x").rename(tmp_path / "outside"))
-    copy_to_volume(differences, source, target)
-    assert (read_files(tmp_path / "outside"), read_files(target)) == ({"old": "kept"}, {"x/new": ""})
+    with pytest.raises(NotADirectoryError, match="b/x/new"):
+        copy_to_volume(differences, source, target)
+    assert read_files(tmp_path / "outside") == {"old": "kept"}
+
+
+def test_backup_skips_pipes_vanished_files_and_a_folder_that_has_become_a_symlink(tmp_path):
+    source = write_files(tmp_path / "a", dict.fromkeys(("x/file", "gone", "later pipe", "kept"), "own"))
+    os.mkfifo(source / "pipe")
+    target = write_files(tmp_path / "b", {"x/file": "earlier"})
+    differences = Comparison(source, target, is_source_live=True).find_differences()
+    (source / "x").rename(tmp_path / "moved")
+    (source / "x").symlink_to(write_files(tmp_path / "outside", {"file": "foreign"}))
+    for name in ("gone", "later pipe"):
+        (source / name).unlink()
+    os.mkfifo(source / "later pipe")
+    copy_from_brick(differences, source, target)
+    assert {path.name for path in target.iterdir()} == {"x", "kept"}
+    assert read_files(target) == {"x/file": "earlier", "kept": "own"}

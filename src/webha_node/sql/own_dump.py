@@ -1,0 +1,64 @@
+"""Read the dumps that this project makes with mariadb-dump.
+
+A site chooses the names of its tables and the text of its routines, which can look like any line of a dump. Only text
+between statements counts as the dump's structure. This module does no I/O.
+"""
+
+import re
+from collections.abc import Iterable, Iterator
+
+from webha_node.sql.dump import DELIMITER_PATTERN
+from webha_node.sql.lexer import StatementLexer
+
+QUOTED_NAME = rb"`((?:[^`]|``)*)`"
+_CREATE_TABLE_PATTERN = re.compile(rb"CREATE TABLE %s \(" % QUOTED_NAME)
+# The beginning of a view, a trigger, an event or a routine.
+_DEFINER_PATTERN = re.compile(rb"\A((?:/\*!\d+ )?CREATE\b[^`'\"]*?)DEFINER=([`\"])(?:(?!\2).|\2\2)*\2(?:@\2.*?\2)?")
+
+
+def split_dump(lines: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield each statement, and each line between statements. Rows, which begin with "(", come one at a time."""
+    lexer, statement, is_in_rows = StatementLexer(), list[bytes](), False
+    for line in lines:
+        if is_in_rows:  # their line breaks are escaped
+            is_in_rows = not line.endswith(b";\n")
+            yield line
+        elif not statement and (match := DELIMITER_PATTERN.match(line)):
+            lexer.delimiter = match[1]
+            yield line
+        elif not statement and (line.isspace() or line.startswith((b"--", b"/*M!999999", b"/*!999999"))):
+            yield line
+        else:
+            statement.append(line)
+            has_ended = lexer.find_statement_end(line) is not None
+            is_in_rows = not has_ended and not lexer.open_token and statement[0].startswith(b"INSERT INTO `")
+            if has_ended or is_in_rows:
+                yield b"".join(statement)
+                statement.clear()
+    yield from statement
+
+
+def remove_definers(lines: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield the dump's lines, so that its views, triggers, routines and events belong to the account that loads it."""
+    for text in split_dump(lines):
+        if text.startswith((b"(", b"INSERT")):
+            yield text
+        else:
+            yield from re.findall(rb".*\n|.+", _DEFINER_PATTERN.sub(rb"\1", text))
+
+
+def count_rows(lines: Iterable[bytes]) -> dict[str, int]:
+    """Return the number of rows of each table."""
+    counts: dict[str, int] = {}
+    table = ""
+    for text in split_dump(lines):
+        if text.startswith(b"(") or (text.startswith(b"INSERT INTO ") and text.endswith(b";\n")):
+            counts[table] = counts.get(table, 0) + 1
+        elif match := _CREATE_TABLE_PATTERN.match(text):
+            table = decode_name(match[1])
+            counts[table] = 0
+    return counts
+
+
+def decode_name(quoted: bytes) -> str:
+    return quoted.replace(b"``", b"`").decode("utf-8", "replace")
