@@ -17,7 +17,7 @@ from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
 from webha.run import context, summary
-from webha.site import preflight, writable_folders
+from webha.site import preflight, upload_links, writable_folders
 from webha.steps import https, object_cache, php, php_handler, proxy
 
 if context.is_cluster_node():
@@ -32,6 +32,8 @@ if context.is_cluster_node():
     tier = read_web_tier(data)
     if tier.is_upgrade and context.is_first_node():
         announce_upgrade(data, tier)
+    if context.is_first_node():
+        upload_links.announce_foreign_links(data)
     sizes = read_sizes(data, GALERA_CONF_PATH)
     summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
 

@@ -40,6 +40,8 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
+        site_setup.limit_database_account(data)
+
         # §2.5.2.2: download the release and unpack it.
         releases.unpack_release(
             name=f"{step}: release unpacked",

@@ -233,6 +233,24 @@ class CompareSettings(SiteRequest, verb="compare-settings"):
     other: str
 
 
+class SetSiteClosed(SiteRequest, verb="set-closed"):
+    """Close the site to visitors, or open it."""
+
+    is_closed: bool
+
+
+class StopSite(SiteRequest, verb="stop"):
+    """End the site's processes and jobs on this node, and print the jobs."""
+
+    label: str  # the name of the folder that keeps them, and the former salts
+
+
+class EmptySessions(SiteRequest, verb="empty-sessions"):
+    """Empty the site's sessions and caches, and print what its owner must check."""
+
+    label: str
+
+
 class CopyRequest(OneSiteRequest):
     """A request to :mod:`webha_node.site_copy.program`. Its site is the one that receives the copy."""
 

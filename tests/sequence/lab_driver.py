@@ -35,7 +35,7 @@ REPOSITORY_DIR = SHARE_DIR / Path(TARGET).name
 LOG = FOLDER / "commands.log"
 _PAGE_CACHE_SECONDS = 15  # more than a cached page lives
 _NODE_PROGRAMS = "'node[.]pyz (backup|copy|site)$'"
-_FIRST_FOLDER_COMMANDS = ("deploy", "rotate", "export", "import")  # these change the folder, or need its files
+_FIRST_FOLDER_COMMANDS = ("deploy", "rotate", "clean", "export", "import")  # these write or read the folder
 _HASH_CONFIGURATION = (
     "find /etc/webha /etc/apache2 /etc/php /etc/mysql /etc/systemd/system /usr/local/lib/webha/node.pyz "
     "-type f -exec sha256sum {} +"

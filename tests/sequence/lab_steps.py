@@ -11,7 +11,7 @@ from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
 from tests.sequence.model import FILES, LIVE, OTHER, STAGING
 from tests.sequence.plan import Step
-from tests.sequence.steps import Sequence
+from tests.sequence.steps import CONFIRM, Sequence
 from webha_node.system.sites import get_site_root
 
 
@@ -73,6 +73,10 @@ class LabSequence(Sequence):
         for node in sorted(ADDRESSES)[number % 3 :][:2]:
             on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec truncate -s 0 {{}} +")
         self.run(name, "repair")
+
+    def clean(self, name: str, _number: int) -> None:
+        """Clean the site, which must change none of its rows and uploads."""
+        self.run(name, "clean", "--site", name, *CONFIRM)
 
     def switch_folder(self, _name: str, number: int) -> None:
         """Let the other admin run the next commands. The second admin begins with a deploy, which must be refused."""

@@ -22,7 +22,7 @@ COMMANDS = (
         "rotate",
     ),
 )
-LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair")  # these need real nodes
+LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair", "clean")  # these need real nodes
 INTERRUPTIBLE = ("restore", "restore-point", "restore-database", "copy", "update-with-commands")
 
 Pair = tuple[str, str]

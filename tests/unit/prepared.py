@@ -60,6 +60,7 @@ def frame_answers(answers: dict[str, str | tuple[str, int]]) -> str:
 
 
 RESOURCES = {"total memory": "2014208", "cores": "2", "database sizes": ""}
+SEPARATE_DISKS = {"brick and database disks": "9000000 4096 900 800\n5000000 4096 500 400"}
 NO_WEB_TIER = {
     "deployed": ("", 1),
     "choices": "",
@@ -81,8 +82,14 @@ FURTHER_SITES = {
     "blog": {"app": "wordpress", "server_name": "blog.example.org", "server_aliases": ["b.example.org"]},
     "test": {"staging_of": "main", "server_name": "test.example.org", "staging_allow": ["api.example.org", "::1"]},
 }
-# The answers of SiteFiles, WritableLinks and CronMinutes for a site that has nothing of the kind.
-PLAIN_SITE = ({"scripts": "", "code": "", "writable": ""}, {"links": ""}, {"cron": ""}, {"first": ""})
+# The answers of SiteFiles, CronMinutes and similar facts for a site that has nothing of the kind.
+PLAIN_SITE = (
+    {"scripts": "", "code": "", "writable": ""},
+    {"links": ""},
+    {"cron": ""},
+    {"first": ""},
+    {"foreign links": ""},
+)
 # The answers of a node that has no record of its deployment, and no secrets.
 NO_RECORD = ({"program version": "", "backup target": "", "private files": ""}, {"private files": ""})
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
@@ -142,6 +149,8 @@ def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, c
                     "@@webha-begin private files": frame_answers(NO_RECORD[0]),
                     "@@webha-begin total memory": frame_answers(RESOURCES),
                     "@@webha-begin stale fpm": frame_answers(NO_WEB_TIER),
+                    "@@webha-begin foreign links": frame_answers({"foreign links": ""}),
+                    "@@webha-begin brick and database disks": frame_answers(SEPARATE_DISKS),
                     "@@webha-begin due": frame_answers(NO_SITE_SERVICES),
                     "@@webha-begin told": read_capture(BARE[0], "releases"),
                     "@@webha-begin flags": frame_answers(

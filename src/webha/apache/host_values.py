@@ -27,6 +27,7 @@ from webha_node.site.brick_root import (
     RELATIVE_RULE_FILE,
     get_brick_root,
 )
+from webha_node.site.closure import get_local_marker
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
 from webha_node.web import proxy
@@ -60,6 +61,7 @@ class Folders:
     webroot: Path
     brick_root: Path
     volume: str
+    closed_marker: Path
     writable_folders: Sequence[str]
     writable_pattern: str
     mount_reason: str  # the part of apache_rules that keeps Apache from reading uploads in the brick root, or ""
@@ -129,6 +131,7 @@ def build_folders(data: Settings, tier: WebTier, rules: str) -> Folders:
         webroot=webroot,
         brick_root=get_brick_root(webroot),
         volume=data.volume_mount,
+        closed_marker=get_local_marker(data.site.root),
         writable_folders=writable_folders,
         writable_pattern=build_folder_pattern(writable_folders),
         mount_reason=f"apache_rules has the rule {rule}" if rule else "",

@@ -11,6 +11,7 @@ from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
+from webha.machine.site_limits import count_requests_per_process
 from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
 from webha_node.failover import stall_probe
@@ -75,7 +76,9 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         "apache/prepend.php.j2",
         php=php,
         overload_marker=str(get_overload_marker(php.account.label)),
-        queue=max(sizes.php_connections * 9 // 10, sizes.php_workers + 32) if tier.is_fpm else 0,
+        queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32)
+        if tier.is_fpm
+        else 0,
         workers=sizes.php_workers,
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,

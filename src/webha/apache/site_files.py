@@ -10,8 +10,10 @@ from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component
+from webha.ground.ports import STORAGE_PORTS
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
+from webha.machine.site_limits import choose_site_limits
 from webha.machine.sizing import Sizes
 from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
@@ -19,9 +21,9 @@ from webha.site.manifest import TWIG_CACHE
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.site import layout, writable
 from webha_node.site.model import DESCRIPTION_FILE, Site
-from webha_node.system.sites import CONFIG_DIR, add_label
-from webha_node.web import fpm
-from webha_node.web.account import Account
+from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
+from webha_node.web import fpm, sandbox
+from webha_node.web.account import SITES_SLICE, Account
 
 LAUNCHER_FILE = "php-fpm"  # in the site's configuration directory
 _TMPFILES = "/etc/tmpfiles.d/webha-site.conf"
@@ -31,12 +33,15 @@ _GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 
 def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]:
     """Return a site's PHP-FPM with its settings, and its mail command. Raises ValueError."""
+    limits = choose_site_limits(data, sizes)
     site, sizes = data.site, sizes.for_site(data.site_name)
     label, folder, tmpfiles = site.name, site.account.config_dir, add_label(_TMPFILES, site.name)
     site_php = build_site_php(data, is_fpm=True)
     unit = render.render(
         "apache/site-fpm.service.j2",
         label=label,
+        account=site.account,
+        sandbox=sandbox,
         launcher=folder / LAUNCHER_FILE,
         create_folders=build_tmpfiles_command(tmpfiles),
         block_outbound=folder / staging.OUTBOUND_SCRIPT if site.staging_of else None,
@@ -49,7 +54,9 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         twig_cache=add_label(TWIG_CACHE, label),
         gates=[add_label(path, label) for path in _GATES],
     )
-    session_cleanup = render.render("apache/site-sessions.conf.j2", vip=site.vip, run_as=" ".join(site.account.run_as))
+    session_cleanup = render.render(
+        "apache/site-sessions.conf.j2", vip=site.vip, run_as=" ".join(site.account.switch_user)
+    )
     return [
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, tier, sizes),
@@ -62,8 +69,15 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
         File(tmpfiles, directories),
         File(add_label(_SESSION_CLEANUP, label), session_cleanup),
+        File(f"{UNIT_DIR}/{site.account.slice}", render.render("apache/site.slice.j2", site=site, limits=limits)),
         File(f"{UNIT_DIR}/{site_php.own_unit}", unit),
     ]
+
+
+def render_sites_slice(data: Settings, sizes: Sizes) -> File:
+    """Return the slice that limits all sites together."""
+    megabytes, ports = sizes.sites_mb if len(data.sites) > 1 else 0, (*STORAGE_PORTS, data.health_port)
+    return File(f"{UNIT_DIR}/{SITES_SLICE}", render.render("apache/sites.slice.j2", megabytes=megabytes, ports=ports))
 
 
 def render_site_description(data: Settings) -> File:
@@ -86,5 +100,7 @@ def build_site_part(name: str) -> Component:
         # The configuration directory comes last, because it tells the next run that something is left.
         files=(*apache_files, *(add_label(path, name) for path in labelled), str(Account(name).config_dir)),
         units=(add_label(fpm.SITE_UNIT, name),),
+        companions=(Account(name).slice, *([SITES_SLICE] if name == FIRST_SITE else [])),
+        stop=f"systemctl stop {Account(name).slice} || :",
         folders=(str(CONFIG_DIR), dirname(_SESSION_CLEANUP)),
     )

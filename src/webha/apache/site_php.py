@@ -4,7 +4,8 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from webha.apache import limits, manifest
-from webha.machine.sizing import CONNECTIONS_PER_PROCESS, THREADS_PER_PROCESS
+from webha.machine.site_limits import count_requests_per_process
+from webha.machine.sizing import THREADS_PER_PROCESS
 from webha.settings.schema import Settings
 from webha_node.system.sites import add_label
 from webha_node.web import fpm, proxy
@@ -79,8 +80,10 @@ def build_site_php(data: Settings, *, is_fpm: bool) -> SitePhp:
         account=data.site.account,
         is_fpm=is_fpm,
         proxy_socket=proxy.get_socket_path(data.site_name) if data.has_php_proxy else None,
-        # With client_limits, HAProxy limits the waiting requests.
-        connections=THREADS_PER_PROCESS if data.client_limits else CONNECTIONS_PER_PROCESS,
+        # With client_limits, HAProxy limits a live site's waiting requests.
+        connections=THREADS_PER_PROCESS
+        if data.client_limits and not data.site.staging_of
+        else count_requests_per_process(data),
         body_limit=limits.choose_body_limit(data.php_settings),
         request_timeout=limits.choose_request_timeout(data.php_settings),
     )

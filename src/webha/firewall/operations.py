@@ -13,7 +13,7 @@ from webha.firewall.facts import Connections, FirewallState
 from webha.firewall.state import NFT_TABLE, NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT, AllowRule
 from webha.ground import render, shell
 from webha.ground.manifest import MANAGED_HEADER, RUNTIME_DIR, UNIT_DIR
-from webha.ground.ports import Port
+from webha.ground.ports import STORAGE_PORTS, Port
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run import summary
@@ -78,7 +78,13 @@ def _test_new_connection(state: State, host: Host, errors: list[str]) -> bool:
 
 @operation()
 def firewall_rules(
-    openings: Iterable[AllowRule], vip: str, ssh_sources: Iterable[str], private_sources: Iterable[str] = ()
+    openings: Iterable[AllowRule],
+    vip: str,
+    ssh_sources: Iterable[str],
+    private_sources: Iterable[str] = (),
+    *,
+    site_uids: Iterable[int] = (),
+    nodes: Iterable[str] = (),
 ) -> Generator[PyinfraCommand, None, None]:
     """Install nftables rules that block all incoming traffic except ``openings`` and SSH.
 
@@ -95,6 +101,8 @@ def firewall_rules(
     + ssh_sources: addresses and networks that may connect to sshd
     + private_sources: addresses that are accepted only on the interface that leads to them, so that a sender on another
       network cannot pose as one
+    + site_uids: the users that may not connect to Galera's and Gluster's ports
+    + nodes: the addresses at which those ports are
 
     Example::
 
@@ -118,6 +126,9 @@ def firewall_rules(
             ephemeral=FIRST_EPHEMERAL_PORT,
             vip6=next((rule.at for rule in allow_rules if ":" in (rule.at or "")), None),
             private_sources=list(private_sources),
+            site_uids=sorted(site_uids),
+            nodes=list(nodes),
+            storage_ports=STORAGE_PORTS,
         ),
     )
     if state.others:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from webha.gluster import decisions, encryption, facts, identity, repair_plan
+from webha.gluster import decisions, encryption, facts, identity, repair_plan, reserve
 from webha.ground.inventory import Node
 from webha.run import context, survey
 from webha.secrets import keys
@@ -11,12 +11,16 @@ from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 
 def choose_volume_options(nodes: Sequence[Node], *, tls: bool) -> dict[str, str]:
     """Return the volume's desired options. Stops the run if gluster_options sets one that gluster_tls controls."""
-    return {
+    options = {
         # This is Gluster's default, which tasks/recover.py turns off until the new machines' bricks are filled.
         **({"cluster.quorum-type": "auto"} if context.can_change_membership() else {}),
         **context.call_or_abort(encryption.reject_tls_options, context.get_failover_timers().gluster_options),
         **encryption.build_tls_options(keys.list_node_common_names(nodes), tls=tls),
     }
+    if str(options.get(reserve.OPTION, reserve.DEFAULT_PERCENT)) == str(reserve.DEFAULT_PERCENT):
+        needed = survey.query_all_nodes(reserve.NeededReserve(), brick=context.get_settings().gluster_brick)
+        options[reserve.OPTION] = str(max(percent or reserve.DEFAULT_PERCENT for percent in needed.values()))
+    return options
 
 
 def require_usable_storage(

@@ -18,6 +18,7 @@ _BASE_MB = 1000  # an idle node with the smallest buffer pool, plus opcache and 
 _WORKER_MB = 64
 _SITE_MB = 192  # a further site's opcache and page cache
 _MIN_SITE_WORKERS, _MAX_WORKERS = 2, 200
+_STAGING_WORKERS = 4
 _MIN_WORKERS, _WORKERS_PER_CORE = 4, 16
 _POOL_STEP_MB = 128  # InnoDB's chunk size, and the smallest pool
 _DEFAULT_CONNECTIONS = 151  # MariaDB's default
@@ -48,6 +49,7 @@ class Sizes:
 
     object_cache_mb: Mapping[str, int] = field(default_factory=dict)  # by site
     cores: int = 1
+    sites_mb: int = 0  # the memory for all sites' processes, including their object caches
 
     def for_site(self, name: str) -> "Sizes":
         return replace(self, php_workers=self.site_workers.get(name, self.php_workers))
@@ -101,13 +103,18 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
     if has_several_sites:
         shortage, remedy = "MariaDB's limit on connections", "raise galera_max_connections"
         shares = _share_workers(data, min(workers, free_connections), _WORKERS_PER_CORE * node.cores, shortage, remedy)
+        for name, settings in data.by_site.items():
+            if settings.site.staging_of and not settings.php_workers:
+                shares[name] = min(shares[name], _STAGING_WORKERS)
         workers = sum(shares.values())
     elif data.php_workers is None:
         workers = min(workers, max(_MIN_WORKERS, free_connections))
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
     threads = ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS
-    return Sizes(str(pool), connections, workers, threads, shares, caches, node.cores)
+    return Sizes(
+        str(pool), connections, workers, threads, shares, caches, node.cores, free_mb + _SITE_MB + sum(caches.values())
+    )
 
 
 def _share_workers(data: Settings, capacity: int, most: int, shortage: str, remedy: str) -> dict[str, int]:

@@ -47,6 +47,7 @@ def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool =
         site=site.name,
         user=site.account.user,
         is_shared=is_shared,
+        slice=site.account.label and site.account.slice,
         runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
         megabytes=megabytes,

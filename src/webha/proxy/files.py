@@ -9,6 +9,7 @@ from webha.galera.facts import TLS_CA_PATH, TLS_KEY_PAIR_PATH
 from webha.ground import render
 from webha.ground.inventory import Node
 from webha.ground.manifest import UNIT_DIR
+from webha.machine import site_limits
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
 from webha.machine.sizing import Sizes
@@ -49,6 +50,7 @@ class ProxiedSite:
     local_workers: int
     alone_workers: int
     peer_workers: int
+    connections: int  # the open requests of each kind
 
 
 def list_services(data: Settings) -> dict[str, str]:
@@ -69,6 +71,8 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     alone_workers = max(1, workers * 3 // 4)
     # Each page on another node takes one of this node's database connections.
     connections = sizes.spare_connections // max(1, peer_count * len(data.shared_sites))
+    if limit := site_limits.choose_site_limits(data, sizes).database_connections:
+        connections = (limit - workers - site_limits.COMMAND_CONNECTIONS) // max(1, peer_count)
     return ProxiedSite(
         name=data.site_name,
         user=data.site.account.user,
@@ -82,6 +86,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         local_workers=min(cores, alone_workers),
         alone_workers=alone_workers,
         peer_workers=max(1, min(workers // 2, max(cores, connections))),
+        connections=sizes.apache_processes * site_limits.count_requests_per_process(data),
     )
 
 
@@ -113,7 +118,6 @@ def render_proxy_files(
             [*data.client_limits_exempt, *data.trusted_proxies, *list_unnamed_balancers(data)]
         ),
         limits=ClientLimits(),
-        connections=sizes.php_connections,
         admin_socket=proxy.ADMIN_SOCKET,
         health_socket=proxy.HEALTH_SOCKET,
         fpm_health_socket=fpm.HEALTH_SOCKET,

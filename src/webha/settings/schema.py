@@ -64,6 +64,7 @@ class TaskOptions:
     ] = None
     before: bool = True
     empty_files: bool = False
+    closed: bool = False
     # Options for maintenance and node replacement: the node, the reason, whether to reboot machines, and whether to
     # only report the pending work.
     node: Annotated[str | None, accept_text()] = None

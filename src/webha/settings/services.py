@@ -67,7 +67,7 @@ class ServiceSettings:
     # The maximum number of connections to MariaDB (max_connections). With "auto", MariaDB allows enough connections for
     # the node's PHP workers. None: a new database uses "auto", and an existing database keeps its current limit.
     galera_max_connections: Annotated[
-        Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None, Setting("galera")
+        Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None, Setting("galera drupal")
     ] = None
 
     # Additional Galera options, which take precedence over those of the failover profile. For example, gcache.size sets
@@ -97,7 +97,7 @@ class ServiceSettings:
     # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
     # and CPU cores.
     php_workers: Annotated[
-        Annotated[int, accept_number(1, 200)] | None, Setting("apache galera", Trait.PER_SITE)
+        Annotated[int, accept_number(1, 200)] | None, Setting("apache galera drupal", Trait.PER_SITE)
     ] = None
 
     # The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
@@ -371,7 +371,7 @@ class ServiceSettings:
         "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
         "performance.parallel-readdir": "on",
         "network.inode-lru-limit": "50000",  # each cached inode takes about 3 KB of a brick's memory
-        "storage.reserve": "1",
+        "storage.reserve": "1",  # percent; a deploy raises this default if the database is on the brick's disk
     }
 
     # True: encrypt all Gluster traffic between the nodes with certificates from the cluster's own CA, and allow only

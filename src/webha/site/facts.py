@@ -157,7 +157,8 @@ class SiteInstallation(Probe[SiteState]):
                     f"echo {NO_NATIVE_PASSWORD}"
                 ),
                 "privileges": (
-                    f"{SQL_COMMAND} \"SHOW GRANTS FOR '{user}'@localhost\" | grep -F 'GRANT ALL PRIVILEGES ON "
+                    f"{SQL_COMMAND} \"SHOW GRANTS FOR '{user}'@localhost\" | tr -d '\\\\' | "
+                    "grep -F 'GRANT ALL PRIVILEGES ON "
                     f"`{database}`.* TO'"
                 ),
             }

@@ -10,6 +10,7 @@ from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
 from webha.ground.manifest import PROGRAM_DIR, Component
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
+from webha_node.site.cleaning import processes
 from webha_node.site.code_repair import SET_ASIDE_DIR
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.layout import LOCAL_RELEASES_DIR
@@ -21,8 +22,8 @@ from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
 
-CRON_SERVICE, CRON_TIMER = "webha-cron.service", "webha-cron.timer"
-TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", "/var/cache/webha-twig"
+CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
+TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", processes.TEMPLATE_CACHE
 RESTORING_MARKER = str(RESTORE_PID_FILE)  # exists while this node restores a database
 LOCK_FILES = ("/run/webha-release.lock", "/run/webha-install.lock")  # held by work that outlives a killed run
 HEALTH_ACCOUNT: dict[str, Any] = {"account_name": "www-data", "grants": "USAGE"}  # MariaDB account of the health page
@@ -55,6 +56,7 @@ SCRIPTS = Component(
         *LOCK_FILES,
         str(DATABASE_PASSWORD_PATH),
         WP_CLI_DIR,
+        str(processes.KEPT_DIR),
     ),
     units=(CRON_TIMER,),
     companions=(CRON_SERVICE,),

@@ -20,13 +20,17 @@ from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
+from webha_node.site.closure import get_local_marker
 from webha_node.site.layout import RELEASE_MARKER_FILE
 from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
 from webha_node.system.sites import add_label, get_site_path
+from webha_node.web import sandbox
 from webha_node.web.account import APACHE_ACCOUNT, Account
 
+# Such a salt takes precedence over those in the owner's settings files, even if a restore brings them back.
+OVERRIDING_SALT_PREFIX = "override-"
 GATE_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 _SETTINGS_TEMPLATES = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "wordpress/wp-config.php.j2"}
 
@@ -76,7 +80,10 @@ def render_app_scripts(
         temporary=f"{root}/{TEMPORARY_DIR}",
         script=cron_script,
         needs=f"{root}/index.php" if app.program else cron_script,
-        run_as=" ".join(account.run_as) if account.label else None,
+        run_as=" ".join(account.switch_user) if account.label else None,
+        account=account,
+        sandbox=sandbox,
+        closed=get_local_marker(root),
         restoring=get_site_path(RESTORING_MARKER, root),
         replacing=f"{root}/{REPLACEMENT_MARKER}",
     )
@@ -144,6 +151,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
         "is_staging": False,
         "site_label": account.label,
         "cache_socket": None,
+        "overrides_salts": str(variables.get("hash_salt")).startswith(OVERRIDING_SALT_PREFIX),
         **variables,
     }
 

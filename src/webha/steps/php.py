@@ -6,7 +6,7 @@ from webha.apache import files, fpm, limits, manifest, php, site_services, stagi
 from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
-from webha.apache.site_files import render_site_files
+from webha.apache.site_files import render_site_files, render_sites_slice
 from webha.apache.validation import build_fpm_validator, build_php_validator
 from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
@@ -115,7 +115,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
             f"The site {name} is no longer served. Its data stays until you run {TaskHint('erase_site', site=name)}"
         )
 
-    site_files = []
+    site_files = [render_sites_slice(data, sizes)]
     for settings in context.iterate_sites():
         site_files += context.call_or_abort(render_site_files, settings, tier, sizes)
         validation.validate_config(

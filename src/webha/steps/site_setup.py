@@ -4,11 +4,16 @@ from webha.apache.fpm import create_state_folders
 from webha.apache.site_files import render_site_description
 from webha.apache.site_services import local_release
 from webha.galera import operations as galera
+from webha.galera.facts import GALERA_CONF_PATH
 from webha.machine import operations as machine
+from webha.machine.resources import NodeResources
+from webha.machine.site_limits import choose_site_limits
+from webha.machine.sizing import choose_sizes
 from webha.reset.operations import remove_part
-from webha.run import context
+from webha.run import context, survey
 from webha.settings.schema import Settings
 from webha.site import fences, installation, settings_files
+from webha.site.account_limits import account_limits
 from webha.site.cron import choose_cron_minutes
 from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, build_cron_part
 from webha_node.protocol import CheckUpdates
@@ -26,6 +31,24 @@ def register_site(data: Settings) -> None:
         machine.managed_files(name=f"{step}: known to the programs", files=[render_site_description(data)])
     else:
         galera.account(name=f"{step}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
+
+
+def limit_database_account(data: Settings) -> None:
+    """Add the operation that gives one of several sites its share of the connections. The largest node decides."""
+    if data.has_site_accounts:
+        machines = filter(None, survey.query_all_nodes(NodeResources(), configuration=GALERA_CONF_PATH).values())
+        limits = [
+            choose_site_limits(data, context.call_or_abort(choose_sizes, node, context.get_settings()))
+            for node in machines
+        ]
+
+        account_limits(
+            name=f"{data.site.name_step(data.site.app.title)}: share of the database connections",
+            database=data.site.database,
+            user=data.site.user,
+            connections=max((limit.database_connections for limit in limits), default=0),
+            _if=context.is_first_node,
+        )
 
 
 def create_writable_folders(data: Settings) -> None:

@@ -8,6 +8,7 @@ least broken one keeps serving.
 It also answers the page cache's stall probe, looks for a slow node, and tells Apache whether it may read the brick.
 """
 
+import errno
 import http.client
 import math
 import os
@@ -149,11 +150,7 @@ class ReadinessChecks:
         _check_current_release(f"{root}/.webha-current")
         if (started_at := time.monotonic()) - self.last_write_at >= WRITE_TEST_INTERVAL_SECONDS:
             heartbeat = f"{root}/{verification.HEARTBEAT_PREFIX}{self.values.name}"
-            # Truncate last, so that a node that dies here leaves a heartbeat behind. pathlib would add system calls.
-            with open(heartbeat, "r+" if os.path.exists(heartbeat) else "w") as file:  # noqa: PTH110, PTH123
-                file.write(verification.format_heartbeat(time.time()))
-                file.truncate()
-                os.fsync(file.fileno())
+            _write_heartbeat(heartbeat)
             self.last_write_at = time.monotonic()
             self.write_seconds = self.last_write_at - started_at
             if not os.path.exists(f"{root}/.webha-release"):  # noqa: PTH110 (a reset has just erased the site)
@@ -223,6 +220,18 @@ class ReadinessChecks:
             raise CheckFailedError(
                 "Apache answers without PHP" if b"<?php" in body else "the health page is not from pyinfra-webha"
             )
+
+
+def _write_heartbeat(path: str) -> None:
+    try:
+        # Truncate last, so that a node that dies here leaves a heartbeat behind. pathlib would add system calls.
+        with open(path, "r+" if os.path.exists(path) else "w") as file:  # noqa: PTH110, PTH123
+            file.write(verification.format_heartbeat(time.time()))
+            file.truncate()
+            os.fsync(file.fileno())
+    except OSError as error:
+        if error.errno != errno.ENOSPC:  # the volume is full for all nodes, so a failover would not help
+            raise
 
 
 def _check_current_release(link: str) -> None:

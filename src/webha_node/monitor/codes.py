@@ -104,6 +104,7 @@ KINDS = {
     "address-restless": Kind("vip", WARNING, "the address keeps moving", "la dirección cambia de nodo una y otra vez"),
     "public-link": Kind("vip", ERROR, "the public network is not reached", "no llega a la red pública"),
     "volume": Kind("gluster", ERROR, "the site's files do not answer", "los ficheros del sitio no responden"),
+    "volume-full": Kind("gluster", ERROR, "no space for uploads", "no hay espacio para subir ficheros"),
     "gluster-peer": Kind("gluster", ERROR, "Gluster has rejected a node"),
     "brick-away": Kind(
         "gluster", ERROR, "does not reach all copies of the files", "no llega a todas las copias de los ficheros"
@@ -120,6 +121,8 @@ KINDS = {
     "front-page": Kind("drupal", ERROR, "the front page of the site {} fails"),
     "site-failing": Kind("drupal", ERROR, "a further site fails", "un sitio adicional falla"),
     "site-maintenance": Kind("drupal", ERROR),
+    "site-closed": Kind("drupal", NOTE),
+    "site-limit": Kind("drupal", NOTE),
     "site-incomplete": Kind("drupal", ERROR, "the site {} has lost its tables or its settings file"),
     "site-interrupted": Kind("drupal", ERROR, "an import, update, restore or copy of the site {} has not finished"),
     "site-commands": Kind("drupal", WARNING),

@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from math import inf
 from pathlib import Path
 
+from webha_node.system import sites
 from webha_node.system.commands import run
 
 _MEASURE_SECONDS = 4  # within the time limit of the status
@@ -33,8 +34,7 @@ def describe_space_users(directory: str, brick: str, *, count_files: bool) -> st
     def measure_folder(folder: str) -> float:
         exclusions = [f"--exclude={other}" for other in (*advice, *mounts) if other.startswith(f"{folder}/")]
         unit = "--inodes" if count_files else "-B1000000"
-        words = run("du", "-sD", unit, *exclusions, folder, seconds=_MEASURE_SECONDS).stdout.split()
-        return int(words[0]) if words else inf
+        return _measure(folder, unit, *exclusions)
 
     with ThreadPoolExecutor(len(advice)) as pool:
         sizes = sorted(zip(pool.map(measure_folder, folders), folders, strict=True), reverse=True)
@@ -45,3 +45,23 @@ def describe_space_users(directory: str, brick: str, *, count_files: bool) -> st
         amount = "with too many files to measure" if size == inf else f"{size:,} {'files' if count_files else 'MB'}"
         parts.append(f"{folder} {amount} ({advice[folder]})")
     return ", ".join(parts)
+
+
+def describe_site_sizes(brick: str) -> str:
+    """Return the sites on a brick with their sizes, the largest first."""
+    names = [sites.FIRST_SITE, *(folder.name for folder in Path(brick, sites.FURTHER_SITES_DIR).glob("*"))]
+    exclusions = [f"--exclude={brick}/{name}" for name in (".glusterfs", sites.FURTHER_SITES_DIR)]
+
+    def measure_site(name: str) -> float:
+        return _measure(sites.get_site_root(brick, name), "-B1000000", *exclusions)
+
+    with ThreadPoolExecutor(len(names)) as pool:
+        sizes = sorted(zip(pool.map(measure_site, names), names, strict=True), reverse=True)
+    return ", ".join(
+        f"{name} {'(too many files to measure)' if size == inf else f'{size:,} MB'}" for size, name in sizes
+    )
+
+
+def _measure(folder: str, *options: str) -> float:
+    words = run("du", "-sD", *options, folder, seconds=_MEASURE_SECONDS).stdout.split()
+    return int(words[0]) if words else inf

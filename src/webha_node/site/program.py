@@ -38,6 +38,7 @@ from webha_node.site import (
     writable,
 )
 from webha_node.site.application import RESTORE_PID_FILE, Application, UpdateCommands
+from webha_node.site.cleaning import processes, sessions
 from webha_node.site.journal import Journal
 from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
@@ -311,6 +312,8 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
     protocol.HandOverFiles: hand_over_files,
+    protocol.SetSiteClosed: processes.set_site_closed,
+    protocol.StopSite: processes.stop_site,
 }
 LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.AddRelease: add_release,
@@ -321,6 +324,7 @@ LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.RollBackRelease: roll_back_release,
     protocol.RemoveReleases: remove_releases,
     protocol.ImportFile: import_database_or_uploads,
+    protocol.EmptySessions: sessions.empty_sessions,
     protocol.ExportSite: export_site,
     protocol.RebuildCaches: rebuild_caches,
     protocol.CreateWritableFolders: create_writable_folders,

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import brick_root, htaccess, layout, writable
+from webha_node.site import brick_root, closure, htaccess, layout, writable
 from webha_node.system.files import write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -38,6 +38,7 @@ def update_document_root(root: Path) -> None:
     link_dirs.mkdir(parents=True, exist_ok=True)
     with (layout.get_local_dir(root) / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
+        closure.follow_marker(root)
         target, app = root, None
         if release is not None and release.endswith(layout.LOCAL_SUFFIX):
             target, app = link_dirs / release, layout.detect_app(layout.get_release_dir(root, release))

@@ -110,6 +110,7 @@ SECTIONS = {
         TaskCommand(
             "export_site", "Download the code, database and uploads.", "--to export", needs_site=True, asks=False
         ),
+        TaskCommand("clean", "Shut an intruder out of a hacked site.", "--confirm hacloud --closed", needs_site=True),
     ),
     "Several sites": (
         TaskCommand("copy_site", "Make one site a copy of another.", "shop staging", arguments=("origin", "to")),

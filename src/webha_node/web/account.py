@@ -8,7 +8,7 @@ from webha_node.system import sites
 from webha_node.values import NODE_ARCHIVE
 from webha_node.web import sandbox
 
-WEB_SERVER_USER = "www-data"
+WEB_SERVER_USER, WEB_SERVER_UID = "www-data", 33
 SITE_USER_PREFIX = "webha-"
 SITES_SLICE = "webha.slice"  # contains the slices of all sites
 # A site's outermost folders belong to Apache's user and the site's group, so nobody else can enter them.

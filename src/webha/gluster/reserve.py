@@ -1,0 +1,45 @@
+"""The free space at which the volume refuses writes, so that a database on the same disk keeps running."""
+
+from math import ceil
+from shlex import quote
+
+from webha.ground import probe
+from webha.ground.fact import Probe
+
+OPTION, DEFAULT_PERCENT = "storage.reserve", 1
+# Gluster checks the space every five seconds, so this also covers what a site writes in that time.
+_MARGIN_BYTES, _MIN_SHARE, _MAX_SHARE = 1_000_000_000, 0.01, 0.1
+
+
+def choose_percent(disk_bytes: int, root_bytes: int) -> int:
+    """Return the reserve for a disk on which the file system keeps ``root_bytes`` for root.
+
+    MariaDB cannot use those, but Gluster counts them as free (f_bfree in posix_disk_space_check).
+    """
+    margin = max(_MIN_SHARE, min(_MAX_SHARE, _MARGIN_BYTES / disk_bytes))
+    return ceil(100 * (margin + min(_MAX_SHARE, root_bytes / disk_bytes)))
+
+
+class NeededReserve(Probe[int]):
+    """The percentage of the brick's disk that the volume must leave free.
+
+    + brick: path of the brick, which need not exist yet
+
+    Example::
+
+        host.get_fact(NeededReserve, brick="/gluster")
+        # 8
+    """
+
+    def command(self, brick: str) -> str:
+        script = (
+            f'for path in {quote(brick)} /var/lib/mysql; do until [ -e "$path" ]; do path=$(dirname "$path"); done; '
+            """stat -f -c '%b %S %f %a' "$path"; done"""
+        )
+        return probe.build_script({"brick and database disks": script})
+
+    def answer(self, answers: probe.Answers) -> int:
+        brick, database = map(str.split, answers["brick and database disks"].lines)
+        blocks, size, free, available = map(int, brick)
+        is_shared = blocks and brick[:2] == database[:2]  # by size, because subvolumes of one disk have different IDs
+        return choose_percent(blocks * size, (free - available) * size) if is_shared else DEFAULT_PERCENT

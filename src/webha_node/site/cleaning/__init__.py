@@ -1,0 +1,1 @@
+"""The work of ``webha clean`` on the nodes (docs/hacked-site.md)."""
