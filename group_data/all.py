@@ -686,13 +686,18 @@ site_uid = None
 
 # --- Restore points -----------------------------------------------------------------------------------------------
 
-# The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
-# bucket ("s3:https://host/bucket"). If you give a directory, it must be a network share (such as NFS) that every
-# node mounts at the same path. None: no backups are made.
+# The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path"), an S3
+# bucket ("s3:https://host/bucket") or restic's REST server ("rest:https://user@host:8000/path"). If you give a
+# directory, it must be a network share (such as NFS) that every node mounts at the same path. None: no backups are
+# made.
 backup_target = None
 
 # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
 backup_host_key = None
+
+# True: the backup target refuses deletions, so the nodes do not try to remove old restore points or binary logs,
+# and backup_keep has no effect. See docs/append-only.md.
+backup_append_only = False
 
 # True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
 backup_second_password = False

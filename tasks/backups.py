@@ -26,7 +26,9 @@ if context.is_cluster_node():
         machine.packages(name="Backup: restic", names=get_packages_by_layer(data)["backup"])
 
         names = [node.name for node in context.get_run_hosts()]
-        credentials = files.build_credential_files(data.backup_target, data.backup_host_key)
+        credentials = files.build_credential_files(
+            data.backup_target, data.backup_host_key, append_only=data.backup_append_only
+        )
 
         validation.validate_target(
             name="Backup: new credentials open the repository",

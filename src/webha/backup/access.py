@@ -1,41 +1,58 @@
 """Credentials for remote backup targets, kept on the control machine and given only to the nodes."""
 
+from urllib.parse import quote
+
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from webha.backup.manifest import ENVIRONMENT_PATH, KNOWN_HOSTS_PATH, SSH_KEY_PATH
-from webha.backup.target import is_s3_target, parse_sftp_target
+from webha.backup.manifest import ENVIRONMENT_PATH, KNOWN_HOSTS_PATH, REST_CERTIFICATE_PATH, SSH_KEY_PATH
+from webha.backup.target import is_rest_target, is_s3_target, parse_sftp_target
 from webha.ground.manifest import MANAGED_HEADER
 from webha.ground.render import render
 from webha.secrets.certificates import encode_private_key
 from webha.secrets.credentials import (
     DEPLOYED,
+    find_secret,
     read_or_create_secret_file,
     read_supplied_secret,
     write_secret_file,
 )
-from webha_node.backup.repository import SFTP_COMMAND_VARIABLE
+from webha.secrets.keys import list_pem_blocks
+from webha_node.backup.repository import APPEND_ONLY_VARIABLE, REST_URL_VARIABLE, SFTP_COMMAND_VARIABLE
 
 SSH_KEY_SECRET_NAME = "backup_ssh_key"
 S3_SECRET_NAMES = {"AWS_ACCESS_KEY_ID": "backup_s3_id", "AWS_SECRET_ACCESS_KEY": "backup_s3_secret"}
+REST_PASSWORD_NAME, REST_CERTIFICATE_NAME = "backup_rest_password", "backup_rest_certificate"
+_HEADER = f"# {MANAGED_HEADER} (tasks/backups.py)\n"
 
 
-def build_credentials(target: str, password: str, host_key: str | None) -> dict[str, str]:
+def build_credentials(target: str, password: str, host_key: str | None, *, append_only: bool = False) -> dict[str, str]:
     """Return the files with which restic opens ``target``, as a map of path to content. Raises ValueError."""
-    environment = render(
-        "backup/backup.env.j2", target=target, password=password, more=build_target_environment(target)
-    )
-    return {ENVIRONMENT_PATH: environment, **build_ssh_files(target, host_key)}
+    variables, files = build_target_environment(target), build_ssh_files(target, host_key)
+    if is_rest_target(target) and (certificate := find_secret(REST_CERTIFICATE_NAME)):
+        blocks = list_pem_blocks(certificate)
+        if not blocks or "PRIVATE KEY" in certificate:
+            raise ValueError(f"secrets/{REST_CERTIFICATE_NAME} must hold a certificate in PEM format, and no key")
+        files[REST_CERTIFICATE_PATH] = _HEADER + "".join(blocks)
+        # Go trusts this file in addition to those in /etc/ssl/certs (crypto/x509/root_unix.go).
+        variables["SSL_CERT_FILE"] = REST_CERTIFICATE_PATH
+    if append_only:
+        variables[APPEND_ONLY_VARIABLE] = "1"
+    environment = render("backup/backup.env.j2", target=target, password=password, more=variables)
+    return {ENVIRONMENT_PATH: environment, **files}
 
 
 def build_target_environment(target: str) -> dict[str, str]:
     """Return the environment variables that restic needs for ``target``, apart from the password.
 
-    Raises ValueError if an S3 credential is missing, which only the target's owner can supply.
+    Raises ValueError if an S3 or REST credential is missing, which only the target's owner can supply.
     """
     server = parse_sftp_target(target)
     if server is not None:
         return {SFTP_COMMAND_VARIABLE: server.command}
+    if is_rest_target(target):
+        password = read_supplied_secret(REST_PASSWORD_NAME, f"{target} asks for its user's password")
+        return {REST_URL_VARIABLE: target.replace("@", f":{quote(password, safe='')}@", 1)}
     return (
         {
             variable: read_supplied_secret(name, f"{target} asks for an access key")
@@ -66,10 +83,9 @@ def build_ssh_files(target: str, host_key: str | None) -> dict[str, str]:
     public_key = load_pem_private_key(private_key.encode(), None).public_key()
     line = public_key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
     write_secret_file(f"{SSH_KEY_SECRET_NAME}.pub", f"{line} webha-backup\n")
-    header = f"# {MANAGED_HEADER} (tasks/backups.py)\n"
     return {
-        SSH_KEY_PATH: header + private_key,
-        KNOWN_HOSTS_PATH: f"{header}{server.format_known_hosts_line(host_key)}\n",
+        SSH_KEY_PATH: _HEADER + private_key,
+        KNOWN_HOSTS_PATH: f"{_HEADER}{server.format_known_hosts_line(host_key)}\n",
     }
 
 

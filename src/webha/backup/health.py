@@ -76,6 +76,7 @@ def _find_record_problems(state: BackupState, now: float, max_age: float, schedu
     advice = dict.fromkeys(("backup-failed", "backup-inconsistent", "drill-failed"), "")
     advice["backup-none"] = f"run {_BACKUP}, then {_DRILL}"
     advice["backup-unverified"] = f"when the volume is healthy, run {_BACKUP}"
+    advice["prune-failed"] = f"fix the cause, or set backup_append_only if it is intended, then run {_BACKUP}"
     for alert in alerts:
         command = _DRILL if alert.code.startswith("drill") else _BACKUP
         problem = build_problem(alert.code, alert.text, command, advice.get(alert.code))

@@ -19,6 +19,8 @@ from webha_node.system.sites import add_label
 
 ENVIRONMENT_PATH = str(_ENVIRONMENT)
 SSH_KEY_PATH, KNOWN_HOSTS_PATH = "/etc/webha/backup.key", "/etc/webha/backup.known"  # for an SFTP target
+REST_CERTIFICATE_PATH = "/etc/webha/backup.crt"
+_CREDENTIAL_PATHS = (ENVIRONMENT_PATH, SSH_KEY_PATH, KNOWN_HOSTS_PATH, REST_CERTIFICATE_PATH)
 TMPFILES_PATH = "/etc/tmpfiles.d/webha-backup.conf"
 GATE_LOCK_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 BACKUP_SERVICE, BACKUP_TIMER = "webha-backup.service", "webha-backup.timer"
@@ -27,7 +29,7 @@ LOGS_SERVICE, LOGS_TIMER = "webha-logs.service", "webha-logs.timer"
 
 RESTORE_POINTS_PART = Component(
     "restore points",
-    files=(ENVIRONMENT_PATH, SSH_KEY_PATH, KNOWN_HOSTS_PATH, TMPFILES_PATH, *GATE_LOCK_PATHS, str(BACKUP_WORK_DIR)),
+    files=(*_CREDENTIAL_PATHS, TMPFILES_PATH, *GATE_LOCK_PATHS, str(BACKUP_WORK_DIR)),
     units=(BACKUP_TIMER, DRILL_TIMER),
     companions=(BACKUP_SERVICE, DRILL_SERVICE),
     stop=f"systemctl stop {BACKUP_SERVICE} {DRILL_SERVICE} || :",

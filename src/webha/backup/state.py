@@ -23,6 +23,7 @@ class LastBackup(JsonSerializable):
     + staged_bytes: the space that its files take on a node; 0 before version 0.6.0
     + scratch_bytes: the further space that a restore or a drill of it needs; 0 before version 0.6.0
     + doubt: why its files could not be verified against the other bricks; empty if they were
+    + prune_error: why the expired restore points could not be removed; empty if nothing failed
     """
 
     point: str
@@ -38,6 +39,7 @@ class LastBackup(JsonSerializable):
     staged_bytes: int = 0
     scratch_bytes: int = 0
     doubt: str = ""
+    prune_error: str = ""
 
 
 @dataclass(frozen=True)

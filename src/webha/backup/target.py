@@ -1,4 +1,4 @@
-"""Parsing of the backup target: a directory shared by all nodes, an SFTP server, or S3."""
+"""Parsing of the backup target: a directory shared by all nodes, an SFTP server, S3, or restic's REST server."""
 
 import re
 from dataclasses import dataclass
@@ -66,3 +66,7 @@ def parse_sftp_target(target: str) -> SftpServer | None:
 
 def is_s3_target(target: str) -> bool:
     return target.startswith("s3:")
+
+
+def is_rest_target(target: str) -> bool:
+    return target.startswith("rest:")

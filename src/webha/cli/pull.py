@@ -147,6 +147,8 @@ def _ask_for_credentials(target: str) -> None:
     questions = {"backup_password": "The repository's password"}
     if target.startswith("s3:"):
         questions |= {"backup_s3_id": "The access key's ID", "backup_s3_secret": "The access key's secret"}
+    if target.startswith("rest:"):
+        questions["backup_rest_password"] = "The password of the REST server's user"
     for name, question in questions.items():
         if sys.stdin is not None and sys.stdin.isatty() and not credentials.find_secret(name):
             credentials.write_secret_file(name, f"{click.prompt(question, hide_input=True)}\n")

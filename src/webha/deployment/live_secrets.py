@@ -7,11 +7,12 @@ from contextlib import suppress
 from functools import partial
 from posixpath import dirname
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from webha.apache import manifest as apache
 from webha.backup import access
-from webha.backup.manifest import ENVIRONMENT_PATH, SSH_KEY_PATH
-from webha.backup.target import is_s3_target, parse_sftp_target
+from webha.backup.manifest import ENVIRONMENT_PATH, REST_CERTIFICATE_PATH, SSH_KEY_PATH
+from webha.backup.target import is_rest_target, is_s3_target, parse_sftp_target
 from webha.fencing import devices
 from webha.fencing.manifest import PASSWORD_DIR
 from webha.galera import facts as galera
@@ -20,6 +21,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets import htpasswd, keys, mail, status_page
 from webha.settings.schema import Settings
 from webha.site.state import CLUSTER_SETTINGS_FILE
+from webha_node.backup.repository import REST_URL_VARIABLE
 from webha_node.site.apps import DRUPAL, App
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.system.sites import add_label
@@ -108,6 +110,9 @@ def _list_backup_locations(target: str) -> Iterator[Location]:
         yield Location(name, (ENVIRONMENT_PATH,), partial(_parse_variable, variable))
     if parse_sftp_target(target):
         yield Location(access.SSH_KEY_SECRET_NAME, (SSH_KEY_PATH,), _parse_pem)
+    if is_rest_target(target):
+        yield Location(access.REST_PASSWORD_NAME, (ENVIRONMENT_PATH,), _parse_rest_password)
+        yield Location(access.REST_CERTIFICATE_NAME, (REST_CERTIFICATE_PATH,), _parse_pem)
 
 
 def _search(pattern: str, text: str) -> str:
@@ -123,6 +128,10 @@ def _parse_quoted(pattern: str, text: str) -> str:
 
 def _parse_variable(name: str, text: str) -> str:
     return "".join(shlex.split(_search(rf"^{name}=(.+)", text)))
+
+
+def _parse_rest_password(text: str) -> str:
+    return unquote(_search(r":([^:]+)@", _parse_variable(REST_URL_VARIABLE, text)))
 
 
 def _parse_second_line(text: str) -> str:

@@ -59,6 +59,7 @@ MANUAL_PAGES = (
     "troubleshooting.md",
     "errors.md",
     "backup.md",
+    "append-only.md",
     "security.md",
     "team.md",
     "large-sites.md",

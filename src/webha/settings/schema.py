@@ -396,9 +396,10 @@ def _check_values(
         if size_problem := describe_oversized_value(value):
             problems.append(f"{key} holds {size_problem}")
         elif not validator.fits(value):
+            may_have_login = key == "backup_target" and re.search(r":.*:.*@", repr(value))
             shown = (
                 "not shown here"
-                if key in SECRET_SETTINGS and isinstance(value, (str, list, tuple, Mapping))
+                if (key in SECRET_SETTINGS or may_have_login) and isinstance(value, (str, list, tuple, Mapping))
                 else repr(value)
             )
             problems.append(

@@ -206,15 +206,20 @@ class SiteSettings:
 
     # --- Restore points -----------------------------------------------------------------------------------------------
 
-    # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path") or an S3
-    # bucket ("s3:https://host/bucket"). If you give a directory, it must be a network share (such as NFS) that every
-    # node mounts at the same path. None: no backups are made.
+    # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path"), an S3
+    # bucket ("s3:https://host/bucket") or restic's REST server ("rest:https://user@host:8000/path"). If you give a
+    # directory, it must be a network share (such as NFS) that every node mounts at the same path. None: no backups are
+    # made.
     backup_target: Annotated[
         types.BackupTarget | None, Setting("backups packages watch programs", Trait.DESTINATION, Risk.BACKUPS)
     ] = None
 
     # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".
     backup_host_key: Annotated[types.HostKey | None, Setting("backups", risk=Risk.BACKUPS)] = None
+
+    # True: the backup target refuses deletions, so the nodes do not try to remove old restore points or binary logs,
+    # and backup_keep has no effect. See docs/append-only.md.
+    backup_append_only: Annotated[bool, Setting("backups")] = False
 
     # True: the restore points can also be opened with a second password, which is in secrets/backup_second_password.
     backup_second_password: Annotated[bool, Setting("backups")] = False

@@ -32,6 +32,7 @@ SFTP_URL_PATTERN = (
     r"sftp://[A-Za-z0-9._-]+@(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?//[^\x00-\x20\x7f'\"\\]*[^\x00-\x20\x7f'\"\\/]"
 )
 S3_URL_PATTERN = r"s3:https?://(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?/[a-z0-9][a-z0-9.-]+(/[A-Za-z0-9._-]+)*"
+REST_URL_PATTERN = r"rest:https://[A-Za-z0-9._-]+@(?!-)[A-Za-z0-9.-]+(:[1-9]\d{0,4})?(/[A-Za-z0-9._-]+)*"
 _TIME_OF_DAY_PATTERN = r"([01]\d|2[0-3]):[0-5]\d"
 _HOST_NAME_PATTERN = r"(?!-)[A-Za-z0-9-]{1,63}(\.(?!-)[A-Za-z0-9-]{1,63})*"
 _SSH_KEY_TYPE_PATTERN = r"(ssh|ecdsa|sk)-[a-z0-9@.-]+"
@@ -172,10 +173,11 @@ BackupTarget = Annotated[
         _strip_trailing_slash,
         accept_text(
             r"(?!/(home|root|usr|boot|efi|etc|tmp|var/tmp|run|proc|sys|dev)(/|$))/[^\x00-\x1f\x7f'\"\\]*[^\x00-\x1f\x7f'\"\\/]"
-            f"|{SFTP_URL_PATTERN}|{S3_URL_PATTERN}",
+            f"|{SFTP_URL_PATTERN}|{S3_URL_PATTERN}|{REST_URL_PATTERN}",
             (
                 "the path of a folder, not in /home, /root, /usr, /etc, /tmp or /run; sftp://user@host//path; "
-                "or s3:https://host/bucket"
+                "s3:https://host/bucket; or rest:https://user@host:8000/path, whose password belongs in "
+                "secrets/backup_rest_password"
             ),
         ),
     ),

@@ -197,8 +197,8 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
             Path(values.root), failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
         )
         raise BackupError(str(error)) from error
-    if not tags:  # otherwise a restore follows, possibly of the oldest restore point
-        _remove_expired_points(values)
+    # After a tagged backup, a restore follows, possibly of the oldest restore point.
+    summary["prune_error"] = _read_prune_error(values) if tags else _remove_expired_points(values)
     if repository.BEFORE_RESTORE_TAG not in tags:  # such a point must not hide that regular ones are missing
         locks.update_backup_state(Path(values.root), last=summary, failed=None)
     return str(summary["point"])
@@ -298,12 +298,27 @@ def _find_parent(values: Values) -> str:
     return next((point.id for point in reversed(points) if f"node={values.name}" in point.tags), "")
 
 
-def _remove_expired_points(values: Values) -> None:
-    """Apply the retention rules. That is left to a later backup during a drill, and fails on an append-only target."""
-    root = Path(values.root)
-    with suppress(BackupError), locks.hold_lock(locks.DRILL, root, 2), locks.hold_lock(locks.BINLOGS, root, 150):
-        log_days = values.log_days or int("logs" in record.read_backup_state(values.control_dir))
-        retention.prune_snapshots(values.cluster, values.keep, log_days, values.tag)
+def _read_prune_error(values: Values) -> str:
+    return str(record.read_backup_state(values.control_dir).get("last", {}).get("prune_error", ""))
+
+
+def _remove_expired_points(values: Values) -> str:
+    """Apply the retention rules, unless the target is append-only. Return why that failed, or an empty string.
+
+    During a drill, the work is left to a later backup, and the result of the previous attempt stands.
+    """
+    root, previous_error = Path(values.root), _read_prune_error(values)
+    try:
+        if repository.APPEND_ONLY_VARIABLE in repository.read_environment():
+            return ""
+        with locks.hold_lock(locks.DRILL, root, 2), locks.hold_lock(locks.BINLOGS, root, 150):
+            log_days = values.log_days or int("logs" in record.read_backup_state(values.control_dir))
+            retention.prune_snapshots(values.cluster, values.keep, log_days, values.tag, is_retry=bool(previous_error))
+    except locks.RepositoryBusyError:
+        return previous_error
+    except BackupError as error:
+        return str(error)
+    return ""
 
 
 def wait_for_stable_release(staging_area: StagingArea) -> tuple[str | None, str]:

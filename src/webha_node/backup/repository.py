@@ -19,7 +19,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from webha_node.backup.restic_errors import NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT, explain_restic_error
+from webha_node.backup.restic_errors import (
+    NO_REPOSITORY_TEXT,
+    TLS_ERROR_TEXT,
+    WRONG_PASSWORD_TEXT,
+    explain_restic_error,
+)
 from webha_node.system.commands import run
 from webha_node.system.long_output import run_by_line
 from webha_node.system.progress import ProgressMeter
@@ -29,6 +34,9 @@ from webha_node.system.sites import FIRST_SITE
 # Holds RESTIC_REPOSITORY, RESTIC_PASSWORD and the target's credentials. Only root can read it.
 ENVIRONMENT_FILE = Path("/etc/webha/backup.env")
 SFTP_COMMAND_VARIABLE = "WEBHA_SFTP_COMMAND"  # variable in that file: the ssh command for an SFTP target
+# A REST target with its password, which restic 0.14 accepts only in the URL. Messages show RESTIC_REPOSITORY instead.
+REST_URL_VARIABLE = "WEBHA_REST_URL"
+APPEND_ONLY_VARIABLE = "WEBHA_APPEND_ONLY"  # set if the target refuses deletions
 CACHE_DIR = Path("/var/lib/webha/backup/cache")
 RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"  # a further site's restore points have the tag webha@NAME
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
@@ -151,9 +159,13 @@ def run_restic(
         "LC_ALL": "C.UTF-8",
         "TZ": "UTC",
     }
+    if REST_URL_VARIABLE in environment:
+        variables["RESTIC_REPOSITORY"] = environment[REST_URL_VARIABLE]
     try:
         result = run_by_line(command, variables, timeout, on_line)
     except subprocess.TimeoutExpired as error:
+        if TLS_ERROR_TEXT in (output := os.fsdecode(error.stderr or b"")):
+            raise BackupError(explain_restic_error(output, environment["RESTIC_REPOSITORY"])) from error
         raise BackupError(
             f"{environment.get('RESTIC_REPOSITORY')} did not answer 'restic {args[0]}' within {timeout:.0f} s: "
             "can it be reached?"

@@ -4,6 +4,7 @@ import json
 
 # Phrases by which repository.py recognises these two errors.
 NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT = "has no repository", "wrong password for this repository"
+TLS_ERROR_TEXT = "x509: "  # starts Go's messages about a certificate
 
 _MAX_OUTPUT_CHARS = 500  # limit for quoted restic output
 # Pairs of patterns in restic's output and the message to show. The first match wins. A pattern with "&" matches only if
@@ -24,7 +25,19 @@ _ERROR_EXPLANATIONS = (
         ("host key verification failed", "host key is known"),
         "{target}: that machine's host key differs from backup_host_key: is it the right machine?",
     ),
-    # restic 0.18 retries these errors of S3 until it is stopped, so they come before the timeouts.
+    (
+        ("rest:&401 unauthorized",),
+        "{target}: the server refuses the login: check the user and the path in backup_target, and "
+        "secrets/backup_rest_password",
+    ),
+    (("403 forbidden",), "{target}: the server forbids this request, as an append-only one does a deletion: {words}"),
+    # restic 0.18 retries these errors of TLS and S3 until it is stopped, so they come before the timeouts.
+    (
+        ("rest:&signed by unknown authority",),
+        "{target}: the server's certificate is not trusted: copy it, or its CA's, to secrets/backup_rest_certificate",
+    ),
+    ((TLS_ERROR_TEXT,), "{target}: the server's certificate is not valid: {words}"),
+    (("http response to https client",), "{target}: the server does not use TLS on that port"),
     (
         (
             "invalidaccesskeyid",
@@ -48,7 +61,10 @@ _ERROR_EXPLANATIONS = (
         ),
         "{target} cannot be reached: {words}",
     ),
-    (("no space left",), "{target} is full: make room there, or keep fewer points (backup_keep)"),
+    (
+        ("no space left", "507 insufficient storage"),
+        "{target} is full: make room there, or keep fewer points (backup_keep)",
+    ),
     (("read-only file system",), "{target} is mounted read-only"),
     (
         ("config file&no such file", "config file&does not exist", "config file&not found"),
@@ -66,7 +82,8 @@ _ERROR_EXPLANATIONS = (
 def explain_restic_error(output: str, target: str) -> str:
     """Return a readable error message for the output of a failed restic command."""
     text = _flatten_output(output)
-    lowercase = text.lower()
+    scheme = target.partition("/")[0]  # some patterns apply to only one kind of target
+    lowercase = f"{scheme} {text}".lower()
     for patterns, template in _ERROR_EXPLANATIONS:
         if any(all(part in lowercase for part in pattern.split("&")) for pattern in patterns):
             return template.format(target=target, words=_shorten_output(text))

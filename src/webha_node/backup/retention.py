@@ -26,16 +26,21 @@ _DAY_SECONDS = 86400
 _PERIOD_FORMATS = {"daily": "%Y-%m-%d", "weekly": "%G-%V", "monthly": "%Y-%m"}
 
 
-def prune_snapshots(cluster: str, keep: Mapping[str, str], log_days: int = 0, tag: str = RESTORE_POINT_TAG) -> None:
+def prune_snapshots(
+    cluster: str, keep: Mapping[str, str], log_days: int = 0, tag: str = RESTORE_POINT_TAG, *, is_retry: bool = False
+) -> None:
     """Remove a site's expired restore points and the expired binary logs, and free their space.
 
     Binary log snapshots are removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
+    With ``is_retry``, space is freed even if nothing has expired since the failed attempt. Raises BackupError.
     """
-    has_removed_logs = bool(log_days) and _forget_binlogs(cluster, log_days)
+    expired_logs = _forget_binlogs(cluster, log_days) if log_days else set()
+    _require_removed(expired_logs, cluster, BINLOG_TAG)
     expired = select_expired_points(repository.list_restore_points(cluster, tag), keep, time.time()) if keep else []
     if expired:
         repository.run_restic("forget", *(point.id for point in expired))
-    if expired or has_removed_logs:
+        _require_removed({point.id for point in expired}, cluster, tag)
+    if expired or expired_logs or is_retry:
         repository.run_restic("prune")
 
 
@@ -83,8 +88,15 @@ def _get_period(point: RestorePoint, period: str) -> str:
     return time.strftime(_PERIOD_FORMATS[period], time.gmtime(point.timestamp))
 
 
-def _forget_binlogs(cluster: str, days: int) -> bool:
+def _require_removed(ids: set[str], cluster: str, tag: str) -> None:
+    """Raise BackupError if a snapshot is left. ``restic forget`` 0.18.0 exits with 0 even if it could remove none."""
+    if ids and any(snapshot.id in ids for snapshot in repository.list_restore_points(cluster, tag)):
+        raise repository.BackupError("the backup target did not delete the expired snapshots")
+
+
+def _forget_binlogs(cluster: str, days: int) -> set[str]:
     output = repository.run_restic(
         "forget", "--host", cluster, "--tag", BINLOG_TAG, "--group-by", "host", "--keep-within", f"{days}d"
     )
-    return any(group["remove"] for group in json.loads(output or "[]"))
+    groups = json.loads(output or "[]")
+    return {repository.shorten_snapshot_id(snapshot["id"]) for group in groups for snapshot in group["remove"] or ()}

@@ -15,6 +15,7 @@ CODES = (
     "backup-old",
     "backup-inconsistent",
     "backup-unverified",
+    "prune-failed",
     "drill-failed",
     "drill-old",
     "restore-space",
@@ -52,6 +53,8 @@ def _check_backups(record: Mapping[str, Any], max_age: float, now: float) -> Ite
         yield "backup-inconsistent", text, "backup"
     if last.get("doubt"):
         yield "backup-unverified", f"the last restore point is unverified ({last['doubt']})", "status"
+    if last.get("prune_error"):
+        yield "prune-failed", f"old restore points could not be removed: {last['prune_error']}", "status"
 
 
 def _check_restores(record: Mapping[str, Any], now: float) -> Iterator[tuple[str, str, str]]:

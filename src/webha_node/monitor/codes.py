@@ -148,6 +148,9 @@ KINDS = {
     "backup-unverified": Kind(
         "backup", WARNING, "the last restore point is unverified", "el último punto de restauración no se verificó"
     ),
+    "prune-failed": Kind(
+        "backup", WARNING, "old restore points could not be removed", "no se pudieron borrar las copias antiguas"
+    ),
     "restore-space": Kind("backup", WARNING),
     "binlog-old": Kind("backup", WARNING),
     "drill-failed": Kind(

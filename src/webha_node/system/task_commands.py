@@ -53,7 +53,11 @@ class TaskCommand(NamedTuple):
         return "update" if self.task == "site" else self.task.removesuffix("_site")
 
 
-_BACKUP = Scope(("backup_target", "backup_host_key", "backup_s3_*"), is_emergency=True, nodes=NeededNodes.MAJORITY)
+_BACKUP = Scope(
+    ("backup_target", "backup_host_key", "backup_append_only", "backup_s3_*", "backup_rest_*"),
+    is_emergency=True,
+    nodes=NeededNodes.MAJORITY,
+)
 _FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
 _MEMBERSHIP = Scope(
     ("address", "ssh_*", *_FENCING, "vip_netmask", "mariadb_*", "*_packages"),

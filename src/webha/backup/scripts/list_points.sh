@@ -8,6 +8,7 @@ set -a
 # shellcheck source=/dev/null
 . "$ENVIRONMENT"
 printf '%s\n' "$RESTIC_REPOSITORY"
+RESTIC_REPOSITORY=${WEBHA_REST_URL:-$RESTIC_REPOSITORY}
 set -- --no-lock --json
 if [ -d "$CACHE" ]; then set -- "$@" --cache-dir "$CACHE"; else set -- "$@" --no-cache; fi
 [ -z "${WEBHA_SFTP_COMMAND-}" ] || set -- "$@" -o "sftp.command=$WEBHA_SFTP_COMMAND"

@@ -7,6 +7,8 @@ shift 2
 set -a
 # shellcheck source=/dev/null
 . "./${environment##*/}"
+RESTIC_REPOSITORY=${WEBHA_REST_URL:-$RESTIC_REPOSITORY}
+[ ! -e backup.crt ] || export SSL_CERT_FILE=./backup.crt
 sftp=$(printf %s "${WEBHA_SFTP_COMMAND-}" | sed "s,${environment%/*}/,./,g")
 status=0
 timeout "$seconds" restic --no-cache ${sftp:+-o "sftp.command=$sftp"} "$@" < /dev/null || status=$?

@@ -75,7 +75,7 @@ CLUSTER_WIDE_CODES = (
     *("node-slow", "node-silent", "address-restless", "address-shared", "maintenance", "acme", "site-failing"),
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
-    *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified"),
+    *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 
