@@ -172,6 +172,10 @@ maximum_clock_skew = 1.0
 # The address that receives alerts by mail, through the server in site_mail_relay.
 alert_mail = None
 
+# A separate account at site_mail_relay for the alerts, which the sites cannot use. Write its password into
+# secrets/alert_mail_password. If the name is a mail address, it is also the sender. None: use the sites' account.
+alert_mail_user = None
+
 # The URL of a webhook that receives the alerts in JSON format. The URL may contain a secret.
 alert_url = None
 

@@ -3,7 +3,7 @@
 import json
 
 from webha.ground.manifest import MANAGED_HEADER
-from webha.secrets.mail import read_mail_settings
+from webha.secrets.mail import read_alert_mail_settings
 from webha.settings.schema import Settings
 
 ALERTS_DISABLED_MESSAGE = "Alerts are off: set alert_mail or alert_url (docs/monitoring.md)."
@@ -16,7 +16,7 @@ def render_channels_file(settings: Settings) -> str:
     """
     if settings.alert_mail is not None and settings.site_mail_relay is None:
         raise ValueError("alert_mail needs a mail server: set site_mail_relay, which the site's own mail uses, too")
-    mail = read_mail_settings(settings)
+    mail = read_alert_mail_settings(settings)
     account = {"user": mail.relay.user, "password": mail.relay.password} if mail and mail.relay.user else {}
     return (
         json.dumps(

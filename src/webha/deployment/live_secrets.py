@@ -1,5 +1,6 @@
 """The locations of the secrets on a node, and the parsers that read them back under their names in secrets/."""
 
+import json
 import re
 import shlex
 from collections.abc import Callable, Iterator, Mapping
@@ -22,6 +23,7 @@ from webha.secrets import htpasswd, keys, mail, status_page
 from webha.settings.schema import Settings
 from webha.site.state import CLUSTER_SETTINGS_FILE
 from webha_node.backup.repository import REST_URL_VARIABLE
+from webha_node.monitor.alerts.channels import CHANNELS_FILE
 from webha_node.site.apps import DRUPAL, App
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.system.sites import add_label
@@ -73,6 +75,8 @@ def _list_locations(settings: Settings, node: str) -> Iterator[Location]:
     if settings.site_mail_user:
         for path in (apache.get_site_file(apache.MAIL_PASSWORD_PATH, settings.site.account), apache.MAIL_PASSWORD_PATH):
             yield Location(mail.PASSWORD_NAME, (path,), _parse_second_line)
+    if user := settings.alert_mail_user:
+        yield Location(mail.ALERT_PASSWORD_NAME, (str(CHANNELS_FILE),), partial(_parse_alert_password, user))
     if settings.status_page:
         yield Location(status_page.HASH_FILE, (apache.STATUS_HTPASSWD_PATH,), _parse_hash)
     for name in settings.fencing:
@@ -132,6 +136,13 @@ def _parse_variable(name: str, text: str) -> str:
 
 def _parse_rest_password(text: str) -> str:
     return unquote(_search(r":([^:]+)@", _parse_variable(REST_URL_VARIABLE, text)))
+
+
+def _parse_alert_password(user: str, text: str) -> str:
+    channels = json.loads(text)
+    if channels.get("user") != user or "password" not in channels:
+        raise ValueError("the alerts use another account")
+    return str(channels["password"])
 
 
 def _parse_second_line(text: str) -> str:

@@ -178,6 +178,8 @@ def list_remaining_tasks(plan: FolderPlan) -> list[str]:
     tasks += [f"Correct group_data/all.py: {problem}." for problem in problems]
     if settings.site_mail_user and not credentials.find_secret(mail.PASSWORD_NAME):
         tasks.append(f"Write the mail account's password into secrets/{mail.PASSWORD_NAME}.")
+    if settings.alert_mail_user and not credentials.find_secret(mail.ALERT_PASSWORD_NAME):
+        tasks.append(f"Write the password of alert_mail_user into secrets/{mail.ALERT_PASSWORD_NAME}.")
     if settings.openstack_cloud:
         tasks.append(f"Supply the credentials of the OpenStack cloud {settings.openstack_cloud!r}.")
     return tasks

@@ -7,6 +7,7 @@ from webha.settings.schema import Settings
 from webha_node.system.smtp import Relay
 
 PASSWORD_NAME = "site_mail_password"
+ALERT_PASSWORD_NAME = "alert_mail_password"
 _EXAMPLE_DOMAINS = ("example.org", "example.com", "example.net")  # RFC 2606
 
 
@@ -28,6 +29,15 @@ def read_mail_settings(settings: Settings) -> MailSettings | None:
     password = read_supplied_secret(PASSWORD_NAME, "site_mail_user needs its password") if user else ""
     sender = settings.site_mail_from or (user if "@" in user else settings.site.admin_mail)
     return MailSettings(Relay(settings.site_mail_relay, user, password), sender)
+
+
+def read_alert_mail_settings(settings: Settings) -> MailSettings | None:
+    """Return the mail settings with the alerts' own account, if they have one. Raises ValueError."""
+    mail, user = read_mail_settings(settings), settings.alert_mail_user
+    if mail is None or not user:
+        return mail
+    password = read_supplied_secret(ALERT_PASSWORD_NAME, "alert_mail_user needs its password")
+    return MailSettings(Relay(mail.relay.address, user, password), user if "@" in user else mail.sender)
 
 
 def describe_sender_problem(mail: MailSettings | None) -> str:

@@ -193,6 +193,10 @@ class MachineSettings:
     # The address that receives alerts by mail, through the server in site_mail_relay.
     alert_mail: Annotated[types.MailAddress | None, Setting("watch", Trait.DESTINATION, Risk.ALERTS)] = None
 
+    # A separate account at site_mail_relay for the alerts, which the sites cannot use. Write its password into
+    # secrets/alert_mail_password. If the name is a mail address, it is also the sender. None: use the sites' account.
+    alert_mail_user: Annotated[str | None, Setting("watch", risk=Risk.ALERTS)] = None
+
     # The URL of a webhook that receives the alerts in JSON format. The URL may contain a secret.
     alert_url: Annotated[types.WebUrl | None, Setting("watch", Trait.WEBHOOK, Risk.ALERTS)] = None
 

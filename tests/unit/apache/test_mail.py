@@ -7,12 +7,13 @@ import subprocess
 import pytest
 
 from tests.mail_server import PASSWORD, USER, run_mail_server
+from webha.alerts.channels import render_channels_file
 from webha.apache.mail import render_mail_files
 from webha.apache.manifest import MAIL_PASSWORD_PATH
 from webha.secrets import credentials
 from webha.secrets.mail import MailSettings, describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
-from webha_node.monitor.alerts.channels import Channels, SendError
+from webha_node.monitor.alerts.channels import Channels, SendError, read_channels
 from webha_node.monitor.alerts.message import Message
 from webha_node.system.smtp import Relay
 
@@ -96,6 +97,25 @@ def test_mail_relay_without_login_works_with_or_without_tls(server, send, port, 
     assert send(port, is_trusted=False) == ""
     (mail,) = server.take_mails()
     assert ("esmtps" in mail) == is_encrypted
+
+
+def test_alerts_survive_a_blocked_site_account_only_with_their_own_account(server, tmp_path, monkeypatch):
+    path = tmp_path / "alerts.json"
+    monkeypatch.setattr("webha_node.monitor.alerts.channels.CHANNELS_FILE", path)
+    monkeypatch.setenv("SSL_CERT_FILE", str(server.certificate))
+    monkeypatch.setenv("WEBHA_SITE_MAIL_PASSWORD", "blocked")
+    monkeypatch.setenv("WEBHA_ALERT_MAIL_PASSWORD", PASSWORD)
+    data = {"alert_mail": "ops@mail.test", "site_mail_relay": f"{server.address}:587", "site_mail_user": SENDER}
+    path.write_text(render_channels_file(Settings(data)))
+    with pytest.raises(SendError, match="login failed"):
+        read_channels().send("mail", MESSAGE)
+
+    settings = Settings(data | {"alert_mail_user": USER})
+    path.write_text(render_channels_file(settings))
+    read_channels().send("mail", MESSAGE)
+    (mail,) = server.take_mails()
+    assert f"From: {USER}" in mail
+    assert not any(PASSWORD in file.content for file in render_mail_files(read_mail_settings(settings)))
 
 
 def test_smtp_user_setting_is_refused_without_a_mail_relay_and_a_password(tmp_path, monkeypatch):

@@ -18,6 +18,7 @@ def planner(tmp_path_factory):
     with pytest.MonkeyPatch.context() as monkeypatch:
         monkeypatch.chdir(tmp_path_factory.mktemp("folder"))
         monkeypatch.setenv("WEBHA_SITE_MAIL_PASSWORD", "mail secret")
+        monkeypatch.setenv("WEBHA_ALERT_MAIL_PASSWORD", "alert secret")
         yield Planner()
 
 

@@ -161,7 +161,8 @@ def _send_mail(mail: EmailMessage, relay: Relay) -> str:
         reason = f"the mail server answered {error.smtp_code} {_decode_reply(error.smtp_error)}"
         if isinstance(error, smtplib.SMTPAuthenticationError):
             raise SendError(
-                f"the mail login failed, check site_mail_user and its password: {reason}", answered=False
+                f"the mail login failed, check alert_mail_user or site_mail_user, and its password: {reason}",
+                answered=False,
             ) from error
         raise SendError(reason, answered=error.smtp_code >= MIN_PERMANENT_SMTP_CODE) from error
     except (OSError, ValueError) as error:
