@@ -30,10 +30,9 @@ def build_credentials(target: str, password: str, host_key: str | None, *, appen
     """Return the files with which restic opens ``target``, as a map of path to content. Raises ValueError."""
     variables, files = build_target_environment(target), build_ssh_files(target, host_key)
     if is_rest_target(target) and (certificate := find_secret(REST_CERTIFICATE_NAME)):
-        blocks = list_pem_blocks(certificate)
-        if not blocks or "PRIVATE KEY" in certificate:
+        if not list_pem_blocks(certificate) or "PRIVATE KEY" in certificate:
             raise ValueError(f"secrets/{REST_CERTIFICATE_NAME} must hold a certificate in PEM format, and no key")
-        files[REST_CERTIFICATE_PATH] = _HEADER + "".join(blocks)
+        files[REST_CERTIFICATE_PATH] = f"{_HEADER}{certificate}\n"
         # Go trusts this file in addition to those in /etc/ssl/certs (crypto/x509/root_unix.go).
         variables["SSL_CERT_FILE"] = REST_CERTIFICATE_PATH
     if append_only:

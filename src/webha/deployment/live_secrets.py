@@ -116,7 +116,7 @@ def _list_backup_locations(target: str) -> Iterator[Location]:
         yield Location(access.SSH_KEY_SECRET_NAME, (SSH_KEY_PATH,), _parse_pem)
     if is_rest_target(target):
         yield Location(access.REST_PASSWORD_NAME, (ENVIRONMENT_PATH,), _parse_rest_password)
-        yield Location(access.REST_CERTIFICATE_NAME, (REST_CERTIFICATE_PATH,), _parse_pem)
+        yield Location(access.REST_CERTIFICATE_NAME, (ENVIRONMENT_PATH, REST_CERTIFICATE_PATH), _parse_rest_certificate)
 
 
 def _search(pattern: str, text: str) -> str:
@@ -143,6 +143,11 @@ def _parse_alert_password(user: str, text: str) -> str:
     if channels.get("user") != user or "password" not in channels:
         raise ValueError("the alerts use another account")
     return str(channels["password"])
+
+
+def _parse_rest_certificate(text: str) -> str:
+    """Return the text after the certificate file's header, if the environment file before it uses that file."""
+    return _search(r"(?s)^SSL_CERT_FILE=.*?^#[^\n]*\n(.*\S)", text)
 
 
 def _parse_second_line(text: str) -> str:

@@ -22,6 +22,7 @@ _STEPS_BY_NAMES = (
     (("drupal_*",), ("drupal",)),
     (("backup_*",), ("backups",)),
     (("fence_*",), ("fencing",)),
+    (("alert_*",), ("watch",)),
     (("site_mail_*",), ("apache", "watch")),
     ((keys.CA_FILE,), ("galera", "gluster", "apache")),
     (("*",), ("apache",)),
