@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from webha.alerts.channels import render_channels_file
 from webha.apache import manifest
 from webha.apache.files import load_site_certificate, render_status_password
 from webha.apache.mail import render_mail_files
@@ -24,6 +25,7 @@ from webha.secrets import certificates, credentials, keys, rotation
 from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
 from webha.site.deploy_plan import build_installation_arguments
+from webha_node.monitor.alerts.channels import CHANNELS_FILE
 
 from ..converged import ADDRESSES
 from .folders import CI
@@ -35,6 +37,7 @@ DATA = {
     "backup_host_key": "ssh-ed25519 AAAA",
     "site_mail_relay": "mail.example.org:587",
     "site_mail_user": "site",
+    "alert_mail_user": "alerts",
     "status_page": True,
     "fencing": {name: {"agent": "fence_ipmilan", "ip": address} for name, address in ADDRESSES.items()},
     "further_sites": {
@@ -52,6 +55,11 @@ def _work_in_new_folder(tmp_path, monkeypatch):
     for site in SETTINGS.sites:
         monkeypatch.setenv(f"WEBHA_{site.get_secret_name('drupal_admin_password').upper()}", "unused")
     supplied = ("backup_s3_id", "backup_s3_secret", "site_mail_password", "fence_password", "staging_password_test")
+    credentials.write_secret_file("alert_mail_password", f"{AWKWARD} too")
+    credentials.write_secret_file("backup_rest_password", f"{AWKWARD}:@/%41")
+    credentials.write_secret_file(
+        "backup_rest_certificate", "CN=a\n-----BEGIN CERTIFICATE-----\nAA\n-----END CERTIFICATE-----"
+    )
     for name in (*supplied, "backup_password", "drupal_db_password_app", "drupal_hash_salt_my_blog"):
         credentials.write_secret_file(name, AWKWARD)
 
@@ -64,6 +72,7 @@ def render_files(settings):
         *render_staging_files(settings.by_site["test"].site),
         *map(render_password_script, read_devices(settings.fencing, list(ADDRESSES))),
         render_status_password(settings),
+        File(str(CHANNELS_FILE), render_channels_file(settings)),
         File(manifest.SITE_CERTIFICATE_PATH, load_site_certificate(settings)),
     ]
     for name, site in settings.by_site.items():
@@ -98,6 +107,7 @@ def start_run(live, settings=SETTINGS):
     "more",
     [
         {},
+        {"backup_target": "rest:https://a@example.org:8000/a/"},
         {"backup_target": "sftp://a@example.org//points", "galera_tls": False, "gluster_tls": False},
         {"https": "files", "https_certificate": "secrets/https.pem", "https_key": "secrets/https.pem"},
     ],

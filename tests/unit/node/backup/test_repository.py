@@ -6,11 +6,14 @@ import sys
 import time
 from contextlib import nullcontext
 from subprocess import PIPE, Popen
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from webha.backup.health import find_backup_problems
+from webha.backup.state import BackupState, LastBackup
 from webha_node.backup import coordinator, locks, record, repository
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError, LocalBackupError, explain_restic_error
@@ -212,15 +215,44 @@ def test_backup_is_refused_if_the_volume_is_not_mounted(cluster, monkeypatch):
         coordinator.run_on_one_node(cluster, ("last",), lambda: None)
 
 
+def test_failed_prune_is_reported_until_a_retry_succeeds_or_the_target_is_declared_append_only(cluster, monkeypatch):
+    environment, prune = {}, Mock()
+    monkeypatch.setattr(locks, "MOUNT_CACHE_SECONDS", 0)
+    monkeypatch.setattr(repository, "read_environment", lambda: environment)
+    monkeypatch.setattr(coordinator.retention, "prune_snapshots", prune)
+    monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
+    last = LastBackup("1a", "a", 1.0, 1.0, "", 1.0, 1, 1, 1, 1)
+    monkeypatch.setattr(coordinator, "_stage_and_upload", lambda *_: last.to_json())
+
+    def is_reported_after_backup(error, *tags):
+        prune.side_effect = error
+        coordinator.create_restore_point(cluster, tags)
+        saved = LastBackup(**record.read_backup_state(cluster.control_dir)["last"])
+        state = BackupState(saved, None, None, "remote", None, writable=True, installed=True)
+        return "prune-failed" in {problem.code for problem in find_backup_problems({"a": state}, "s3:", 1.0, 48)}
+
+    refused, busy = BackupError("refused"), locks.RepositoryBusyError("a drill is running")
+    assert not is_reported_after_backup(busy)
+    assert is_reported_after_backup(refused)
+    assert is_reported_after_backup(busy)
+    assert is_reported_after_backup(None, repository.BEFORE_COPY_TAG)
+    assert not is_reported_after_backup(None)
+    assert prune.call_args.kwargs == {"is_retry": True}
+    assert is_reported_after_backup(refused)
+    environment[repository.APPEND_ONLY_VARIABLE] = "1"
+    assert not is_reported_after_backup(AssertionError("the node must not prune"))
+
+
 def test_drill_delays_only_the_removal_of_old_restore_points(cluster, monkeypatch):
     root, removals = cluster.staging_area.root, []
-    monkeypatch.setattr(coordinator.retention, "prune_snapshots", lambda *_: removals.append(1))
+    monkeypatch.setattr(coordinator.retention, "prune_snapshots", lambda *_, **__: removals.append(1))
+    monkeypatch.setattr(repository, "read_environment", dict)
     locks.prepare_control_dir(root)
     script = "import fcntl, sys; fcntl.lockf(file := open(sys.argv[1], 'a'), fcntl.LOCK_EX); print(); sys.stdin.read()"
     with Popen((sys.executable, "-uc", script, locks.DRILL.locate(root)), stdin=PIPE, stdout=PIPE) as drill:
         drill.stdout.readline()
         with locks.hold_lock(locks.BACKUP, root, 0), locks.hold_lock(locks.BINLOGS, root, 0):
-            coordinator._remove_expired_points(cluster)
+            assert coordinator._remove_expired_points(cluster) == ""
         assert removals == []
     coordinator._remove_expired_points(cluster)
     assert removals == [1]
