@@ -54,7 +54,8 @@ def awkward_site(sites: HostedSites) -> Iterator[str]:
     script = rf"""rm -rf {folder}; mkdir -p {folder}/pipes; cd {folder}; mkfifo pipes/.htaccess pipes/a.css
         ln -s {OUTSIDE} folder; ln -s {OUTSIDE}/a.css a.css; ln -s {OUTSIDE}/a.css .htaccess; ln -s loop loop
         ln -s "$(printf '\033[31m\n@@webha-begin code')" red
-        for name in 'line\nbreak' '\033[31m.php' 'caf\351.php' --help '$(true)'; do echo x > "$(printf -- "$name")"; done"""
+        for name in 'line\nbreak' '\033[31m.php' 'caf\351.php' --help '$(true)'
+        do echo x > "$(printf -- "$name")"; done"""
     nodes.on("nodoha", run_as(site, script))
     statements = f'$db->multi_query("{awkward_content.SQL}"); while ($db->next_result());'
     assert (
@@ -128,14 +129,19 @@ def test_no_marker_process_job_session_or_cookie_survives_the_clean_up(sites: Ho
     state = "session_id('marker'); session_start();"
     run_php(
         site,
-        f"{state} $_SESSION['a'] = 1; session_write_close(); apcu_store('a', 1); exec('setsid -f sleep 1801 >/dev/null 2>&1');",
+        f"{state} $_SESSION['a'] = 1; session_write_close(); apcu_store('a', 1); "
+        "exec('setsid -f sleep 1801 >/dev/null 2>&1');",
     )
-    read_state = f"{state} echo count($_SESSION), (int) apcu_fetch('a'); try {{ {sites.build_login(site)}; echo 1; }} catch (Exception) {{ echo 0; }}"
+    read_state = (
+        f"{state} echo count($_SESSION), (int) apcu_fetch('a'); "
+        f"try {{ {sites.build_login(site)}; echo 1; }} catch (Exception) {{ echo 0; }}"
+    )
     assert run_php(site, read_state) == "111"
     if site == "shop":
         run_php(
             site,
-            "require 'wp-load.php'; WP_Application_Passwords::create_new_application_password(1, ['name' => 'marker']);",
+            "require 'wp-load.php'; "
+            "WP_Application_Passwords::create_new_application_password(1, ['name' => 'marker']);",
         )
         run_sql(site, "CREATE OR REPLACE TABLE saved LIKE wp_usermeta; INSERT saved SELECT * FROM wp_usermeta")
     old_salt, active = sites.read_secret("drupal_hash_salt", site), nodes.find_active_node()
@@ -152,7 +158,10 @@ def test_no_marker_process_job_session_or_cookie_survives_the_clean_up(sites: Ho
         assert expected in output
     assert [read_status(site, path) for path in ("", "robots.txt", ".well-known/acme-challenge/a")] == [503] * 3
     assert read_status("main" if site == "shop" else "shop") == 200
-    leftovers = f"pgrep -f '^sleep 1801'; crontab -lu {user} 2>/dev/null; atq; find /var/cache/webha-twig@{site} -name 'marker*'"
+    leftovers = (
+        f"pgrep -f '^sleep 1801'; crontab -lu {user} 2>/dev/null; atq; "
+        f"find /var/cache/webha-twig@{site} -name 'marker*'"
+    )
     assert set(nodes.everywhere(leftovers).values()) == {""}
     kept = f"stat -c %a {KEPT_DIR}; grep -rqFe {old_salt} {KEPT_DIR} && grep -q 1801 {KEPT_DIR}/*/crontabs.{user}"
     assert set(nodes.everywhere(kept).values()) == {"700"}

@@ -81,7 +81,7 @@ def test_staging_site_cannot_take_apaches_threads(sites: HostedSites) -> None:
 def test_sites_code_makes_no_pipe_or_link_and_reaches_no_cluster_port() -> None:
     ports = [f"{address}:{port}" for address in ("127.0.0.1", nodes.ADDRESSES["nodoha2"]) for port in (4567, 24007)]
     code = f"""$marker = '/tmp/' . uniqid(); echo json_encode([
-        'in slice' => str_contains(file_get_contents('/proc/self/cgroup'), 'webha-shop.slice'),
+        'in slice' => str_contains(file_get_contents('/proc/self/cgroup'), 'webha_sites-shop.slice'),
         'pipe' => @posix_mkfifo("$marker.pipe", 0600), 'link' => @symlink('/', "$marker.link"),
         'cron' => is_dir('/var/spool/cron/.'),
         'ports' => array_values(array_filter({ports}, fn ($to) => @stream_socket_client("tcp://$to", timeout: 3)))]);"""

@@ -10,7 +10,8 @@ from webha_node.web import sandbox
 
 WEB_SERVER_USER, WEB_SERVER_UID = "www-data", 33
 SITE_USER_PREFIX = "webha-"
-SITES_SLICE = "webha.slice"  # contains the slices of all sites
+# It contains the slices of all sites. A deploy would remove units named webha-* that it does not know.
+SITES_SLICE = "webha_sites.slice"
 # A site's outermost folders belong to Apache's user and the site's group, so nobody else can enter them.
 FENCE_MODE = 0o550
 
@@ -34,7 +35,7 @@ class Account:
     @property
     def slice(self) -> str:
         """The unit that limits all processes of a site that has an account of its own. A dash would nest it."""
-        return f"{SITE_USER_PREFIX}{self.label.replace('-', '_')}.slice"
+        return SITES_SLICE.replace(".", f"-{self.label.replace('-', '_')}.")
 
     @property
     def run_as(self) -> tuple[str, ...]:
