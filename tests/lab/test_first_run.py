@@ -90,4 +90,6 @@ def assert_full_disk_leaves_no_partial_release(release: Path) -> None:
     assert f"release could not be unpacked in {LOCAL_RELEASES_DIR}: No space left on device" in output
     assert leftovers == "", "something is left on the node"
     assert on("nodoha2", f"ls {DOCROOT}") == "", "something is left on the volume"
-    assert on("nodoha", "ls -A /var/tmp | grep ^webha || true") == "", "the archive is left on the node"
+    assert on("nodoha", "find /var/tmp -path '/var/tmp/webha*' ! -name 'webha-upload.*'") == "", (
+        "the archive is left on the node"
+    )

@@ -135,4 +135,4 @@ def test_drupal_site_export_writes_private_archives_of_code_database_and_uploads
     assert not any("settings.webha.php" in name or "/files" in name for name in names)
     with tarfile.open(export_dir / "files.tar.gz") as archive:
         assert {"files/2026-10/bild ä.png", "files/b.txt"} <= set(archive.getnames())
-    assert everywhere("ls -d /var/tmp/webha-* 2>/dev/null || :") == dict.fromkeys(ADDRESSES, "")
+    assert everywhere("find /var/tmp -path '/var/tmp/webha-*' ! -name 'webha-upload.*'") == dict.fromkeys(ADDRESSES, "")

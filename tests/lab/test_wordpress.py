@@ -237,7 +237,7 @@ def test_wordpress_export_contains_code_and_uploads_but_not_wp_config(tmp_path: 
         names = archive.getnames()
     assert "site/wp-settings.php" in names
     assert not [name for name in names if name.endswith("wp-config.php") or "/uploads" in name]
-    assert everywhere("ls -d /var/tmp/webha-* 2>/dev/null || :") == dict.fromkeys(ADDRESSES, "")
+    assert everywhere("find /var/tmp -path '/var/tmp/webha-*' ! -name 'webha-upload.*'") == dict.fromkeys(ADDRESSES, "")
 
 
 @pytest.mark.long

@@ -13,6 +13,8 @@ NODE_ARCHIVE = f"{PROGRAM_DIR}/node.pyz"  # the webha_node package as a zip arch
 NODE_VALUES_FILE = str(values.NODE_CONFIG_PATH)
 UNIT_DIR = "/etc/systemd/system"
 RUNTIME_DIR = "/run/webha"  # holds each daemon's start-up digest and its last message
+SCRATCH_DIR = "/var/tmp"  # noqa: S108  # only for names from mktemp
+UPLOAD_DIR = f"{RUNTIME_DIR}/uploads"  # a link to a directory in SCRATCH_DIR that only root can enter
 
 
 @dataclass(frozen=True)

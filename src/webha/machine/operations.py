@@ -19,7 +19,15 @@ from pyinfra.context import host
 from webha.ground import shell
 from webha.ground.base64_stream import Base64Lines
 from webha.ground.conversions import to_tuple
-from webha.ground.manifest import NODE_ARCHIVE, NODE_VALUES_FILE, PROGRAM_DIR, RUNTIME_DIR, UNIT_DIR
+from webha.ground.manifest import (
+    NODE_ARCHIVE,
+    NODE_VALUES_FILE,
+    PROGRAM_DIR,
+    RUNTIME_DIR,
+    SCRATCH_DIR,
+    UNIT_DIR,
+    UPLOAD_DIR,
+)
 from webha.ground.scripts import load_script
 from webha.machine import apt
 from webha.machine.decisions import is_masked
@@ -99,7 +107,9 @@ def build_upload_command(local: Path, remote: str) -> StringCommand:
     return shell.build_script(_UPLOAD_SCRIPT, remote, stdin=Base64Lines(local))
 
 
-SCRATCH_DIR = "/var/tmp"  # noqa: S108  # only for root's own files, named by mktemp or after a checksum
+def build_upload_dir_command() -> StringCommand:
+    """Return the command that must precede each use of ``UPLOAD_DIR``. Files of an interrupted run stay there."""
+    return shell.build_script(load_script("machine/prepare_upload_dir", SCRATCH_DIR=SCRATCH_DIR, UPLOAD_DIR=UPLOAD_DIR))
 
 
 def require_free_space(bytes_by_directory: Mapping[str, int], purpose: str) -> StringCommand:

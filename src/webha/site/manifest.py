@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
-from webha.ground.manifest import PROGRAM_DIR, Component
+from webha.ground.manifest import PROGRAM_DIR, SCRATCH_DIR, UPLOAD_DIR, Component
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
 from webha_node.site.code_repair import SET_ASIDE_DIR
@@ -55,9 +55,11 @@ SCRIPTS = Component(
         *LOCK_FILES,
         str(DATABASE_PASSWORD_PATH),
         WP_CLI_DIR,
+        UPLOAD_DIR,
     ),
     units=(CRON_TIMER,),
     companions=(CRON_SERVICE,),
+    stop=f"find {SCRATCH_DIR}/ -maxdepth 1 -name 'webha-upload.*' -type d -user root -exec rm -rf {{}} + || :",
 )
 # As long as the mount's service runs, it copies releases to the node's disk. They are therefore removed together.
 MOUNT_WITH_LOCAL_RELEASES = replace(

@@ -12,10 +12,11 @@ from pyinfra.context import host
 
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
+from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.problem import list_messages
 from webha.ground.verdict import Action, Verdict
-from webha.machine.operations import SCRATCH_DIR, Commands, build_upload_command, require_free_space
+from webha.machine.operations import Commands, build_upload_command, build_upload_dir_command, require_free_space
 from webha.run.context import get_debian_release
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
@@ -100,7 +101,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
     )
     if not needs_action(verdict):
         return
-    remote_path = f"{SCRATCH_DIR}/webha-{wanted.name}.tar"
+    remote_path = f"{UPLOAD_DIR}/webha-{wanted.name}.tar"
     if wanted.release.package_version is not None:
         yield require_free_space(
             {
@@ -109,6 +110,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
             },
             "the release",
         )
+        yield build_upload_dir_command()
         yield debian_package.build_pack_command(wanted.release, remote_path)
         yield _build_unpack_command(
             wanted.name, remote_path, debian_package.build_package_metadata(wanted.release), where.root
@@ -128,6 +130,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
         {SCRATCH_DIR: upload.size + upload.disk_bytes, "/var/lib": upload.disk_bytes, where.root: upload.volume_bytes},
         "the release",
     )
+    yield build_upload_dir_command()
     yield build_upload_command(upload.path, remote_path)
     if upload.is_temporary:
         upload.path.unlink(missing_ok=True)

@@ -7,7 +7,8 @@ import tarfile
 import pytest
 
 from tests.lab.standin import write
-from webha.machine.operations import SCRATCH_DIR, require_free_space
+from webha.ground.manifest import SCRATCH_DIR
+from webha.machine.operations import require_free_space
 
 from ..stubs import execute, fake_program
 from .nodes import CONVERGED, answer, on_all_nodes, refused

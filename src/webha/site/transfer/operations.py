@@ -15,8 +15,9 @@ from pyinfra.context import host
 from webha.galera.datadir import DATADIR
 from webha.ground import shell
 from webha.ground.cache_dir import CACHE_DIR
+from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.verdict import Action
-from webha.machine.operations import SCRATCH_DIR, Commands, require_free_space
+from webha.machine.operations import Commands, build_upload_dir_command, require_free_space
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -76,7 +77,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
     if not needs_repair and not needs_action(verdict):
         return
     active_node = _find_active_node(volumes)
-    all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), f"{SCRATCH_DIR}/webha-import-{what}"
+    all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), f"{UPLOAD_DIR}/webha-import-{what}"
 
     request = protocol.ImportFile(
         what=what,
@@ -88,6 +89,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
 
     def send_and_import() -> None:
         with uploads.prepare_for_transfer(CACHE_DIR) if uploads else nullcontext(path.path) as file_to_send:
+            all_nodes.run(active_node, build_upload_dir_command(), 60)
             is_sent = large_files.is_already_sent(all_nodes, active_node, file_to_send, remote_path)
             needs = {SCRATCH_DIR: 0 if is_sent else file_to_send.stat().st_size}
             if uploads:  # the node checks the volume, which may already have some of them

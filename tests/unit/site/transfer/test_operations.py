@@ -15,7 +15,7 @@ from tests.unit.site.test_operations import LOCATION
 from tests.unit.site.test_release_decisions import FLAT, SITE, build_node_states
 from tests.unit.stubs import NAMES, execute_operation, get_stdin
 from webha.formats.archive_reader import iter_members
-from webha.machine.operations import SCRATCH_DIR
+from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.run import remote
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.release_decisions import decide_import
@@ -115,7 +115,7 @@ def test_database_dump_is_uploaded_to_the_active_node_and_imported_there(monkeyp
         ("nodoha", "send"),
         (
             "nodoha",
-            {"do": "bring", "what": "database", "path": f"{SCRATCH_DIR}/webha-import-database", "checksum": "sha256:1"},
+            {"do": "bring", "what": "database", "path": f"{UPLOAD_DIR}/webha-import-database", "checksum": "sha256:1"},
         ),
     ]
     assert nodes.notes[0] == "2 updates of the database"

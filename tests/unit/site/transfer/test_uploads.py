@@ -9,7 +9,7 @@ import pytest
 from tests.unit.site.archives import DRUPAL, prefix_names, unpack_and_read, write_tar
 from tests.unit.site.test_operations import LOCATION
 from tests.unit.stubs import NAMES
-from webha.machine.operations import SCRATCH_DIR
+from webha.ground.manifest import UPLOAD_DIR
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer import large_files, operations
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
@@ -165,7 +165,7 @@ def test_uploads_archive_sent_by_the_control_machine_is_fully_imported_by_the_no
 
     (_, request) = nodes.requests[-1]
     assert request.pop("do") == "bring"
-    assert request["path"] == f"{SCRATCH_DIR}/webha-import-files"
+    assert request["path"] == f"{UPLOAD_DIR}/webha-import-files"
     assert nodes.notes == ["4 uploads were imported"]
     program.import_database_or_uploads(SimpleNamespace(root=root), **request | {"path": str(arriving)})
     uploads_dir = root / "sites/default/files"
