@@ -51,7 +51,8 @@ _QUORUM_SCRIPT = "disable_fencing() {{ {}; }}\n{}".format(
 
 def _build_exclusive_script(text: str, *arguments: str) -> StringCommand:
     """Return a script that first waits for any that a killed run has left behind."""
-    return shell.build_script(f"exec 9> {RUNTIME_DIR}/recover.lock; flock 9\n{text}", *arguments)
+    lock = f"{RUNTIME_DIR}/recover.lock"
+    return shell.build_script(f"umask 077; exec 9> {lock}; umask 022; chmod 600 {lock}; flock 9\n{text}", *arguments)
 
 
 @operation()

@@ -45,7 +45,7 @@ def repair_current_release(root: Path) -> Path | None:
     """
     release = layout.get_current_release(root) or ""
     set_aside_dir = get_site_path(SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S"), root)
-    with (layout.get_local_dir(root) / ".lock").open("w") as lock:
+    with files.open_lock_file(layout.get_local_dir(root) / ".lock") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         script = build_changed_files_script(str(root))
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout

@@ -154,7 +154,7 @@ def lock_local_disk(root: Path) -> Generator[None]:
     """Hold the lock for adding a release to the local disk. What this or earlier work leaves incomplete is removed."""
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
     layout.get_local_dir(root).mkdir(parents=True, exist_ok=True)
-    with (layout.get_local_dir(root) / ".lock").open("w") as lock:
+    with files.open_lock_file(layout.get_local_dir(root) / ".lock") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         _remove_incomplete_directories(root)
         try:

@@ -43,6 +43,7 @@ from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
 from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
+from webha_node.system.files import open_lock_file
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
 from webha_node.values import load_values
@@ -77,7 +78,7 @@ def lock_releases(root: Path) -> Generator[None]:
     """
     releases_dir = root / layout.RELEASES_DIR
     releases_dir.mkdir(mode=0o755, exist_ok=True)
-    with (releases_dir / LOCK_FILE).open("w") as file:
+    with open_lock_file(releases_dir / LOCK_FILE) as file:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
         while True:
             try:

@@ -8,9 +8,11 @@ import errno
 import hashlib
 import os
 import pwd
+import stat
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
+from typing import BinaryIO
 
 _LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -22,7 +24,11 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
     this process. Raises OSError.
     """
     temp_path = path.with_name(f".{path.name}.new")
-    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with suppress(FileNotFoundError):
+        leftover = temp_path.lstat()
+        if not stat.S_ISREG(leftover.st_mode) or leftover.st_uid != os.geteuid():
+            temp_path.unlink()
+    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW | os.O_NONBLOCK, 0o600)
     with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
         os.fchown(descriptor, *owner)
         os.fchmod(descriptor, mode)
@@ -31,6 +37,14 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
         os.fsync(descriptor)
     temp_path.replace(path)
     sync_folder(path.parent)
+
+
+def open_lock_file(path: Path) -> BinaryIO:
+    """Open or create a lock file, and make it private: any account that can read a file can also lock it."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    if os.fstat(descriptor).st_mode & 0o077:  # from 0.6.0 or earlier
+        os.fchmod(descriptor, 0o600)
+    return os.fdopen(descriptor, "wb")
 
 
 def rename_durably(source: Path, target: Path) -> None:
@@ -42,7 +56,7 @@ def rename_durably(source: Path, target: Path) -> None:
 
 def sync_file(path: Path) -> None:
     """Flush a file's content to disk. A new file also needs :func:`sync_folder`. Raises OSError."""
-    with _open_descriptor(path) as descriptor:
+    with open_descriptor(path) as descriptor:
         os.fsync(descriptor)
 
 
@@ -73,14 +87,14 @@ def sync_file_system(path: Path) -> None:
 
     Use it after writing many files. Unlike sync(2), it reports errors and does not wait for other file systems.
     """
-    with _open_descriptor(path) as descriptor:
+    with open_descriptor(path) as descriptor:
         if _LIBC.syncfs(descriptor):
             code = ctypes.get_errno()
             raise OSError(code, os.strerror(code), str(path))
 
 
 @contextmanager
-def _open_descriptor(path: Path) -> Iterator[int]:
+def open_descriptor(path: Path) -> Iterator[int]:
     descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)  # a named pipe must not block
     try:
         yield descriptor

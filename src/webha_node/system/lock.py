@@ -23,11 +23,13 @@ from typing import IO, Any
 from uuid import uuid4
 
 from webha_node.system import commands
+from webha_node.system.files import open_descriptor, open_lock_file
 from webha_node.system.hints import format_task_files
 
 LOCK_PATH = Path("/var/lib/webha/lock")
 JOURNAL_PATH = LOCK_PATH.with_name("journal")  # the runs that changed something
 MAX_LOCK_BYTES = 65536  # Only this much of the lock file is read.
+MUTEX_DIR_NAME, FORMER_MUTEX_SECONDS = "private", 2  # see _serialize_lock_access
 
 
 class LockedError(Exception):
@@ -106,15 +108,15 @@ def describe_current_holder() -> str | None:
         lock_holder = parse_lock_file(file.read(MAX_LOCK_BYTES))
         if lock_holder is None:
             return f"{LOCK_PATH} is not a valid lock file; the cluster counts as locked"
-        return None if lock_holder.flock and not _is_flocked(file) else lock_holder.describe_lock(time.time())
+        return None if lock_holder.flock and _try_flock(file, LOCK_SH) else lock_holder.describe_lock(time.time())
 
 
-def _is_flocked(file: IO[Any]) -> bool:
+def _try_flock(file: IO[Any] | int, kind: int) -> bool:
     try:
-        flock(file, LOCK_SH | LOCK_NB)
+        flock(file, kind | LOCK_NB)
     except BlockingIOError:
-        return True
-    return False
+        return False
+    return True
 
 
 @contextmanager
@@ -142,10 +144,10 @@ def hold_node_lock(owner: str, task: str) -> Iterator[None]:
             raise LockedError(holder_message)
         LOCK_PATH.parent.mkdir(exist_ok=True)
         temp_path = LOCK_PATH.with_name(".lock")
-        file = temp_path.open("wb")
+        temp_path.unlink(missing_ok=True)  # another account may have opened a leftover
+        file = open_lock_file(temp_path)
         file.write(new_holder.file_content)
         file.flush()
-        os.fchmod(file.fileno(), 0o644)
         os.fsync(file.fileno())  # a lock that a power cut has emptied would never count as stale
         flock(file, LOCK_EX)
         temp_path.replace(LOCK_PATH)
@@ -173,15 +175,16 @@ def _remove_lock_file(file: IO[Any]) -> None:
 def _serialize_lock_access() -> Iterator[None]:
     """Prevent other processes from changing the lock file for the duration of the block.
 
-    Everything that changes the file, including deploys, briefly takes a flock on the parent of the lock's directory,
-    because that parent is never removed.
+    Everything that changes the file, including deploys, briefly takes a flock on systemd's /var/lib/private. Only root
+    can open that directory, it is never removed, and it can be locked on a full or read-only disk.
     """
-    descriptor = os.open(LOCK_PATH.parent.parent, os.O_RDONLY)
-    try:
-        flock(descriptor, LOCK_EX)
+    mutex_dir = LOCK_PATH.parent.with_name(MUTEX_DIR_NAME)
+    mutex_dir.mkdir(mode=0o700, exist_ok=True)
+    with open_descriptor(mutex_dir) as mutex, open_descriptor(mutex_dir.parent) as former_mutex:
+        flock(mutex, LOCK_EX)
+        # 0.6.0 and earlier lock the parent. Any account can hold that, so the wait is limited.
+        commands.wait_until(lambda: _try_flock(former_mutex, LOCK_EX), FORMER_MUTEX_SECONDS, 0.05)
         yield
-    finally:
-        os.close(descriptor)
 
 
 # The "turn" is a cluster-wide mutex. It is an object in Pacemaker's configuration, which every node has and stores on

@@ -52,7 +52,7 @@ def test_node_lock_can_be_taken_when_free_and_unlocking_removes_its_directory(lo
     with lock.hold_node_lock("upgrades", "security updates"):
         assert lock.describe_current_holder().startswith("upgrades from ")
         assert [path.name for path in lock_dir.iterdir()] == ["lock"]
-        assert lock.LOCK_PATH.stat().st_mode & 0o777 == 0o644
+        assert lock.LOCK_PATH.stat().st_mode & 0o777 == 0o600
     assert lock.describe_current_holder() is None
     assert not lock_dir.exists()
 
