@@ -96,7 +96,7 @@ def _build_scratch_script(root: str) -> str:
         f'[ ! -e {lock} ] || flock -ns {lock} true || echo "activity $(cat {lock})"; '
         f"[ ! -e {checksums} ] || echo staged; "
         f"systemctl is-active {get_site_path(BACKUP_TIMER, root)} 2>/dev/null | grep -x inactive; "
-        f"! pgrep -f '{JOB_PATTERN}' >/dev/null || exit 0; "  # a running job's data would count twice
+        f"! pgrep -U0 -f '{JOB_PATTERN}' >/dev/null || exit 0; "  # a running job's data would count twice
         f"stat -f -c 'disk %S %b %a' {BACKUP_WORK_DIR} {BACKUP_WORK_DIR.parent} 2>/dev/null | head -n 1"
     )
 

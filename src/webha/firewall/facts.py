@@ -21,7 +21,7 @@ _LIST_EXPECTED_COMMAND = f"unshare -n sh -c 'nft -f {RULES_FILE} && {_LIST_TABLE
 # With the raw_diag kernel module, ss names a raw socket after its protocol: "icmp6", "udp" or "???" (iproute2,
 # misc/ss.c, proto_name). ss omits that column when it lists a single socket type, so raw sockets are listed separately
 # and labelled here.
-_LIST_SOCKETS_COMMAND = "ss -Hltunp && ss -Hlwnp | sed 's/^/raw /'"
+_LIST_SOCKETS_COMMAND = "ss -Hltunpe && ss -Hlwnp | sed 's/^/raw /'"
 _SOCKET_LINE = re.compile(r"(tcp|udp|raw)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+|\*)\s+\S+(?:\s+users:\(\(\"([^\"]*)\")?")
 _CONNECTION_LINE = re.compile(r"\d+\s+\d+\s+\S+:(\d+)\s+(\S+):(\d+)(?:\s.*)?")
 _LOOPBACK_ADDRESS = re.compile(r"127\.|\[::1\]|\[::ffff:127\.|\S+%lo$")
@@ -101,7 +101,8 @@ def _parse_listeners(sockets: list[str]) -> tuple[Listener, ...]:
     for line in sockets:
         if (match := _SOCKET_LINE.match(line)) is None:
             # The rules depend only on SSH's ports. The other listeners are for warnings, and to close connections.
-            if line.startswith("tcp") and any(f'"{name}"' in line for name in SSH_SERVER_NAMES):
+            # A line break in a process name also starts a line, but such a name ends within 15 characters.
+            if re.match(r'tcp[^"]{15}', line) and any(f'"{name}"' in line for name in SSH_SERVER_NAMES):
                 raise probe.ProbeError(f"unexpected line {line!r}")
             continue
         protocol, address, port, process = match.groups()

@@ -79,8 +79,8 @@ _SET_MANAGEMENT_TLS_SCRIPT = load_script(
 )
 _STOP_BRICK_SCRIPT = """
 pattern="^/usr/sbin/glusterfsd .*--brick-name $1 "
-for i in 1 2 3 4 5 6 7 8 9 10; do pkill -f "$pattern" || break; sleep 0.3; done
-! pgrep -f "$pattern" >/dev/null || pkill -KILL -f "$pattern"
+for i in 1 2 3 4 5 6 7 8 9 10; do pkill -U0 -f "$pattern" || break; sleep 0.3; done
+! pgrep -U0 -f "$pattern" >/dev/null || pkill -KILL -f "$pattern"
 """
 _PROBE_BRICK_TLS_SCRIPT = load_script("gluster/probe_brick_tls")
 _REMOUNT_SCRIPT = f"""
@@ -90,7 +90,7 @@ release_vip() {{ {build_program_command("departure")}; }}
 """
 _STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """
-pid=$(pgrep -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
+pid=$(pgrep -U0 -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
 [ "$(ss -Htnp state established | grep "pid=$pid," | awk '{ print $4 }' | grep -v ':24007$' | sed 's/:[0-9]*$//' | \
 sort -u | grep -c .)" -ge "$2" ]
 """

@@ -50,7 +50,7 @@ class ClusterMembership(ParallelProbe[Membership]):
                 "cluster": Cluster().command(),
                 "gluster": Gluster().command(brick, root),
                 "debts": PendingHeals().command(volume, brick),
-                "serves": f"pgrep -f '^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)} '",
+                "serves": f"pgrep -U0 -f '^/usr/sbin/glusterfsd .*--brick-name {re.escape(brick)} '",
                 # With -b, every request is broadcast, so that a second machine with the address receives it too
                 # (arping(8)).
                 "answering": f"for address in {' '.join(map(quote, addresses))}; do "

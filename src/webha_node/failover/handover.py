@@ -35,7 +35,7 @@ def main(values: Values) -> None:
     if run("pkill", "-TERM", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
         return
     for _ in range(BRICK_EXIT_CHECKS):
-        if run("pgrep", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
+        if run("pgrep", "-U0", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS).returncode == EXIT_NO_MATCH:
             return
         time.sleep(BRICK_EXIT_POLL_SECONDS)
     run("pkill", "-KILL", "-x", BRICK_PROCESS_NAME, seconds=COMMAND_TIMEOUT_SECONDS)

@@ -6,6 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.system import attributes
+from webha_node.web.processes import is_site_process, read_parent_pid
 
 STALL_ATTRIBUTE = "webha-stalled"  # private; "check:time,…" with the Unix time at which each overdue check began
 OVERDUE_SECONDS = 2.0  # a check that takes longer is examined
@@ -14,10 +15,19 @@ SHARED_HOLD_SECONDS = 4.0  # the nodes do not recover at the same moment
 _PROC = Path("/proc")
 
 
+def _is_service_process(process: Path, name_prefixes: tuple[str, ...]) -> bool:
+    """Return True if the process has one of the names. Under a site's account, it must descend from such a daemon."""
+    while (process / "comm").read_text(errors="replace").startswith(name_prefixes):
+        if not is_site_process(process):
+            return True
+        process = _PROC / str(read_parent_pid(process))
+    return False
+
+
 def _read_thread_states(name_prefixes: tuple[str, ...]) -> Iterator[str]:
     for process in _PROC.iterdir():
         with suppress(OSError):  # the process has exited
-            if process.name.isdigit() and (process / "comm").read_text(errors="replace").startswith(name_prefixes):
+            if process.name.isdigit() and _is_service_process(process, name_prefixes):
                 for thread in (process / "task").iterdir():
                     with suppress(OSError):
                         yield (thread / "stat").read_text(errors="replace").rpartition(") ")[2][:1]

@@ -24,6 +24,7 @@ from webha_node.system import attributes, files, sql
 from webha_node.system.commands import capture_stdout
 from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.reachability import probe_tcp_port
+from webha_node.web.processes import is_site_process
 
 DATA_DIR = Path("/var/lib/mysql")
 RUNTIME_DIR = Path("/run/webha")
@@ -314,12 +315,16 @@ def _read_namespace_depth(process: Path) -> int:
 def is_mariadb_running() -> bool:
     """Return True if a MariaDB process is running on this machine, under systemd or not.
 
-    Processes in containers do not count.
+    Processes in containers and those of a site do not count.
     """
     own_depth = _read_namespace_depth(Path("/proc/self"))
     for process in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             name = (process / "comm").read_bytes().strip()
-            if name in _DATABASE_PROGRAMS and _read_namespace_depth(process) == own_depth:
+            if (
+                name in _DATABASE_PROGRAMS
+                and _read_namespace_depth(process) == own_depth
+                and not is_site_process(process)
+            ):
                 return True
     return False

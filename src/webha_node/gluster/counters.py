@@ -24,7 +24,7 @@ COUNTERS_NAME = f"{verification.BRICK_STATE_DIR}/counters.json"
 # A link to that file. glusterd hands it to the other nodes as the volfile "gluster/webha", even without quorum
 # (glusterd-handshake.c, build_volfile_path).
 PUBLISHED_PATH, _VOLFILE_ID = Path("/var/lib/glusterd/webha/webha-server.vol"), "gluster/webha"
-_GLUSTER_PROCESSES = ("--ns", "1", "--nslist", "pid", "-x", "glusterfsd?")  # not those of containers
+_GLUSTER_PROCESSES = ("-U0", "--ns", "1", "--nslist", "pid", "-x", "glusterfsd?")  # not those of containers
 _QUERY_ATTEMPTS = 3  # now and then, the gluster command fails on a remote TLS connection
 
 

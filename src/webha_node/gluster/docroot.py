@@ -109,13 +109,14 @@ class DocrootKeeper:
         return result
 
     def find_pids(self, pattern: str, *options: str) -> list[str]:
-        """Return the IDs of the processes whose command line matches ``pattern``."""
-        return self.run_command("pgrep", *options, "-f", pattern).stdout.split()
+        """Return the IDs of root's processes whose command line matches ``pattern``."""
+        return self.run_command("pgrep", "-U0", *options, "-f", pattern).stdout.split()
 
     def is_mounted(self) -> bool:
         """Return True if GlusterFS is mounted at the docroot, even if its client has died."""
+        mounts = Path("/proc/mounts").read_text(errors="replace")
         expected_columns = [self.values.root, "fuse.glusterfs"]
-        return any(line.split()[1:3] == expected_columns for line in Path("/proc/mounts").read_text().splitlines())
+        return any(line.split()[1:3] == expected_columns for line in mounts.split("\n"))
 
     def stat_docroot(self) -> subprocess.CompletedProcess[str]:
         return stat_mount(self.values.root)

@@ -148,7 +148,7 @@ def _can_check_data(site: Site) -> bool:
     """Return True on the active node, because only that one sees whether a job is still replacing the data."""
     if not vip.is_vip_local(site.vip):
         return False
-    if run("pgrep", "-f", "python3.*node[.]pyz (backup|copy|site)$").returncode == 0:
+    if run("pgrep", "-U0", "-f", "python3.*node[.]pyz (backup|copy|site)$").returncode == 0:
         raise BlockingIOError("a command is working on a site")
     return True
 

@@ -21,7 +21,10 @@ SHOW_SSH_CONFIG_SCRIPT = (
 _ALL_SSH_RULES_PATTERN = re.compile(r"(?:\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+)+")
 _SSH_RULE_BLOCK_PATTERN = re.compile(r"\t\t# ssh\n(?:\t\t.*tcp dport \d+ accept\n)+")
 # Loopback addresses are excluded, because sshd also listens there for X11 and port forwarding.
-_LISTENING_SOCKET_PATTERN = re.compile(r"(?:tcp\s+)?LISTEN\s+\d+\s+\d+\s+(?!127\.|\[::1\])\S+:(\d+)\s.*users:\((.*)\)")
+# So are the sockets of users other than root, because any process can call itself sshd.
+_LISTENING_SOCKET_PATTERN = re.compile(
+    r"(?!.* uid:[1-9])(?:tcp\s+)?LISTEN\s+\d+\s+\d+\s+(?!127\.|\[::1\])\S+:(\d+)\s.*users:\((.*)\)\)"
+)
 
 
 @dataclass(frozen=True)
@@ -34,7 +37,7 @@ class Values:
 def parse_ssh_ports(config_lines: Iterable[str], socket_lines: Iterable[str]) -> tuple[int, ...]:
     """Return the ports on which SSH listens now, or will listen after sshd restarts.
 
-    The arguments are the output lines of :data:`SHOW_SSH_CONFIG_SCRIPT` and of ``ss -Hltnp``.
+    The arguments are the output lines of :data:`SHOW_SSH_CONFIG_SCRIPT` and of ``ss -Hltnpe``.
     """
     lines = list(config_lines)
     # sshd -T always prints a port, but a port in ListenAddress takes precedence.
@@ -71,7 +74,8 @@ def main(values: Values) -> None:
     """Update the SSH ports in the rules file, and reload it if the firewall is active."""
     path = Path(values.rules)
     ssh_ports = parse_ssh_ports(
-        run("sh", "-c", SHOW_SSH_CONFIG_SCRIPT).stdout.splitlines(), (capture_stdout("ss", "-Hltnp") or "").splitlines()
+        run("sh", "-c", SHOW_SSH_CONFIG_SCRIPT).stdout.splitlines(),
+        (capture_stdout("ss", "-Hltnpe") or "").splitlines(),
     )
     old_rules = path.read_text(encoding="utf-8")
     new_rules = replace_ssh_rules(old_rules, ssh_ports)

@@ -64,7 +64,8 @@ def find_outdated_units() -> set[str]:
         try:
             if has_replaced_code((process / "maps").read_text(errors="replace")):
                 unit_names.add(
-                    parse_cgroup_unit((process / "cgroup").read_text()) or _match_corosync_unit(process.name)
+                    parse_cgroup_unit((process / "cgroup").read_text(errors="replace"))
+                    or _match_corosync_unit(process.name)
                 )
         except OSError:  # the process has exited
             continue

@@ -97,7 +97,7 @@ def _restart_gluster(values: Values) -> None:
     stop_units(GLUSTERD_UNIT)
     run("pkill", "-TERM", "-f", _GLUSTER_PROCESS_REGEX)
     for _ in range(50):
-        if run("pgrep", "-f", _GLUSTER_PROCESS_REGEX).returncode != 0:
+        if run("pgrep", "-U0", "-f", _GLUSTER_PROCESS_REGEX).returncode != 0:
             break
         time.sleep(0.2)
     run("pkill", "-KILL", "-f", _GLUSTER_PROCESS_REGEX)

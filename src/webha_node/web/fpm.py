@@ -13,12 +13,14 @@ from pathlib import Path
 from webha_node.system import sites
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import add_label
+from webha_node.web.processes import read_parent_pid
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
 _TIMEOUT_SECONDS = 20.0
+_MAX_RESPONSE_BYTES = 65536
 
 
 def list_units() -> list[str]:
@@ -47,7 +49,7 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
             with suppress(ProcessLookupError):
                 os.kill(worker, signal.SIGQUIT)
         connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
-        response = connection.makefile("rb").read()
+        response = connection.makefile("rb").read(_MAX_RESPONSE_BYTES)
     if b"\r\n\r\nreset" not in response:
         raise OSError(f"PHP-FPM did not empty its opcache: run {TaskHint('apache')} ({response[8:200]!r})")
 
@@ -57,8 +59,7 @@ def _list_site_workers(master: int) -> list[int]:
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):  # the process has exited
             if (process / "cmdline").read_bytes().rstrip(b"\0 ") == b"php-fpm: pool webha":
-                parent = (process / "stat").read_text().rpartition(")")[2].split()[1]
-                workers += [int(process.name)] * (int(parent) == master)
+                workers += [int(process.name)] * (read_parent_pid(process) == master)
     return workers
 
 

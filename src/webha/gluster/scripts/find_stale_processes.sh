@@ -12,7 +12,7 @@ newest=$(stat -c %Y "$CERTIFICATE_PATH" "$KEY_PATH" "$CA_PATH") || exit 1
 newest=$(printf '%s\n' "$newest" | sort -n | tail -n 1)
 now=$(date +%s)
 [ "$newest" -le "$now" ] || exit 0
-processes=$(ps -ww -C glusterd,glusterfsd,glusterfs -o etimes=,args= --sort=-start_time | sed 's/^ *//')
+processes=$(ps -ww -U 0 -o etimes=,args= --sort=-start_time | sed 's/^ *//')
 print_if_older() {
   newest_process=$(printf '%s\n' "$processes" | grep -m 1 -P "^[0-9]+ +$2") || return 0
   [ $((now - ${newest_process%% *} + 1)) -ge "$newest" ] || echo "$1"

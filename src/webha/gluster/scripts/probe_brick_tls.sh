@@ -2,7 +2,7 @@
 # Print whether this node's running brick uses TLS: "on", "off", "down" or "unknown".
 # $1 is the brick directory, as a regular expression.
 
-pid=$(pgrep -f "^/usr/sbin/glusterfsd .*--brick-name $1 " | head -n 1)
+pid=$(pgrep -U0 -f "^/usr/sbin/glusterfsd .*--brick-name $1 " | head -n 1)
 [ -n "$pid" ] || {
   echo down
   exit

@@ -128,7 +128,7 @@ def _measure_missing_space(root: str, last_point: Mapping[str, int]) -> int | No
     missing = needed + compute_reserve(usage.total) - usage.free
     if not needed or missing <= 0:
         return 0
-    is_job_running = run("pgrep", "-f", JOB_PATTERN).returncode == 0  # its data would count twice
+    is_job_running = run("pgrep", "-U0", "-f", JOB_PATTERN).returncode == 0  # its data would count twice
     return None if is_job_running else missing
 
 
