@@ -15,6 +15,7 @@ from typing import IO, NamedTuple, cast
 
 from webha.console import ssh
 from webha.ground.manifest import build_program_command
+from webha.ground.text import escape_text
 from webha_node.protocol import ReadLogs
 
 _SECONDS_BY_UNIT = {"s": 1, "m": 60, "h": 3600, "d": 86400}
@@ -33,13 +34,6 @@ def parse_since(text: str, now: float) -> float:
     if age := re.fullmatch(r"(\d{1,6})([smhd])", text):
         return max(0, now - int(age[1]) * _SECONDS_BY_UNIT[age[2]])
     return max(0, datetime.fromisoformat(text).timestamp())
-
-
-def escape_text(text: str) -> str:
-    """Replace control characters, and those that are invisible or reverse the text, by their escape sequences."""
-    if text.isprintable():
-        return text
-    return "".join(char if char.isprintable() else char.encode("unicode_escape").decode() for char in text)
 
 
 class NodeLog:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from webha.ground.conversions import JsonSerializable
 from webha.ground.probe import ProbeError
+from webha.ground.text import split_lines
 from webha.secrets.certificates import Certificate
 from webha_node.galera import grastate
 from webha_node.galera.grastate import Grastate
@@ -166,7 +167,7 @@ def parse_grastate(text: str) -> Grastate:
 
 def parse_status(text: str) -> dict[str, str]:
     """Parse ``SHOW STATUS`` output in mariadb's batch format: name, tab, value."""
-    lines = (line.partition("\t") for line in text.splitlines())
+    lines = (line.partition("\t") for line in split_lines(text))
     return {name.lower(): value for name, separator, value in lines if name and separator}
 
 
@@ -176,7 +177,7 @@ def parse_grants(text: str) -> frozenset[str]:
     Global privileges (``ON *.*``) are returned by name alone. Others keep their ``ON <object>`` suffix.
     """
     privileges: set[str] = set()
-    for line in text.splitlines():
+    for line in split_lines(text):
         grant, separator, rest = line.removeprefix("GRANT ").partition(" ON ")
         if not line.startswith("GRANT "):
             continue

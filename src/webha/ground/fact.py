@@ -13,6 +13,7 @@ from pyinfra.api.exceptions import FactProcessError
 from pyinfra.api.facts import FactBase
 
 from webha.ground import probe
+from webha.ground.text import split_lines
 
 T = TypeVar("T")
 ANY_EXIT_STATUS = range(256)
@@ -133,6 +134,6 @@ def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
 def parse_nested_fact(fact: Probe[T], answer: probe.Answer) -> T | None:
     """Parse an answer that holds the output of another fact; return None if it is cut off or malformed."""
     try:
-        return fact.parse_output(answer.text.splitlines())
+        return fact.parse_output(split_lines(answer.text))
     except PARSE_ERRORS:
         return None

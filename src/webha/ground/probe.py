@@ -10,6 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from shlex import quote
 
+from webha.ground.text import split_lines
+
 BEGIN_MARKER = "@@webha-begin"
 END_MARKER = "@@webha-end"
 STDERR_MARKER = "@@webha-stderr"
@@ -56,7 +58,7 @@ class Answer:
     @property
     def lines(self) -> list[str]:
         """The non-empty lines of the output."""
-        return [line for line in self.text.splitlines() if line.strip()]
+        return [line for line in split_lines(self.text) if line.strip()]
 
 
 class Answers(dict[str, Answer]):
@@ -207,7 +209,7 @@ def split_output(output: Iterable[str]) -> Answers:
     """Split the output of :func:`build_parallel_script` into answers, which may hold nested probes."""
     return Answers(
         {
-            name: Answer("\n".join(line.removeprefix("|") for line in answer.text.splitlines()), answer.status)
+            name: Answer("\n".join(line.removeprefix("|") for line in split_lines(answer.text)), answer.status)
             for name, answer in parse_answers(output).items()
         }
     )

@@ -146,8 +146,8 @@ class SiteInstallation(Probe[SiteState]):
                     f"{SQL_COMMAND} \"SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name='{database}' "
                     f"AND schema_comment='{MANAGED_DATABASE_COMMENT}'\""
                 ),
-                "tables": (
-                    f'{SQL_COMMAND} "SELECT table_name FROM information_schema.tables WHERE '
+                "tables": (  # a name must not pass for one of the probe's markers
+                    f"{SQL_COMMAND} \"SELECT REPLACE(table_name, '@', '?') FROM information_schema.tables WHERE "
                     f"table_schema='{database}'\""
                 ),
                 "user": (

@@ -12,6 +12,7 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.ground.scripts import load_script
+from webha.ground.text import split_lines
 from webha_node.site.apps import APPS
 from webha_node.site.code_repair import build_changed_files_script
 from webha_node.site.webroot import get_document_root
@@ -59,7 +60,7 @@ def build_first_changed_file_script(root: str) -> str:
 def parse_local_paths(output: str) -> tuple[NodeLocalPath, ...]:
     """Parse the output of :func:`build_local_paths_script`. Raises ValueError if it is malformed."""
     paths = []
-    for line in dict.fromkeys(filter(None, output.splitlines())):
+    for line in dict.fromkeys(filter(None, split_lines(output))):
         kind, where, leads = line.split("\t")
         paths.append(NodeLocalPath(kind, where, leads))
     return tuple(paths)

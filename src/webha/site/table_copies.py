@@ -10,20 +10,23 @@ from shlex import quote
 
 from webha.galera.facts import SQL_STDIN_COMMAND
 from webha.ground.conversions import JsonSerializable
-from webha.ground.problem import Problem, build_problem
-from webha.site.tables import MAX_DETAILED_TABLES
+from webha.ground.problem import Problem
+from webha.ground.text import split_lines
+from webha.site.tables import MAX_DETAILED_TABLES, build_table_problem
 from webha_node.monitor.conditions import QUIET_SECONDS
 
 # These limits keep the status cheap. Larger tables differ noticeably only if one copy is below them.
 MAX_COUNTED_ROWS, MAX_CHECKSUM_BYTES = 10000, 1 << 20
 _POSITION_QUERY = "SHOW GLOBAL STATUS LIKE 'wsrep_last_committed'"
 # The first client prints the statements for the second. Drupal's cache tables are large and are emptied by TRUNCATE,
-# which leaves no time of change.
+# which leaves no time of change. The index hint fails if the site has since replaced a table by a view, which root
+# must not evaluate.
 _SCRIPT = r"""{{
   echo "SET NAMES utf8mb4; SET SESSION lock_wait_timeout=0; SELECT 'version', VERSION(); {position};"
   {client} --raw <<'EOF'
 SET NAMES utf8mb4;
-SELECT CONCAT('SELECT ''rows'', ', QUOTE(table_name), ', COUNT(*) FROM (SELECT 1 FROM ', path, ' LIMIT {rows}) t;',
+SELECT CONCAT('SELECT ''rows'', _utf8mb4 0x', HEX(table_name), ', COUNT(*) FROM (SELECT 1 FROM ', path,
+  ' USE INDEX () LIMIT {rows}) t;',
   IF(data_length <= {size}, CONCAT(' CHECKSUM TABLE ', path, ';'), ''))
 FROM (SELECT table_name, data_length, CONCAT('`{database}`.`', REPLACE(table_name, '`', '``'), '`') path
   FROM information_schema.tables WHERE table_schema='{database}' AND engine='InnoDB' AND table_type='BASE TABLE'
@@ -31,7 +34,7 @@ FROM (SELECT table_name, data_length, CONCAT('`{database}`.`', REPLACE(table_nam
 EOF
   echo "SELECT 'changed', table_name FROM information_schema.tables WHERE table_schema='{database}'
     AND GREATEST(create_time, COALESCE(update_time, create_time)) > NOW() - INTERVAL {quiet} SECOND; {position};"
-}} | timeout {seconds} {client} --force 2>/dev/null |
+}} | timeout {seconds} {client} --binary-mode --force 2>/dev/null |
   awk '{{ print }} /^wsrep_last_committed/ {{ positions++ }} END {{ exit positions != 2 }}'"""
 
 
@@ -57,7 +60,7 @@ def build_table_copies_script(database: str, seconds: int = 4) -> str:
 
 def parse_table_copies(output: str) -> TableCopies:
     """Parse the output of :func:`build_table_copies_script`. Raises ValueError if it is incomplete."""
-    lines = [line.split("\t") for line in output.splitlines()]
+    lines = [line.split("\t") for line in split_lines(output)]
     first, last = (line[1] for line in lines if line[0] == "wsrep_last_committed")
     return TableCopies(
         version=next(line[1] for line in lines if line[0] == "version"),
@@ -84,9 +87,9 @@ def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) 
             listed = ", ".join(f"{rows}{'+' * (rows == MAX_COUNTED_ROWS)} on {name}" for name, rows in counts.items())
             text = f"the table {table} has different rows on the nodes ({listed})"
             command = (
-                f"(umask 077; mariadb-dump --single-transaction --skip-add-locks {database} {quote(table)} > "
-                f"table.sql) && mariadb {database} < table.sql"
+                f"(umask 077; mariadb-dump --single-transaction --skip-add-locks -- {database} {quote(table)} > "
+                f"table.sql) && mariadb --binary-mode {database} < table.sql"
             )
             advice = f"while nobody writes to it, run this on the node with the right rows: {command}"
-            problems.append(build_problem("table-differs", text, command, advice))
+            problems.append(build_table_problem("table-differs", text, command, advice))
     return problems[:MAX_DETAILED_TABLES]

@@ -12,6 +12,7 @@ from shlex import quote
 
 from webha.ground.conversions import JsonSerializable
 from webha.ground.problem import STATUS_HINT, Problem, build_problem
+from webha.ground.text import split_lines
 from webha_node.system.sql import quote_identifier
 
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
@@ -38,7 +39,7 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
     The output is that of ``mariadb -N -B``: one tab-separated line per table.
     """
     problems = []
-    for line in filter(None, output.splitlines()):
+    for line in filter(None, split_lines(output)):
         name, engine, auto_increment_column, has_primary_key = line.split("\t")
         if engine != "InnoDB":
             problems.append(
@@ -53,10 +54,17 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
     return tuple(problems)
 
 
+def build_table_problem(code: str, text: str, command: str, advice: str) -> Problem:
+    """Return a problem with a fix for root to run, unless a name in it cannot be printed and pasted exactly."""
+    if "\\" in command or not command.isprintable():  # the client prints tabs and line feeds with a backslash
+        return build_problem(code, text, STATUS_HINT, "first remove the special characters from its name and columns")
+    return build_problem(code, text, command, advice)
+
+
 def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[Problem]:
     """Return a problem with the fix for each of the first few tables, and one that lists the rest."""
     found = [
-        build_problem(
+        build_table_problem(
             "table-unsuitable", f"the table {table.name} {table.why}", f"mariadb -e {quote(table.mend)}", table.mend
         )
         for table in problems[:MAX_DETAILED_TABLES]

@@ -10,7 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha.console.logs import escape_text, parse_since
+from webha.console.logs import parse_since
+from webha.ground.text import escape_text
 from webha_node.monitor import logs
 from webha_node.protocol import ReadLogs
 

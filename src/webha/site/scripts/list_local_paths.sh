@@ -13,7 +13,9 @@ report_if_local() {
   case $(findmnt -n -o FSTYPE -T "$existing" | tail -n 1) in
     nfs|nfs4|cifs|smb3|ceph|fuse.*|ocfs2|gfs2|lustre|glusterfs|9p|virtiofs) return;;
   esac
-  printf '%s\t%s\t%s\n' "$1" "$2" "$target"
+  # The site chooses these names, so they must not add fields or lines.
+  printf '%s\0%s\0%s' "$1" "$2" "$target" | tr '\t\n\r\0' '???\t'
+  echo
 }
 for folder in $UPLOADS sites/*/files sites/*/private sites/*/files/private; do
   [ ! -L "$folder" ] || report_if_local link "$folder" "$folder"
