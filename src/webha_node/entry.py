@@ -8,6 +8,7 @@ invalid.
 import sys
 from collections.abc import Sequence
 from importlib import import_module
+from io import TextIOWrapper
 
 from webha_node import PROGRAMS, digest
 from webha_node.system import hints
@@ -19,6 +20,8 @@ EXIT_USAGE = 64
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command given on the command line, and return the exit code."""
+    if isinstance(sys.stdout, TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")  # a file name may not be UTF-8
     arguments = list(sys.argv[1:] if argv is None else argv)
     wants_digest = arguments[:1] == ["digest"]
     program, *units = (arguments[1:] if wants_digest else arguments) or [""]

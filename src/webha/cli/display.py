@@ -15,6 +15,7 @@ from pyinfra.api.state import State, StateStage
 
 import webha
 from webha.cli.terminal import StatusLine
+from webha.ground.text import escape_lines, escape_text
 from webha.run import changes, failure, progress, pyinfra_patches
 
 _HOST_PREFIX_PATTERN = re.compile(r"\[([^\]]+)\] +(.*)", re.DOTALL)
@@ -44,7 +45,7 @@ class StepDisplay(progress.Progress):
         elif self.operation:
             elapsed = time.monotonic() - self.start_time
             details = [self.operation, *([f"{elapsed:.0f} s"] if elapsed >= 1 else []), *filter(None, [self.detail])]
-            self.status_line.show(f"[{self.started_count}/{self.total_count}] {', '.join(details)}")
+            self.status_line.show(f"[{self.started_count}/{self.total_count}] {escape_text(', '.join(details))}")
 
 
 class _ProblemHandler(logging.Handler):
@@ -58,7 +59,7 @@ class _ProblemHandler(logging.Handler):
         is_executing = self.state is not None and self.state.current_stage >= StateStage.Execute
         is_own = Path(record.pathname).is_relative_to(Path(webha.__file__).parent)
         if is_own or record.levelno == logging.WARNING or (record.levelno > logging.WARNING and not is_executing):
-            click.echo(click.unstyle(record.getMessage()).strip(), err=True)
+            click.echo(escape_lines(click.unstyle(record.getMessage()).strip()), err=True)
 
 
 _handler = _ProblemHandler()
@@ -93,7 +94,7 @@ def print_error(message: str, is_refusal: bool) -> None:
     place = f" in {operation.split(' | ')[-1]}" if operation else ""
     details = [
         *(_merge_host_lines(lines) if operation or is_about_host_count else []),
-        *([] if is_about_host_count else [message]),
+        *([] if is_about_host_count else [escape_lines(message)]),
     ]
     click.secho(f"{heading}{place}:", fg="red", bold=True, nl=False, err=True)
     click.echo(("\n    " if operation else " ") + "\n    ".join(details or ["see the messages above"]), err=True)

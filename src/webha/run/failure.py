@@ -14,6 +14,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.state import BaseStateCallback, State
 
 from webha.ground.fact import UnreadableFactError
+from webha.ground.text import escape_lines
 from webha.run import pyinfra_patches, summary
 
 _HEAD_TAIL_LINES = 5  # a long error has its cause at the start (timeout, then diagnosis) or the end (apt)
@@ -36,7 +37,7 @@ class ErrorRecorder(logging.Handler, BaseStateCallback):
         self.operation, self.lines = ", ".join(state.get_op_meta(op_hash).names), []
 
     def emit(self, record: logging.LogRecord) -> None:
-        line = click.unstyle(record.getMessage()).strip()
+        line = escape_lines(click.unstyle(record.getMessage()).strip())
         if closing := _CLOSING_LINE_PATTERN.match(line):
             if not any(earlier.startswith(closing[1]) for earlier in self.lines):
                 self.lines.append(f"{closing[1]} a command failed without a message")
@@ -66,6 +67,7 @@ def install_error_recorder(state: State) -> None:
     hub = gevent.get_hub()
     hub.NOT_ERROR = tuple({*hub.NOT_ERROR, PyinfraError})
     pyinfra_patches.wrap_error_display(show_error)
+    pyinfra_patches.install_tolerant_decoding()
 
 
 def get_failed_operation() -> tuple[str, list[str]]:
@@ -81,6 +83,8 @@ def is_about_host_count(message: str) -> bool:
 def show_error(show: Callable[..., None], error: click.ClickException, *arguments: object) -> None:
     """Print the run's notes, and then the error that ends it."""
     summary.end_failed_run()
+    if hasattr(error, "message"):
+        error.message = escape_lines(str(error.message))
     show(error, *arguments)
     has_cause = _recorder.operation or is_about_host_count(getattr(error, "message", ""))
     if has_cause and (cause := _recorder.describe_failure()):

@@ -11,6 +11,8 @@ import gevent
 from pyinfra.api.host import Host
 from pyinfra.api.state import BaseStateCallback, State
 
+from webha.ground.text import escape_text
+
 FIRST_REPORT_SECONDS, MAX_REPORT_INTERVAL_SECONDS = 5.0, 30.0
 
 
@@ -53,7 +55,7 @@ class Progress(BaseStateCallback):
         if not self.operation or not self.busy_hosts or elapsed < self.next_report_seconds:
             return None
         self.next_report_seconds += min(self.next_report_seconds, MAX_REPORT_INTERVAL_SECONDS)
-        suffix = f", {self.detail}" if self.detail else ""
+        suffix = f", {escape_text(self.detail)}" if self.detail else ""
         return f"    {elapsed:.0f} s: {self.operation} ({', '.join(sorted(self.busy_hosts))}){suffix}"
 
     def report(self) -> None:

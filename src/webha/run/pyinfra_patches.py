@@ -27,6 +27,7 @@ from pyinfra.api.operation import OperationMeta
 from pyinfra.api.state import State
 from pyinfra.context import ctx_state
 
+from webha.ground.text import escape_lines
 from webha.run.refusal import RunRefusedError
 
 Wrapper = Callable[..., Any]
@@ -119,6 +120,9 @@ _LOG_AND_TABLES = (
     Patch("pyinfra_cli.cli", "print_meta", "(state)"),
     Patch("pyinfra_cli.cli", "print_results", "(state)"),
 )
+_READ_BUFFER = Patch(
+    "pyinfra.connectors.util", "read_buffer", "(name, io, output_queue, print_output=False, print_func=None)"
+)
 # Not CliError: pyinfra raises it only before it connects, when there is nothing to add to it.
 _SHOW_METHODS = tuple(
     Patch("pyinfra_cli.exceptions", "show", "(self, file=None)", class_name)
@@ -196,6 +200,19 @@ def wrap_error_display(wrapper: Wrapper) -> None:
 
 
 # --- Hosts and operations ---
+
+
+def install_tolerant_decoding() -> None:
+    """Escape bytes in a command's output that are not UTF-8, and control characters on its standard error."""
+    with suppress(PyinfraError):
+        _READ_BUFFER.wrap(_read_tolerantly)
+
+
+def _read_tolerantly(read: Wrapper, name: str, stream: Any, *arguments: Any, **options: Any) -> None:
+    if hasattr(stream, "channel"):  # paramiko decodes strictly in text mode
+        stream = type(stream)(stream.channel, "rb")
+    lines = (line if isinstance(line, str) else line.decode(errors="backslashreplace") for line in stream)
+    read(name, map(escape_lines, lines) if name == "stderr" else lines, *arguments, **options)
 
 
 def wrap_host_access(host: Host, fact_wrapper: Wrapper, command_wrapper: Wrapper) -> None:

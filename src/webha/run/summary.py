@@ -6,6 +6,7 @@ import sys
 from pyinfra.api.state import StateStage
 from pyinfra.context import state
 
+from webha.ground.text import escape_lines
 from webha.run import fact_cache
 from webha.run.arguments import get_scope
 from webha.run.current import get_run
@@ -114,7 +115,7 @@ def end_failed_run() -> None:
 
 def _print_lines(lines: list[str]) -> None:
     for line in sorted(lines, key=lambda line: isinstance(line, _Closing)):
-        print(line, file=sys.stderr)
+        print(escape_lines(line), file=sys.stderr)
 
 
 def _get_summary() -> _Summary:

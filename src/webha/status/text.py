@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from webha.ground.problem import Problem
+from webha.ground.text import escape_lines
 from webha.lock.decisions import format_journal_entry
 from webha.status.state import SITE_SEPARATOR, LayerStatus, Report
 from webha_node.monitor.codes import Severity
@@ -24,7 +25,7 @@ def format_report(report: Report, now: float, *, verbose: bool = False) -> str:
         lines += [f"{'lock':8} {sentence}" for sentence in report.lock.describe_holders(now)]
     entries = report.journal if verbose else [replace(entry, changed={}) for entry in report.journal[-1:]]
     lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in entries]
-    return "\n".join(lines)
+    return escape_lines("\n".join(lines))
 
 
 def _format_layer(name: str, layer: LayerStatus, findings: Sequence[Problem], *, verbose: bool) -> Iterator[str]:
