@@ -150,7 +150,7 @@ def remove_site_accounts(sites: Iterable[str] | None = None) -> Commands:
     existing = read_or_refuse(SiteServices, _UNREADABLE).site_accounts
     users = [Account(site).user for site in existing if sites is None or site in sites]
     for user in users:
-        yield shell.build_script('userdel "$1"; ! getent group "$1" >/dev/null || groupdel "$1"', user)
+        yield shell.build_script(load_script("apache/remove_account"), user)
     if not users:
         host.noop("no such account is left")
 

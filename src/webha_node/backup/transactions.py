@@ -12,7 +12,7 @@ _BOILERPLATE_PATTERN = re.compile(r"(use |SET (@@|TIMESTAMP)|/\*!|/\*M!|DELIMITE
 _STATEMENT_TERMINATOR = "/*!*/;"
 _QUERY_EVENT_PREFIXES = ("Query\t", "Query_compressed\t")  # long statements are compressed with log_bin_compress
 _SCHEMA_CHANGE_PATTERN = re.compile(
-    r"\s*(/\*.*?\*/\s*)*(CREATE|ALTER|DROP|TRUNCATE|RENAME)\s+(?!USER\b|ROLE\b)", re.IGNORECASE | re.DOTALL
+    r"\s*(?>/\*.*?\*/\s*)*(CREATE|ALTER|DROP|TRUNCATE|RENAME)\s+(?!USER\b|ROLE\b)", re.IGNORECASE | re.DOTALL
 )
 
 
@@ -60,7 +60,7 @@ def find_skipped_schema_changes(unfiltered: BinlogSummary, filtered: BinlogSumma
     """
     name = re.escape(database)
     database_pattern = re.compile(
-        rf"(`{name}`|\b{name})\s*\.|\b(DATABASE|SCHEMA)\b.*(`{name}`|\b{name}\b)", re.IGNORECASE | re.DOTALL
+        rf"(`{name}`|\b{name})\s*\.|\A(?>.*?\b(DATABASE|SCHEMA)\b).*(`{name}`|\b{name}\b)", re.IGNORECASE | re.DOTALL
     )
     return [
         statement

@@ -1,6 +1,8 @@
 """A site's object cache on this node: a Valkey or Redis that only that site can reach."""
 
+import os
 import socket
+from contextlib import ExitStack
 from pathlib import Path
 
 from webha_node.system import sites
@@ -18,18 +20,20 @@ def get_socket_path(site: str) -> str:
 
 def has_running_jobs() -> bool:
     """Return True if a site with an object cache is running a cron job, wp or drush on this node."""
-    sockets = map(str, Path("/").glob(get_socket_path("*").lstrip("/")))
-    users = [user for path in sockets for user in run("stat", "-c", "%u", path).stdout.split()]
+    folders = map(str, Path("/").glob(str(Path(get_socket_path("*")).parent).lstrip("/")))
+    users = [user for path in folders for user in run("stat", "-c", "%u", path).stdout.split() if user != "0"]
     return bool(users) and run("pgrep", "-u", ",".join(users), "-x", JOB_PATTERN).returncode == 0
 
 
 def empty_cache(root: str | Path) -> None:
     """Empty the object cache of the site in the folder ``root``, if it has one. One that does not answer is killed."""
     site = sites.get_site_name(root)
-    with socket.socket(socket.AF_UNIX) as connection:
+    with socket.socket(socket.AF_UNIX) as connection, ExitStack() as stack:
         connection.settimeout(_TIMEOUT_SECONDS)
         try:
-            connection.connect(get_socket_path(site))
+            descriptor = os.open(get_socket_path(site), os.O_PATH | os.O_NOFOLLOW)  # the site could put a link there
+            stack.callback(os.close, descriptor)
+            connection.connect(f"/proc/self/fd/{descriptor}")
             connection.sendall(b"FLUSHALL ASYNC\r\n")
             is_empty = connection.recv(16).startswith(b"+OK")
         except (FileNotFoundError, ConnectionRefusedError):  # it starts empty

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from http.client import HTTPException
+from typing import Any
 from urllib.parse import quote
 
 from webha_node.site import layout
@@ -19,6 +20,8 @@ from webha_node.system.refusal import ChangeError
 
 _SCRIPT_SECONDS = 180
 _PARALLEL_REQUESTS = 8
+_MAX_PROJECTS = 2000
+_INVALID_RESULT = "the site returned an invalid list of its versions"
 
 
 def check_for_updates(application: Application, feed: str = "") -> None:
@@ -27,9 +30,9 @@ def check_for_updates(application: Application, feed: str = "") -> None:
     try:
         result = run_script(application, _SCRIPT_SECONDS, action="check")
         if "projects" in result:
-            notices, unknown = check_drupal_projects(result["projects"], feed)
+            notices, unknown = check_drupal_projects(_read_versions(result["projects"]), feed)
         else:
-            notices, unknown = [_read_notice(fields) for fields in result["updates"]], ""
+            notices, unknown = _read_notices(result.get("updates")), ""
     except ChangeError as error:
         notices, unknown = [], str(error)
     if unknown and (previous := report.read_report(root)) and (not notices or previous.release == release):
@@ -39,6 +42,19 @@ def check_for_updates(application: Application, feed: str = "") -> None:
     (root / layout.RELEASES_DIR).mkdir(mode=0o755, exist_ok=True)
     text = json.dumps(asdict(UpdateReport(time.time(), release, relevant, clean_text(unknown))))
     write_atomically(root / report.REPORT_FILE, text)
+
+
+def _read_versions(projects: object) -> dict[str, str]:
+    if not isinstance(projects, dict) or "drupal" not in projects or len(projects) > _MAX_PROJECTS:
+        raise ChangeError(_INVALID_RESULT)
+    return {clean_text(name): clean_text(version) for name, version in projects.items()}
+
+
+def _read_notices(updates: Any) -> list[Notice]:
+    try:
+        return [_read_notice(fields) for fields in updates[:_MAX_PROJECTS]]
+    except (KeyError, TypeError):
+        raise ChangeError(_INVALID_RESULT) from None
 
 
 def _read_notice(fields: Mapping[str, object]) -> Notice:
@@ -64,7 +80,7 @@ def check_drupal_projects(versions: Mapping[str, str], feed: str) -> tuple[list[
         jobs |= {name: pool.submit(fetch_feed, name) for name in versions if name not in jobs}
     for name, job in jobs.items():
         try:
-            notices.append(drupal_feed.evaluate_feed(clean_text(name), clean_text(versions[name]), job.result()))
+            notices.append(drupal_feed.evaluate_feed(name, versions[name], job.result()))
         except (OSError, HTTPException, ValueError) as error:
             unknown.append(f"{name}: {error}")
     return notices, "; ".join(unknown)
