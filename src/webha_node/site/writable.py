@@ -7,6 +7,7 @@ are not part of a release's archive, because the list may change while the relea
 
 import json
 import os
+import pwd
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -54,17 +55,23 @@ def create_folders(root: Path, release: str) -> None:
     """
     release_dir = layout.get_release_dir(root, release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
+    owner = find_account(root).user
     for folder, kind in read_folders(root).items():
         link, target = _locate_link(release_dir, served_dir, folder), root / get_volume_path(app, folder, kind)
         record_dir = _get_record_dir(release_dir, folder)
         source = record_dir / _ORIGINAL if record_dir.is_dir() else link
         former_targets = [root / get_volume_path(app, folder, other_kind) for other_kind in KINDS]
+        for path in dict.fromkeys(former_targets):
+            _reclaim_parents(path, folder)
         _create_parents(target)
         if not target.is_dir() and (former_target := next(filter(Path.is_dir, former_targets), None)):
             former_target.rename(target)
         brings_files = kind in BACKED_UP_KINDS and source == link and source.is_dir()
         if not target.is_dir() or (brings_files and not any(target.iterdir())):
-            _copy_for_site(source, target, find_account(root).user)
+            _copy_for_site(source, target, owner)
+        elif target.lstat().st_uid == 0 and not target.is_symlink():  # it was the parent of a narrower folder
+            shutil.chown(target, owner, owner)
+            target.chmod(0o2775)
     link_folders(root, release)
 
 
@@ -75,13 +82,14 @@ def remove_cache_folders(root: Path, app: App) -> None:
     """
     for folder, kind in read_folders(root).items():
         path = root / get_volume_path(app, folder, kind)
+        _reclaim_parents(path, folder)
         if kind == "cache" and path.is_dir():
             (root / _DISCARDED_DIR).mkdir(mode=0o700, exist_ok=True)
             path.rename(root / _DISCARDED_DIR / uuid4().hex)
 
 
 def delete_discarded_folders(root: Path) -> None:
-    shutil.rmtree(root / _DISCARDED_DIR, ignore_errors=True)
+    _remove_tree(root / _DISCARDED_DIR)
 
 
 def link_folders(root: Path, release: str) -> None:
@@ -142,6 +150,36 @@ def _locate_link(release_dir: Path, served_dir: Path, folder: str) -> Path:
     return link
 
 
+def _remove_tree(path: Path) -> None:
+    subprocess.run(["rm", "-rf", "--", path], check=False, capture_output=True)  # rmtree fails on a very deep tree
+
+
+def _reclaim_parents(path: Path, folder: str) -> None:
+    """Give root the parents of ``folder``, which is stored at ``path``, and remove the site's links on the way.
+
+    The site owns them if the setting once had a wider folder. Working from the top leaves it nothing to swap.
+    """
+    for child in reversed([path, *path.parents][: folder.count("/")]):
+        if not child.parent.is_dir():
+            return
+        if was_writable := child.parent.stat().st_uid != 0:
+            os.chown(child.parent, 0, 0)
+            child.parent.chmod(0o755)
+        if child.is_symlink() and (was_writable or child.lstat().st_uid != 0):
+            child.unlink()
+
+
+def _choose_owner(path: Path, site_uid: int) -> int:
+    """Return the site's user ID, or for a link that of its target, as Apache's SymLinksIfOwnerMatch requires.
+
+    A link that the site could redirect stays the site's: a relative one, or one that leads through its folders.
+    """
+    if not (path.is_symlink() and path.readlink().is_absolute() and path.exists()):
+        return site_uid
+    is_redirectable = any(parent.stat().st_uid == site_uid for parent in path.readlink().parents)
+    return site_uid if is_redirectable else path.stat().st_uid
+
+
 def _create_parents(path: Path) -> None:
     """Create the missing parents of ``path`` so that the web server can enter them, whatever the umask."""
     for parent in reversed([parent for parent in path.parents if not parent.is_dir()]):
@@ -152,10 +190,13 @@ def _create_parents(path: Path) -> None:
 def _copy_for_site(source: Path, target: Path, owner: str) -> None:
     """Create ``target`` with a copy of the files in ``source``, if that exists. It appears only when it is complete."""
     staging_dir = target.with_name(f".{target.name}.part")
-    shutil.rmtree(staging_dir, ignore_errors=True)
+    _remove_tree(staging_dir)
     if source.is_dir():
         shutil.copytree(source, staging_dir, symlinks=True)
-    staging_dir.mkdir(exist_ok=True)
-    subprocess.run(["chown", "-RP", f"{owner}:", staging_dir], check=True)
+    else:
+        staging_dir.mkdir()
+    account = pwd.getpwnam(owner)
+    for path in sorted([staging_dir, *staging_dir.rglob("*")], reverse=True):  # a folder comes after its content
+        os.lchown(path, _choose_owner(path, account.pw_uid), account.pw_gid)
     staging_dir.chmod(0o2775)
     staging_dir.rename(target)
