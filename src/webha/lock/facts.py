@@ -21,6 +21,7 @@ class LockAndJournal(Probe[state.NodeLockState]):
     """The node's lock and selected journal entries, as a :class:`webha.lock.state.NodeLockState`.
 
     If the lock file exists but is unreadable, or its directory is inaccessible, the state is unknown rather than free.
+    The exception is the lock of a program on the node, which only root sees.
 
     + last: number of entries to read from the end of the journal
     + ids: IDs of runs whose journal entries are read as well

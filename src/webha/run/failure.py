@@ -84,7 +84,7 @@ def show_error(show: Callable[..., None], error: click.ClickException, *argument
     """Print the run's notes, and then the error that ends it."""
     summary.end_failed_run()
     if hasattr(error, "message"):
-        error.message = escape_lines(str(error.message))
+        error.message = escape_lines(str(error.message))  # type: ignore[misc]  # click declares it final
     show(error, *arguments)
     has_cause = _recorder.operation or is_about_host_count(getattr(error, "message", ""))
     if has_cause and (cause := _recorder.describe_failure()):

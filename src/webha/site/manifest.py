@@ -59,7 +59,8 @@ SCRIPTS = Component(
     ),
     units=(CRON_TIMER,),
     companions=(CRON_SERVICE,),
-    stop=f"find {SCRATCH_DIR}/ -maxdepth 1 -name 'webha-upload.*' -type d -user root -exec rm -rf {{}} + || :",
+    stop=f"rm -f {UPLOAD_DIR}; "
+    f"find {SCRATCH_DIR}/ -maxdepth 1 -name 'webha-upload.*' -type d -user root -exec rm -rf {{}} + || :",
 )
 # As long as the mount's service runs, it copies releases to the node's disk. They are therefore removed together.
 MOUNT_WITH_LOCAL_RELEASES = replace(

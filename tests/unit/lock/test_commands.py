@@ -1,5 +1,6 @@
 """Acquiring and releasing the lock in a real shell, with a directory as the node."""
 
+import fcntl
 import os
 import subprocess
 import time
@@ -149,3 +150,10 @@ def test_deploy_lock_commands_keep_the_lock_owners_details_off_the_shell_command
     for command in (commands.build_acquire_command(holder), commands.build_release_command(holder, entry(holder))):
         assert "reboot" not in command.get_raw_value()
         subprocess.run(["sh", "-n"], input=command.get_raw_value(), text=True, check=True)
+
+
+def test_account_that_holds_a_flock_on_var_lib_does_not_block_a_run(node, tmp_path):
+    descriptor = os.open(tmp_path, os.O_RDONLY)
+    fcntl.flock(descriptor, fcntl.LOCK_EX)
+    assert node.acquire(run(1)) == REPLY_ACQUIRED
+    os.close(descriptor)

@@ -14,6 +14,8 @@ print_lock() {
 }
 for _ in 1 2 3; do
   if [ -f "$LOCK_FILE" ]; then
+    # Only root can open a node program's lock, which may be stale. A run that is not root yet leaves it to acquire.sh.
+    [ -r "$LOCK_FILE" ] || [ "$(stat -c %a "$LOCK_FILE" 2>/dev/null)" != 600 ] || exit "$NO_LOCK"
     print_lock 2>/dev/null < "$LOCK_FILE"
   elif [ ! -e "$LOCK_FILE" ] && [ ! -L "$LOCK_FILE" ] && { [ -x "$LOCK_DIR" ] || [ ! -e "$LOCK_DIR" ]; }; then
     exit "$NO_LOCK"

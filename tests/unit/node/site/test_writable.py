@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 import tarfile
 
 import pytest
@@ -158,3 +159,37 @@ def test_symlink_listed_in_writable_folders_keeps_its_files_and_is_restored_when
     configure({})
     activate(root)
     assert str(link.readlink()) == "plugins/a"
+
+
+@pytest.mark.parametrize(("planted", "folder"), [("b", "a/b/c"), ("b", "a/b"), (".b.part", "a/b"), ("b", "a/b/kept")])
+def test_links_in_a_formerly_writable_parent_are_not_followed(root, configure, tmp_path, planted, folder):
+    outside, parent = tmp_path / "outside", root / writable.get_volume_path(WORDPRESS, "a", "cache")
+    (outside / "kept").mkdir(parents=True)
+    configure({"a": "cache"})
+    activate(root)
+    (parent / planted).symlink_to(outside)
+    configure({folder: "cache"})
+    writable.link_folders(root, layout.get_current_release(root))
+    writable.remove_cache_folders(root, WORDPRESS)
+    assert (activate(root) / folder).resolve().is_relative_to(parent)
+    assert [path.name for path in outside.iterdir()] == ["kept"]
+    assert parent.owner() == "root"
+    configure({"a": "cache"})
+    activate(root)
+    assert parent.owner() == "www-data"
+
+
+def test_copied_link_gets_its_targets_owner_unless_the_site_could_redirect_it(tmp_path):
+    (tmp_path / "source").mkdir()
+    (tmp_path / "outside/kept").mkdir(parents=True)
+    (tmp_path / "source/absolute").symlink_to(tmp_path / "outside")
+    (tmp_path / "source/relative").symlink_to("../outside")
+    writable._copy_for_site(tmp_path / "source", tmp_path / "copy", "www-data")
+    assert [path.name for path in (tmp_path / "copy").iterdir() if path.lstat().st_uid == 0] == ["absolute"]
+    assert (tmp_path / "outside/kept").owner() == "root"
+
+
+def test_very_deep_cache_folder_is_deleted(tmp_path):
+    subprocess.run(["mkdir", "-p", f"{tmp_path}/{writable._DISCARDED_DIR}{'/a' * 5100}"], check=True)
+    writable.delete_discarded_folders(tmp_path)
+    assert not (tmp_path / writable._DISCARDED_DIR).exists()

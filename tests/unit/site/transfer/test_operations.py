@@ -80,7 +80,7 @@ class FakeNodes:
         if "exec /usr/bin/python3" in text:
             self.requests.append((name, json.loads(get_stdin(command))))
             return self.output
-        if "sha256sum <" in text:
+        if "sha256sum <" in text or "webha-upload." in text:
             return ""
         if "base64 -w" in text:
             return self.chunks.pop(0) if self.chunks else ""
