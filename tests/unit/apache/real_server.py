@@ -31,6 +31,7 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.failover import stall_probe
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
+from webha_node.site.closure import get_local_marker
 from webha_node.site.webroot import get_document_root
 from webha_node.system.vip import HANDOVER_MARKER_PATH
 from webha_node.web.fpm import HEALTH_SOCKET, SOCKET
@@ -58,6 +59,7 @@ _DEBIAN_DEFAULT_MODULES = (
 _MODULES = (*_DEBIAN_DEFAULT_MODULES, "access_compat", "filter", "deflate", "rewrite", "headers", "expires", "status")
 _PATHS = (
     get_document_root(),
+    get_local_marker(VOLUME),
     VOLUME,
     SITE_CERTIFICATE_PATH,
     STATUS_HTPASSWD_PATH,

@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -14,9 +15,11 @@ import pytest
 from webha.apache import host_values, virtual_hosts
 from webha.apache.manifest import STATUS_HTPASSWD_PATH
 from webha.apache.owner_rules import find_mount_rule
+from webha.site import upload_links
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.site import brick_root, htaccess, writable
 from webha_node.site.apps import APPS
+from webha_node.site.closure import get_local_marker
 from webha_node.web.account import Account
 
 from ..prepared import SECRETS
@@ -410,3 +413,29 @@ def test_staging_password_and_the_check_of_links_apply_on_the_brick(monkeypatch:
                 os.lchown(link, WWW_DATA.pw_uid, WWW_DATA.pw_gid)
         for name in ("file.jpg", "folder/secret.jpg"):
             assert site.compare(f"{site.url}/{name}", password=password)[0] == 403
+
+
+def test_single_sites_link_to_a_file_of_root_is_named_and_then_refused(wordpress: Site, monkeypatch) -> None:
+    settings = wordpress.server.write("/settings.txt", "marker")
+    for root in (wordpress.volume, wordpress.brick):
+        for name, owner in (("by-site\n.txt", WWW_DATA.pw_uid), ("by-root.txt", 0)):
+            (link := root / wordpress.app.uploads / name).symlink_to(settings)
+            os.lchown(link, owner, owner)
+    assert [wordpress.compare(f"{wordpress.url}/{name}.txt")[0] for name in ("by-site%0A", "by-root")] == [403, 200]
+    monkeypatch.setattr(upload_links, "APACHE_DIR", wordpress.server.folder)
+    fact, named = upload_links.ForeignLinks(), []
+    for configuration in ("of an earlier version", "SymLinksIfOwnerMatch"):
+        wordpress.server.write("/sites-enabled/webha.conf", configuration)
+        script = fact.command(str(wordpress.volume), str(wordpress.brick), (wordpress.app.uploads, "missing"))
+        named.append(fact.process(subprocess.check_output(("sh", "-c", script), text=True).splitlines()))
+    assert named == [(f"{wordpress.volume / wordpress.app.uploads}/by-site?.txt -> {settings}",), ()]
+
+
+def test_closed_site_serves_only_the_nodes_own_checks(wordpress: Site) -> None:
+    marker, visitor = wordpress.server.write(str(get_local_marker(VOLUME)), ""), {"X-Forwarded-For": "192.0.2.1"}
+    try:
+        paths = ("/", wordpress.image, "/.well-known/acme-challenge/missing")
+        assert [wordpress.request(path, **visitor)[0] for path in paths] == [503] * 3
+        assert wordpress.request(wordpress.image)[0] == 200
+    finally:
+        marker.unlink()
