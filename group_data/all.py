@@ -536,7 +536,7 @@ gluster_options = {
     "performance.nl-cache": "off",  # when on, a node may not find a file that it has just written
     "performance.parallel-readdir": "on",
     "network.inode-lru-limit": "50000",  # each cached inode takes about 3 KB of a brick's memory
-    "storage.reserve": "1",
+    "storage.reserve": "1",  # percent; a deploy raises this default if the database is on the brick's disk
 }
 
 # True: encrypt all Gluster traffic between the nodes with certificates from the cluster's own CA, and allow only
