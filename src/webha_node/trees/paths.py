@@ -73,9 +73,9 @@ def open_folder(tree: Path, folder: str) -> Iterator[int]:
 
 
 def scan_folder(tree: Path, folder: str) -> Iterator["os.DirEntry[str]"]:
-    """Yield a folder's entries, or none if it has been removed."""
+    """Yield a folder's entries, or none if it is gone or behind a link. Their paths are valid only during the loop."""
     try:
-        with os.scandir(f"{tree}/{folder}") as entries:
+        with open_folder(tree, folder) as descriptor, os.scandir(f"/proc/self/fd/{descriptor}") as entries:
             yield from entries
     except (FileNotFoundError, NotADirectoryError):
         return

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from webha_node.trees.comparison import Comparison
 from webha_node.trees.copying import copy_from_brick, copy_to_volume
-from webha_node.trees.paths import Exclusions, get_parent, spread_over_folders
+from webha_node.trees.paths import Exclusions, get_parent, scan_folder, spread_over_folders
 
 from ..backup.test_staging import read_files, write_files
 
@@ -106,3 +106,9 @@ def test_backup_skips_pipes_vanished_files_and_a_folder_that_has_become_a_symlin
     copy_from_brick(differences, source, target)
     assert {path.name for path in target.iterdir()} == {"x", "kept"}
     assert read_files(target) == {"x/file": "earlier", "kept": "own"}
+
+
+def test_folder_behind_a_link_is_not_listed(tmp_path):
+    write_files(tmp_path, {"outside/inner/file": "", "tree/own": ""})
+    (tmp_path / "tree/link").symlink_to(tmp_path / "outside")
+    assert [*scan_folder(tmp_path / "tree", "link"), *scan_folder(tmp_path / "tree", "link/inner")] == []
