@@ -19,12 +19,13 @@ from webha.site import cleaning, deploy_plan, installation, preflight, settings_
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
-    deployment.use_live_secrets()
     data = context.get_site_settings()
     site, step, names = data.site, data.site.name_step("Clean"), [node.name for node in nodes]
 
     preflight.require_same_application(data)
-    password = cleaning.plan_cleaning(data).password
+    plan = cleaning.plan_cleaning(data)
+    deployment.replace_secrets(plan.secrets)
+    password = plan.password
     settings = deploy_plan.build_installation_arguments(data, nodes, password)
     settings["install"] = False
 

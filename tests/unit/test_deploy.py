@@ -123,7 +123,7 @@ TASK_OPTIONS = {
 }
 
 
-@pytest.mark.parametrize("task", TASKS)
+@pytest.mark.parametrize("task", [task for task in TASKS if task != "clean"])  # see site/test_cleaning.py
 def test_every_task_can_be_planned_without_the_rest_of_the_deploy(task):
     data = {"openstack_cloud": "lab", "database": DUMP, "node": NAMES[0]}
     assert prepare(

@@ -6,6 +6,7 @@ The spare node becomes a VM, and gets the files that a deploy writes for the sit
 import json
 import subprocess
 import sys
+from collections.abc import Iterator
 from shlex import join, quote
 
 import pytest
@@ -39,7 +40,7 @@ LIST_OTHERS = "pgrep -u webha-main,webha-blog; systemctl show -P MainPID ssh web
 
 
 @pytest.fixture(scope="module")
-def _sites(tmp_path_factory: pytest.TempPathFactory) -> None:
+def _sites(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     if on(VM, "systemd-detect-virt --vm", check=False) not in ("qemu", "kvm"):
         lab("up", timeout=3600)
         lab("renew", VM, "--vm", "installer", timeout=3600)
@@ -51,6 +52,8 @@ def _sites(tmp_path_factory: pytest.TempPathFactory) -> None:
     subprocess.run([sys.executable, "-c", PACK_FILES, archive], cwd=ROOT, check=True)
     subprocess.run([ROOT / "script/lab", "ssh", VM, "tar -xmC /"], input=archive.read_bytes(), check=True)
     on(VM, f"systemctl daemon-reload; systemctl restart {' '.join(f'webha-php@{site}' for site in SITES)}")
+    yield
+    lab("cut", VM)
 
 
 def run_page(site: str, code: str) -> str:

@@ -415,7 +415,7 @@ def site_reachable(
     for url in (f"{scheme}://{address}/" for scheme in to_tuple(schemes)):
         page = host.get_fact(SitePage, url=url)
         if page is not None and page.is_in_maintenance(site):
-            summary.add_final_note("The site is in maintenance mode: visitors get its maintenance page.")
+            summary.add_final_note("The site is in maintenance mode, or webha clean has closed it: visitors get 503.")
         elif page is None or not page.is_served_by(site, empty):
             failing_urls.append(url)
     for url in failing_urls:

@@ -5,7 +5,7 @@ the nodes only, and before the task reads its settings.
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
@@ -90,6 +90,14 @@ def require_current_secrets() -> None:
     """Raise PyinfraError if a secret of the folder is missing or out of date."""
     use_live_secrets()
     _get_keeper().require_secrets(lambda _: True)
+
+
+def replace_secrets(values: Mapping[str, str]) -> None:
+    """Use new secrets in this run. The former ones are recorded as replaced even if it fails, so none can return."""
+    use_live_secrets()
+    keeper = _get_keeper()
+    keeper.changing_secrets = sorted({*keeper.changing_secrets, *(values.keys() & keeper.live_secrets.keys())})
+    credentials.DEPLOYED.update(values)
 
 
 def remove_record_on_success() -> None:

@@ -10,6 +10,7 @@ _CONNECTIONS_FOR_COMMANDS = 18  # the part of the reserved connections that goes
 _COMMAND_MB = 640  # a command's memory_limit is 512 MB
 _SPARE_TASKS, _TASKS_PER_WORKER = 256, 4
 _STAGING_REQUESTS = 16
+_SHARED_FACTOR = 8  # pages on the other nodes need the active node's spare connections
 
 
 @dataclass(frozen=True)
@@ -46,8 +47,9 @@ def _share_connections(data: Settings, sizes: Sizes) -> int:
     workers, live = sizes.site_workers[data.site_name], _list_live_sites(data)
     for_commands = max(COMMAND_CONNECTIONS, _CONNECTIONS_FOR_COMMANDS // len(data.sites))
     spare = max(0, sizes.spare_connections + _CONNECTIONS_FOR_COMMANDS - for_commands * len(data.sites))
-    extra = spare * workers // sum(sizes.site_workers[name] for name in live) if data.site_name in live else 0
-    return workers + for_commands + extra
+    weights = {name: sizes.site_workers[name] for name in live}
+    weights |= {name: _SHARED_FACTOR * weights[name] for name in live if data.by_site[name].render_on_all_nodes}
+    return workers + for_commands + spare * weights.get(data.site_name, 0) // sum(weights.values())
 
 
 def _share_memory(data: Settings, sizes: Sizes) -> int:

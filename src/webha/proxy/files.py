@@ -70,7 +70,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
     workers, cores = sizes.for_site(data.site_name).php_workers, sizes.cores
     alone_workers = max(1, workers * 3 // 4)
     # Each page on another node takes one of this node's database connections.
-    connections = sizes.spare_connections // max(1, peer_count * len(data.shared_sites))
+    connections = max(cores, sizes.spare_connections // max(1, peer_count * len(data.shared_sites)))
     if limit := site_limits.choose_site_limits(data, sizes).database_connections:
         connections = (limit - workers - site_limits.COMMAND_CONNECTIONS) // max(1, peer_count)
     return ProxiedSite(
@@ -85,7 +85,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         client_workers=max(1, min(max(2, cores), (workers - 1) // 2)),
         local_workers=min(cores, alone_workers),
         alone_workers=alone_workers,
-        peer_workers=max(1, min(workers // 2, max(cores, connections))),
+        peer_workers=max(1, min(workers // 2, connections)),
         connections=sizes.apache_processes * site_limits.count_requests_per_process(data),
     )
 

@@ -60,6 +60,8 @@ MANUAL_PAGES = (
     "errors.md",
     "backup.md",
     "append-only.md",
+    "hacked-site.md",
+    "isolation.md",
     "security.md",
     "team.md",
     "large-sites.md",

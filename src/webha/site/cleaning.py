@@ -10,7 +10,7 @@ from webha.machine.operations import Commands
 from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.refusal import refuse_run
-from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.secrets import credentials
 from webha.settings.schema import Settings
@@ -41,7 +41,7 @@ class CleanPlan:
 
 
 def plan_cleaning(data: Settings) -> CleanPlan:
-    """Refuse unless the site can be cleaned, and make the rest of the run use the new secrets."""
+    """Refuse unless the site can be cleaned, and return the plan with its new secrets."""
     site, plan = data.site, get_run().get_part(CleanPlan)
     plan.secrets = {
         site.get_secret_name("drupal_db_password"): plan.password,
@@ -54,6 +54,8 @@ def plan_cleaning(data: Settings) -> CleanPlan:
         refuse_run(
             f"{host.name} does not have the files and the database of the site {site.name}: run {TaskHint('status')}"
         )
+    if state.replacement:
+        refuse_run(state.interruption)
     if state.settings == "foreign" and not state.included:
         refuse_run(f"{site.root}/{site.app.settings} does not use the cluster's settings: run {TaskHint('deploy')}")
     if data.confirm != data.cluster_name:
@@ -62,7 +64,6 @@ def plan_cleaning(data: Settings) -> CleanPlan:
             f"replaces its database password and salts. {_SALT_WARNING}. To go on, repeat with "
             f"{OptionHint('confirm', data.cluster_name)}"
         )
-    credentials.DEPLOYED.update(plan.secrets)
     return plan
 
 
@@ -80,7 +81,17 @@ def stop_site(where: Site, nodes: Sequence[str]) -> Commands:
     runner, label = NodeRunner(root=where.root), get_run().get_part(CleanPlan).get_label(where)
 
     def stop_on_all_nodes() -> None:
-        runner.call_program(nodes[0], protocol.SetSiteClosed(is_closed=True))
+        try:
+            runner.call_program(nodes[0], protocol.SetSiteClosed(is_closed=True))
+        except CommandError as error:  # one of the site's processes may be filling the volume
+            end_processes()
+            raise ValueError(
+                f"the site's processes were ended, but it cannot be closed ({error}): if the volume is full, delete "
+                "some files, and run this again"
+            ) from error
+        end_processes()
+
+    def end_processes() -> None:
         for node, jobs in runner.call_program_on_all(nodes, protocol.StopSite(label)).items():
             for job in jobs.split():
                 add_final_note(f"{node}: removed the scheduled job {job}")

@@ -6,6 +6,7 @@ from webha.cluster.state import PageResponse
 from webha.ground.problem import SHOW_RESOURCES, STATUS_HINT, Problem, build_problem, build_unknown
 from webha.status.state import ExpectedStack, NodeStatus
 from webha_node.system.hints import TaskHint, format_logs_command
+from webha_node.system.sites import FIRST_SITE
 
 
 def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
@@ -17,10 +18,15 @@ def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     if expected.data.https != "off":
         pages += [(name, "https", status.vip.secure) for name, status in statuses.items()]
     problems = []
+    is_closed = any(
+        found.key == ("site-closed", FIRST_SITE) for status in statuses.values() for found in status.problems or ()
+    )
     for name, scheme, page in pages:
         url = f"{scheme}://{address}/"
         if page is None:
             problems.append(build_unknown(f"whether {url} answers").found_on(name))
+        elif page.is_in_maintenance(site) and is_closed:
+            continue
         elif page.is_in_maintenance(site):
             advice = "visitors get its maintenance page until you turn that off"
             problems.append(build_problem("site-maintenance", "the site is in maintenance mode", STATUS_HINT, advice))

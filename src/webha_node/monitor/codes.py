@@ -121,7 +121,7 @@ KINDS = {
     "front-page": Kind("drupal", ERROR, "the front page of the site {} fails"),
     "site-failing": Kind("drupal", ERROR, "a further site fails", "un sitio adicional falla"),
     "site-maintenance": Kind("drupal", ERROR),
-    "site-closed": Kind("drupal", NOTE),
+    "site-closed": Kind("drupal", ERROR),
     "site-limit": Kind("drupal", NOTE),
     "site-incomplete": Kind("drupal", ERROR, "the site {} has lost its tables or its settings file"),
     "site-interrupted": Kind("drupal", ERROR, "an import, update, restore or copy of the site {} has not finished"),

@@ -148,7 +148,7 @@ def test_more_sites_than_fit_into_memory_are_refused(ram_mb, most_sites):
 
 def test_the_sites_workers_fit_an_existing_databases_connections():
     sizes = choose_sizes(Resources(24000, 8, "1G", 151), Settings({"further_sites": {"shop": SHOP, "test": STAGING}}))
-    assert (sizes.site_workers, sizes.max_connections) == ({"main": 59, "shop": 3, "test": 59}, 151)
+    assert (sizes.site_workers, sizes.max_connections) == ({"main": 59, "shop": 3, "test": 4}, 151)
 
 
 def test_a_taken_user_id_or_an_old_apache_is_refused():

@@ -41,7 +41,8 @@ def empty_sessions(application: Application, label: str) -> None:
             statements += [
                 text.format(prefix + name) for name, text in _WORDPRESS_STATEMENTS.items() if prefix + name in tables
             ]
-        login.run_sql(";\n".join(statements), application.site.database)
+        script = ";\n".join(("SET foreign_key_checks=0", *statements))
+        _, errors = login.run_sql_despite_errors(script, application.site.database)
         found = findings.search_database(tables, select_texts)
     if release := layout.get_current_release(root):
         writable.remove_cache_folders(root, app)
@@ -52,6 +53,8 @@ def empty_sessions(application: Application, label: str) -> None:
             application.rebuild_caches(release or "")
     except ChangeError as error:
         print(f"The application could not rebuild its caches: {error}")
+    if refusals := [line for line in errors.splitlines() if line.startswith("ERROR")]:
+        found["Errors while sessions were deleted (drop unknown triggers, and clean again)"] = refusals
     found |= findings.search_files(root, app)
     write_atomically(create_kept_dir(label) / findings.FILE_NAME, findings.format_findings(found), 0o600)
     print(findings.format_findings(found, findings.MAX_SHOWN), end="")

@@ -8,6 +8,7 @@ import shutil
 import tarfile
 from contextlib import nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -43,6 +44,11 @@ def root(tmp_path, monkeypatch):
     monkeypatch.setattr("webha_node.sql.database.measure_tables", lambda _: TableSizes(0, 0))
     monkeypatch.setattr(unpacking, "create_files_as", lambda _: nullcontext())
     return root
+
+
+def redirect_export(monkeypatch, folder):
+    functions = vars(exporter.tempfile) | {"mkdtemp": lambda **_: str(folder.mkdir() or folder)}
+    monkeypatch.setattr(exporter, "tempfile", SimpleNamespace(**functions))
 
 
 @pytest.fixture
@@ -225,7 +231,7 @@ def test_uploads_import_adds_nothing_if_files_are_missing_from_the_transfer(root
 def test_site_export_contains_code_uploads_and_database_but_not_the_settings_generated_by_the_deploy(
     root, monkeypatch, tmp_path, settings, flat
 ):
-    monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
+    redirect_export(monkeypatch, tmp_path / "out")
     (root / DRUPAL.settings).write_text(settings)
     (root / "sites/default/settings.webha.php").write_text("secrets")
     (root / DRUPAL.uploads / "a.png").write_text("image")
@@ -244,7 +250,7 @@ def test_site_export_contains_code_uploads_and_database_but_not_the_settings_gen
 
 
 def test_failed_site_export_leaves_no_temporary_folder(root, monkeypatch, tmp_path):
-    monkeypatch.setattr(exporter.tempfile, "mkdtemp", lambda **_: str((tmp_path / "out").mkdir() or tmp_path / "out"))
+    redirect_export(monkeypatch, tmp_path / "out")
     fake_program(tmp_path / "bin", "mariadb-dump", "echo 'disk full' >&2; exit 2")
     with pytest.raises(change.ChangeError, match="disk full"):
         exporter.create_export_archives(root, "drupal")

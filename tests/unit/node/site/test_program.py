@@ -20,6 +20,7 @@ from .volume import NEW, OLD, create_volume, write_archive
 VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web", "hosts": "www.example.org"}
 # A stub of the application's PHP script: it logs each request and replies from the files in {notes}.
 PHP = """
+case " $* " in *" mariadb "*) echo 7; exec cat >> {notes}/sql ;; esac
 case " $* " in *" updatedb "*) echo "$*" >> {notes}/drush; . {notes}/updatedb ;; esac
 said=$(cat); printf '%s\\n' "$said" >> {notes}/php
 case $said in
@@ -30,7 +31,7 @@ esac
 """
 MARIADB = """
 said=$(cat); printf '%s\\n' "$said" >> {notes}/sql
-case $said in *CONCAT*) echo 'DROP TABLE IF EXISTS `drupal`.`x`;' ;; esac
+case $said in *CONCAT*) echo 'DROP TABLE IF EXISTS `drupal`.`x`;' ;; *global_priv*) echo mysql_native_password ;; esac
 """
 CHECK_REPLY = '{"updates": ["system_update_1"], "post": [], "wrong": [], "closed": false}'
 
@@ -93,10 +94,8 @@ def test_site_update_activates_the_new_code_and_a_rollback_restores_the_old_code
     sql = (node.parent / "notes/sql").read_text()
     assert "SET FOREIGN_KEY_CHECKS=0; DROP TABLE IF EXISTS `drupal`.`x`;" in sql
     assert "\nCREATE TABLE x;\n" in sql
-    assert sql.endswith("ALTER USER 'web'@localhost ACCOUNT UNLOCK\n")
-    assert sql.index("ALTER USER 'web'@localhost ACCOUNT LOCK; KILL HARD USER 'web'@localhost") < sql.index(
-        "DROP TABLE"
-    )
+    assert sql.rindex("ACCOUNT UNLOCK") > sql.index("CREATE TABLE x")
+    assert sql.index("ALTER USER 'web'@localhost ACCOUNT LOCK") < sql.index("DROP TABLE")
 
 
 def test_failed_database_update_rolls_back_and_reports_the_applications_error(node, send_request):
