@@ -1,9 +1,11 @@
 """The readiness check of the volume: mounted, readable and writable."""
 
+import errno
 import os
 import socket
 import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -76,3 +78,13 @@ def test_volume_check_fails_if_its_heartbeat_file_cannot_be_written(mounted):
     (root / f".webha-ready.{socket.gethostname()}").mkdir()
     with pytest.raises(OSError, match="directory"):
         checks.check_volume()
+
+
+def test_full_volume_causes_no_failover_but_another_write_error_does(mounted):
+    checks, root = mounted
+    (root / ".webha-release").touch()
+    ready.os.fsync = Mock(side_effect=[OSError(errno.EIO, "broken"), OSError(errno.ENOSPC, "full")])
+    with pytest.raises(OSError, match="broken"):
+        checks.check_volume()
+    checks.check_volume()
+    assert ready.os.fsync.call_count == 2

@@ -9,7 +9,7 @@ import pytest
 
 from webha_node.gluster import healing
 from webha_node.monitor import site_limits
-from webha_node.site import closure, code_runner
+from webha_node.site import closure, code_runner, layout, webroot
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.cleaning import findings, processes
 from webha_node.system import sites
@@ -81,3 +81,12 @@ def test_reached_limit_is_reported_for_a_while_and_again_when_it_recurs(tmp_path
         write_files(tmp_path / Account("my-blog").slice, {"memory.events": f"max 9\noom_kill {kills}\n"})
         reports.append("".join(problem.about for problem in site_limits.find_problems(str(tmp_path), "", "ha")))
     assert reports == ["", "my-blog/memory", "my-blog/memory", "", "my-blog/memory"]
+
+
+def test_root_makes_no_readable_copy_of_a_linked_top_level_htaccess(tmp_path, disk):
+    release = write_files(disk / "1-local", {"index.php": ""})
+    (release / ".htaccess").symlink_to(write_files(tmp_path / "outside", {"file": "Redirect /marker /"}) / "file")
+    (tmp_path / layout.CURRENT_LINK).symlink_to(release)
+    webroot.update_document_root(tmp_path)
+    assert (webroot.get_document_root(tmp_path) / ".htaccess").readlink() == release / ".htaccess"
+    assert not (disk / webroot.HTACCESS_COPIES_NAME).exists()
