@@ -10,11 +10,13 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryFile
 
 from webha_node.backup.repository import BackupError
 from webha_node.sql.database import LOAD_VARIABLES, open_dump, pipe_dump_to_client
 from webha_node.sql.dumping import DUMP_OPTIONS
 from webha_node.sql.own_dump import remove_definers
+from webha_node.sql.restoring import print_skipped_views
 from webha_node.system.commands import run
 from webha_node.system.disk_space import require_free_space
 
@@ -46,9 +48,12 @@ class ScratchDatabase:
 
     def load_dump(self, dump: Path, *, as_site: bool = True) -> None:
         """Load an SQL dump the way a restore would, or else as this server's root. Raises BackupError if it fails."""
-        with open_dump(dump) as lines:
+        with open_dump(dump) as lines, TemporaryFile() as output:
             if as_site:
-                failure = pipe_dump_to_client(remove_definers(lines), (*self._client, f"--user={_SITE_USER}"))
+                failure = pipe_dump_to_client(
+                    remove_definers(lines), (*self._client, f"--user={_SITE_USER}"), None, output
+                )
+                print_skipped_views(output)
             else:
                 failure = pipe_dump_to_client(lines, self._client)
         if "ERROR 1197 " in failure:  # exceeds max_binlog_cache_size, which simulates Galera's limit here

@@ -39,7 +39,12 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
     for name in names or [sites.FIRST_SITE]:
         if get_local_marker(sites.get_site_root(volume, name)).exists():
             command = TaskHint("clean", site=name, confirm=cluster).line
-            yield create_problem("site-closed", f"the site {name} is closed until it is cleaned again", command, name)
+            yield create_problem(
+                "site-closed",
+                f"the site {name} was closed by webha clean. Patch it first: the next clean opens it",
+                command,
+                name,
+            )
     if capture_stdout("stat", "-f", "-c", "%a %t", volume, seconds=2) == "0 65735546\n":  # that is FUSE's type
         text = "the volume is full, so uploads fail" + (f". Its sites: {describe_site_sizes(brick)}" if names else "")
         yield create_problem("volume-full", text, f"du -hd 4 -t 100M --exclude=.glusterfs {brick}")

@@ -5,6 +5,7 @@ between statements counts as the dump's structure. This module does no I/O.
 """
 
 import re
+from binascii import hexlify, unhexlify
 from collections.abc import Iterable, Iterator
 
 from webha_node.sql.dump import DELIMITER_PATTERN
@@ -14,6 +15,13 @@ QUOTED_NAME = rb"`((?:[^`]|``)*)`"
 _CREATE_TABLE_PATTERN = re.compile(rb"CREATE TABLE %s \(" % QUOTED_NAME)
 # The beginning of a view, a trigger, an event or a routine.
 _DEFINER_PATTERN = re.compile(rb"\A((?:/\*!\d+ )?CREATE\b[^`'\"]*?)DEFINER=([`\"])(?:(?!\2).|\2\2)*\2(?:@\2.*?\2)?")
+_VIEW_PATTERN = re.compile(rb"/\*!50001 CREATE ALGORITHM=[^`]*VIEW %s" % QUOTED_NAME)
+# The errors mean that access is denied, or that the view needs another one that was left out.
+_OPTIONAL_VIEW = b"""DELIMITER ;;
+BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1044, 1142, 1143, 1370, 1146, 1356 SELECT 'skipped view %s';
+EXECUTE IMMEDIATE X'%s'; END;;
+DELIMITER ;
+"""
 
 
 def split_dump(lines: Iterable[bytes]) -> Iterator[bytes]:
@@ -38,13 +46,28 @@ def split_dump(lines: Iterable[bytes]) -> Iterator[bytes]:
     yield from statement
 
 
-def remove_definers(lines: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the dump's lines, so that its views, triggers, routines and events belong to the account that loads it."""
+def remove_definers(lines: Iterable[bytes], *, skips_denied_views: bool = True) -> Iterator[bytes]:
+    """Yield the dump's lines, so that its views, triggers, routines and events belong to the account that loads it.
+
+    A view of root's may read a database that this account cannot. It is left out, rather than keeping the site down.
+    """
     for text in split_dump(lines):
         if text.startswith((b"(", b"INSERT")):
             yield text
         else:
-            yield from re.findall(rb".*\n|.+", _DEFINER_PATTERN.sub(rb"\1", text))
+            statement = _DEFINER_PATTERN.sub(rb"\1", text)
+            if skips_denied_views and (view := _VIEW_PATTERN.match(statement)):
+                statement = _OPTIONAL_VIEW % (hexlify(view[1]), hexlify(statement.removesuffix(b";\n")))
+            yield from re.findall(rb".*\n|.+", statement)
+
+
+def describe_skipped_views(client_output: bytes) -> list[str]:
+    """Return a note for each view that the lines from :func:`remove_definers` have left out."""
+    return [
+        f"note: the view {decode_name(unhexlify(name))} was left out, because it reads another database "
+        "(docs/isolation.md, Backups and restores)"
+        for name in re.findall(rb"(?m)^skipped view ((?:[0-9a-f]{2})+)$", client_output)
+    ]
 
 
 def count_rows(lines: Iterable[bytes]) -> dict[str, int]:

@@ -38,7 +38,9 @@ def _load_as_site(name: str, path: Path, user: str, runner: Account, is_partial:
     with open_temporary_login(user, runner) as login, database.open_dump(path) as lines, TemporaryFile() as output:
         command = (*login.words, "--binary-mode", "--unbuffered", "--skip-reconnect", name)
         if is_partial:
-            return database.load_dump(own_dump.remove_definers(lines), command, login.environment)
+            return database.load_dump(
+                own_dump.remove_definers(lines, skips_denied_views=False), command, login.environment
+            )
 
         def empty_database(client: "subprocess.Popen[bytes]") -> None:
             if connection := _query_connection_id(client, output):
@@ -54,6 +56,13 @@ def _load_as_site(name: str, path: Path, user: str, runner: Account, is_partial:
             )
         finally:
             database.unlock_account(user)
+            print_skipped_views(output)
+
+
+def print_skipped_views(client_output: IO[bytes]) -> None:
+    client_output.seek(0)
+    for note in own_dump.describe_skipped_views(client_output.read(1 << 16)):
+        print(note)
 
 
 def end_connections(user: str, kept_id: int = 0) -> None:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import stat
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -13,6 +14,7 @@ from webha_node.site.state_folders import STATE_DIR
 from webha_node.site.transfer.table_prefix import find_prefixes
 from webha_node.trees.paths import join_path, scan_folder
 from webha_node.values import load_values
+from webha_node.web.account import FENCE_MODE
 
 FILE_NAME, MAX_SHOWN = "findings.txt", 20
 _OBJECTS_QUERY = """SELECT HEX(CONCAT('trigger ', trigger_name, ' on ', event_object_table))
@@ -114,7 +116,9 @@ def _is_script(path: Path) -> bool:
         suppress(FileNotFoundError),
         os.fdopen(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file,
     ):
-        if os.fstat(file.fileno()).st_uid or path.parent.stat().st_uid:  # otherwise, the site cannot have written it
+        folder = path.parent.stat()
+        is_site_folder = folder.st_uid and stat.S_IMODE(folder.st_mode) != FENCE_MODE
+        if os.fstat(file.fileno()).st_uid or is_site_folder:  # otherwise, the site cannot have written it
             return bool(
                 _SCRIPT_NAME_PATTERN.search(path.name)
                 or _SCRIPT_START_PATTERN.search(file.read(_SEARCHED_BYTES) or b"")

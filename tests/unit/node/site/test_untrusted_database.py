@@ -1,6 +1,7 @@
 """Nothing in a site's database gains root's privileges through a dump, a restore or a drill."""
 
 import gzip
+import re
 import subprocess
 from pathlib import Path
 
@@ -94,3 +95,21 @@ def test_dump_does_not_read_a_view_in_place_of_a_table(server, tmp_path):
         "SET GLOBAL general_log=0; SELECT argument FROM mysql.general_log WHERE argument LIKE 'SELECT%FROM `plain`%'"
     )
     assert server.run_query(query).endswith("USE INDEX ()\n")
+
+
+@pytest.mark.usefixtures("dump")
+def test_roots_view_of_another_database_is_left_out_with_a_note_until_access_is_granted(server, tmp_path, capsys):
+    server.run_query(
+        "CREATE DATABASE other; CREATE TABLE other.t AS SELECT 7 AS i; CREATE VIEW report AS SELECT * FROM other.t; "
+        "CREATE VIEW summary AS SELECT * FROM report; CREATE VIEW `zñ` AS SELECT 'ñ;' AS v"
+    )
+    path = write_dump(tmp_path / "views.sql")
+    restoring.restore_database("drupal", path, "web", APACHE_ACCOUNT)
+    assert server.run_query("SELECT v FROM `zñ`") == "ñ;\n"
+    server.load_dump(path)
+    assert re.findall(r"the view (\w+) was left out", capsys.readouterr().out) == ["report", "summary"] * 2
+    server.run_query("GRANT SELECT ON other.* TO web@localhost")
+    restoring.restore_database(
+        "drupal", table_restore.extract_table(path, "report"), "web", APACHE_ACCOUNT, is_partial=True
+    )
+    assert server.run_query("SELECT i FROM report") == "7\n"
