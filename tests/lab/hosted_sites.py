@@ -20,7 +20,6 @@ from tests.lab.test_power_cuts import FOLDER
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import get_site_root
 
-MARKS = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 CONFIRM = ("--confirm", "hacloud")
 HOSTS = {"main": nodes.VIP, "shop": "shop.example.org", "test": "test.example.org"}
 DATABASES = {"main": "drupal", "shop": "site_shop", "test": "site_test"}

@@ -9,14 +9,14 @@ import pytest
 
 from tests import awkward_content
 from tests.lab import nodes
-from tests.lab.hosted_sites import CONFIRM, DATABASES, MARKS, HostedSites, build_curl, read_status, run_php, sites
+from tests.lab.hosted_sites import CONFIRM, DATABASES, HostedSites, build_curl, read_status, run_php, sites
 from tests.lab.test_power_cuts import FOLDER
 from webha_node.site.cleaning.processes import KEPT_DIR
 from webha_node.system.sites import get_site_root
 
 __all__ = ["sites"]
 
-pytestmark = MARKS
+pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 OUTSIDE, SECRET = "/var/local/outside", "not-for-the-site"
 JAR = "-b /run/cookies -c /run/cookies"
 ADMIN_PAGES = {"main": "admin/people", "shop": "wp-admin/users.php"}

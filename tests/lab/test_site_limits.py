@@ -11,12 +11,13 @@ from shlex import join
 import pytest
 
 from tests.lab import nodes
-from tests.lab.hosted_sites import MARKS, HostedSites, build_curl, plant_page, run_php, sites
+from tests.lab.hosted_sites import HostedSites, build_curl, plant_page, run_php, sites
+from tests.lab.test_power_cuts import FOLDER
 from webha_node.web.account import Account
 
 __all__ = ["sites"]
 
-pytestmark = MARKS
+pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 PAGES = 30
 BALLAST = "/var/tmp/webha-test-ballast"  # noqa: S108 (on the lab's nodes)
 

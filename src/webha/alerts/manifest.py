@@ -1,7 +1,7 @@
 """The files and units that the monitoring step (tasks/watch.py) installs on every node."""
 
 from webha.ground.manifest import Component
-from webha_node.monitor import inspection, state
+from webha_node.monitor import inspection, site_limits, state
 from webha_node.monitor.alerts import channels, outbox
 from webha_node.monitor.page import live
 from webha_node.monitor.watch import failovers
@@ -19,6 +19,7 @@ WATCH_PART = Component(
         str(state.STATE_PATH),
         str(state.STATE_PATH.parent),
         str(readiness.REPORT_PATH),
+        str(site_limits.EVENTS_PATH),
         str(live.STATUS_PAGE_PATH),
     ),
     units=(WATCH_UNIT,),

@@ -76,8 +76,8 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
 
 def render_sites_slice(data: Settings, sizes: Sizes) -> File:
     """Return the slice that limits all sites together."""
-    megabytes, ports = sizes.sites_mb if len(data.sites) > 1 else 0, (*STORAGE_PORTS, data.health_port)
-    return File(f"{UNIT_DIR}/{SITES_SLICE}", render.render("apache/sites.slice.j2", megabytes=megabytes, ports=ports))
+    text = render.render("apache/sites.slice.j2", megabytes=sizes.sites_mb, ports=(*STORAGE_PORTS, data.health_port))
+    return File(f"{UNIT_DIR}/{SITES_SLICE}", text)
 
 
 def render_site_description(data: Settings) -> File:

@@ -7,7 +7,7 @@ from shlex import quote
 from typing import Any, ClassVar
 
 from webha.backup.listing import LIST_SCRIPT, Listing, parse_listing
-from webha.backup.manifest import BACKUP_TIMER
+from webha.backup.manifest import BACKUP_TIMER, LOGS_TIMER
 from webha.backup.state import BackupFailure, BackupState, BinlogBackup, DrillResult, LastBackup
 from webha.backup.target import is_remote_target
 from webha.ground import probe
@@ -51,6 +51,7 @@ class RestorePoints(Probe[BackupState]):
         )
         timer = f"{UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)}"
         installed = f"( {_build_scratch_script(root)} ); stat -c 'scheduled %Y' {timer} 2>/dev/null"
+        installed = f"stat -c 'logs %Y' {UNIT_DIR}/{LOGS_TIMER} 2>/dev/null; {installed}"
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
             return probe.build_script(
                 {
@@ -112,6 +113,7 @@ def _parse_local_state(lines: Iterable[str]) -> dict[str, Any]:
         "usable_bytes": usable_bytes,
         "is_timer_stopped": "inactive" in fields,
         "is_staged": "staged" in fields,
+        "logs_scheduled_at": float(fields.get("logs", 0)),
         "scheduled_at": float(fields.get("scheduled", 0)),
     }
 

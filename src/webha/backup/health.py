@@ -41,7 +41,10 @@ def find_backup_problems(
         schedule_age = now - min((state.scheduled_at for state in known if state.installed), default=0)
         problems += _find_record_problems(known[0], now, max_age_hours * _HOUR_SECONDS, schedule_age)
         problems += _find_future_dates(known[0], now)
-        for name in states:
+        for name, state in states.items():
+            first_due = state.logs_scheduled_at + 2 * binlog_interval_minutes * _MINUTE_SECONDS if state else 0
+            if name not in known[0].logs and now < first_due:
+                continue
             problems += assign_node(name, _find_binlog_problems(known[0], name, now, binlog_interval_minutes))
     return problems
 

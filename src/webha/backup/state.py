@@ -92,4 +92,5 @@ class BackupState(JsonSerializable):
     usable_bytes: int | None = None  # the space that a restore may use on this node
     is_staged: bool = False  # this node has the site's staged files
     scheduled_at: float = 0.0  # when the site's timer was installed on this node
+    logs_scheduled_at: float = 0.0  # the same for the timer of the binary logs
     is_timer_stopped: bool = False

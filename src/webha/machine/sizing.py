@@ -49,7 +49,7 @@ class Sizes:
 
     object_cache_mb: Mapping[str, int] = field(default_factory=dict)  # by site
     cores: int = 1
-    sites_mb: int = 0  # the memory for all sites' processes, including their object caches
+    sites_mb: int = 0  # the memory for all sites' processes and object caches, if there are several sites
 
     def for_site(self, name: str) -> "Sizes":
         return replace(self, php_workers=self.site_workers.get(name, self.php_workers))

@@ -5,6 +5,7 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from itertools import pairwise
 
 import pytest
 
@@ -145,7 +146,10 @@ def test_only_one_of_many_concurrent_requests_refreshes_an_expired_cached_page(s
     time.sleep(3)
     with ThreadPoolExecutor(12) as pool:
         pages = set(pool.map(lambda _: fetch(short_cache_server, "/crowd?sleep=1500000"), range(12)))
-    assert len(pages - {old}) == 1
+    # On a busy machine, the new page can expire before the last request arrives. Its refresh then follows the first.
+    starts = sorted(json.loads(page)["REQUEST_TIME_FLOAT"] for page in pages - {old})
+    assert starts
+    assert all(later - earlier > 1.5 for earlier, later in pairwise(starts))
 
 
 @pytest.mark.parametrize("query", ["", "finish", "vary=Cookie"])

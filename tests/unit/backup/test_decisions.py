@@ -193,3 +193,8 @@ def test_status_names_the_node_on_which_a_restore_would_not_fit():
     assert problem.startswith(
         "c: a restore would not fit, because it needs 6000 MB in /var/lib/webha/backup, plus a reserve: free 500 MB"
     )
+
+
+def test_binary_logs_that_were_just_turned_on_are_not_reported_as_missing():
+    state = replace(HEALTHY, logs={}, logs_scheduled_at=NOW - 100)
+    assert find_backup_problems(key_by_node(*(state,) * 3), "/b", NOW, 30, 5) == []

@@ -63,7 +63,7 @@ ARGUMENTS = {
 # The job of these commands is a node program. The job of the others begins with their first change.
 PROGRAM_COMMANDS = (
     *("alert", "import", "update", "rollback", "export", "drush", "restore", "drill", "upgrade", "restart"),
-    *("maintenance", "copy", "promote", "patch"),
+    *("maintenance", "copy", "promote", "patch", "clean"),
 )
 SETTINGS = {
     "vip": "10.0.0.250",

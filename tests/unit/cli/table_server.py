@@ -34,6 +34,7 @@ from webha.cli import runner
 from webha.console import ssh
 from webha.ground import render
 from webha.programs.archive import build_zipapp
+from webha.site import cleaning
 
 
 def run_runner(_program: str, arguments: list[str], environment: dict[str, str]) -> None:
@@ -47,6 +48,11 @@ def run_command(folder: str, fault: str, program: str, *arguments: str) -> int:
     os.chdir(folder)
     *fields, runs_program = json.loads(fault)
     os.environ.update({} if Fault(*fields).state else SECRETS, HOME=folder, WEBHA_SSH_KEY=str(Path(folder, "key")))
+    if {"clean", "tasks/clean.py"} & set(arguments):  # its secrets must be files, and equal in runs that are compared
+        for name in ("WEBHA_DRUPAL_DB_PASSWORD", "WEBHA_DRUPAL_HASH_SALT"):
+            os.environ.pop(name, None)
+        cleaning.token_urlsafe = lambda _: "n" * 43
+        cleaning.CleanPlan.get_label = lambda _, site: site.name
     Nodes(Fault(*fields), runs_program).install()
     ssh.shutil = SimpleNamespace(which=lambda _: None)  # only pyinfra reaches these nodes, so drush runs its task
     sys.argv, os.execve = [program, *arguments], run_runner

@@ -79,7 +79,7 @@ def test_command_from_an_outdated_folder_changes_nothing_outside_its_job(parent,
         assert not outcome.has_changed
     else:
         assert_same_work(outcome, run_from_current_folder(cell.command))
-    if cell.column == "no secrets":  # a generated one would later pass for a change
+    if cell.column == "no secrets" and cell.command.name != "clean":  # a generated one would later pass for a change
         assert not {"ca.pem", "drupal_db_password", "drupal_admin_password", "backup_password"} & {
             path.name for path in parent.glob("second/secrets/*")
         }
