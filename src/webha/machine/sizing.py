@@ -112,9 +112,8 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
     threads = ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS
-    return Sizes(
-        str(pool), connections, workers, threads, shares, caches, node.cores, free_mb + _SITE_MB + sum(caches.values())
-    )
+    sites_mb = free_mb + _SITE_MB + sum(caches.values()) if has_several_sites else 0
+    return Sizes(str(pool), connections, workers, threads, shares, caches, node.cores, sites_mb)
 
 
 def _share_workers(data: Settings, capacity: int, most: int, shortage: str, remedy: str) -> dict[str, int]:
