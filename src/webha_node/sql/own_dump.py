@@ -22,6 +22,13 @@ BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1044, 1142, 1143, 1370, 1146, 1356 SEL
 EXECUTE IMMEDIATE X'%s'; END;;
 DELIMITER ;
 """
+# A view can be created before one that it reads, and is broken if that one is left out. No dump would work with it.
+_DROP_BROKEN_VIEW = b"""DELIMITER ;;
+BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1356 BEGIN EXECUTE IMMEDIATE CONCAT('DROP VIEW ', @view);
+SELECT 'skipped view %s'; END; DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;
+SET @view = CONVERT(X'60%s60' USING utf8mb4); PREPARE trial FROM CONCAT('SELECT * FROM ', @view); END;;
+DELIMITER ;
+"""
 
 
 def split_dump(lines: Iterable[bytes]) -> Iterator[bytes]:
@@ -51,14 +58,18 @@ def remove_definers(lines: Iterable[bytes], *, skips_denied_views: bool = True) 
 
     A view of root's may read a database that this account cannot. It is left out, rather than keeping the site down.
     """
+    views = []
     for text in split_dump(lines):
         if text.startswith((b"(", b"INSERT")):
             yield text
         else:
             statement = _DEFINER_PATTERN.sub(rb"\1", text)
             if skips_denied_views and (view := _VIEW_PATTERN.match(statement)):
-                statement = _OPTIONAL_VIEW % (hexlify(view[1]), hexlify(statement.removesuffix(b";\n")))
+                views.append(hexlify(view[1]))
+                statement = _OPTIONAL_VIEW % (views[-1], hexlify(statement.removesuffix(b";\n")))
             yield from re.findall(rb".*\n|.+", statement)
+    for name in views:
+        yield from (_DROP_BROKEN_VIEW % (name, name)).splitlines(keepends=True)
 
 
 def describe_skipped_views(client_output: bytes) -> list[str]:

@@ -101,13 +101,15 @@ def test_dump_does_not_read_a_view_in_place_of_a_table(server, tmp_path):
 def test_roots_view_of_another_database_is_left_out_with_a_note_until_access_is_granted(server, tmp_path, capsys):
     server.run_query(
         "CREATE DATABASE other; CREATE TABLE other.t AS SELECT 7 AS i; CREATE VIEW report AS SELECT * FROM other.t; "
+        "CREATE VIEW año AS SELECT * FROM report; CREATE VIEW a AS SELECT * FROM año; "
         "CREATE VIEW summary AS SELECT * FROM report; CREATE VIEW `zñ` AS SELECT 'ñ;' AS v"
     )
     path = write_dump(tmp_path / "views.sql")
     restoring.restore_database("drupal", path, "web", APACHE_ACCOUNT)
     assert server.run_query("SELECT v FROM `zñ`") == "ñ;\n"
     server.load_dump(path)
-    assert re.findall(r"the view (\w+) was left out", capsys.readouterr().out) == ["report", "summary"] * 2
+    assert re.findall(r"the view (\w+) was left out", capsys.readouterr().out) == ["report", "summary", "a", "año"] * 2
+    assert "zñ".encode() in write_dump(tmp_path / "next.sql").read_bytes()
     server.run_query("GRANT SELECT ON other.* TO web@localhost")
     restoring.restore_database(
         "drupal", table_restore.extract_table(path, "report"), "web", APACHE_ACCOUNT, is_partial=True
