@@ -9,6 +9,7 @@ from webha.deployment import run as deployment
 from webha.firewall.state import find_ambiguous_networks
 from webha.galera.facts import GALERA_CONF_PATH, Galera
 from webha.gluster.facts import Gluster
+from webha.gluster.reserve import NeededReserve
 from webha.layers.lists import list_ports
 from webha.machine.facts import Machine
 from webha.machine.preflight import check_machines
@@ -19,6 +20,7 @@ from webha.replace.facts import ClusterMembership
 from webha.run import context, prefetch, summary, survey
 from webha.run.distribution import Distribution
 from webha.site.facts import SiteInstallation
+from webha.site.upload_links import ForeignLinks, build_link_arguments
 
 if context.is_cluster_node():
     addresses = {node.name: node.address for node in deployment.start_step("guards")}
@@ -33,6 +35,8 @@ if context.is_cluster_node():
             WebConfiguration(): {},
             NodeResources(): {"configuration": GALERA_CONF_PATH},
             Gluster(): {"brick": data.gluster_brick, "root": data.volume_mount},
+            NeededReserve(): {"brick": data.gluster_brick},
+            ForeignLinks(): build_link_arguments(data),
             **{SiteInstallation(): site.storage for site in data.sites},
         }
     )

@@ -1,6 +1,7 @@
 """Name the links among a single site's uploads that Apache is about to stop following."""
 
 from shlex import join
+from typing import Any
 
 from pyinfra import logger
 from pyinfra.context import host
@@ -35,10 +36,15 @@ class ForeignLinks(Probe[tuple[str, ...]]):
         return tuple(answers["foreign links"].lines)
 
 
+def build_link_arguments(data: Settings) -> dict[str, Any]:
+    """Return the arguments of :class:`ForeignLinks` for the first site."""
+    folders = tuple(stored for _, stored in list_served_writable_folders(data))
+    return {"root": data.site.root, "brick": data.gluster_brick, "folders": folders}
+
+
 def announce_foreign_links(data: Settings) -> None:
     """Print those links before the run asks for confirmation."""
-    folders = tuple(stored for _, stored in list_served_writable_folders(data))
-    if links := host.get_fact(ForeignLinks, root=data.site.root, brick=data.gluster_brick, folders=folders):
+    if links := host.get_fact(ForeignLinks, **build_link_arguments(data)):
         logger.warning(
             "After this run, Apache no longer follows these links, because their targets have another owner: %s. To "
             "keep one that you trust, run 'chown -h --reference=TARGET LINK' on a node (docs/isolation.md, Links).",
