@@ -72,7 +72,8 @@ def test_staging_site_cannot_take_apaches_threads(sites: HostedSites) -> None:
     code = "unset($GLOBALS['webha_worker']);"  # all workers get stuck, so none is left to turn requests away
     count_threads = "ss -Htn state established '( sport = 80 )' | wc -l"
     with compare_live_site("threads") as times, hold_requests(sites, code, 300):
-        time.sleep(20)
+        time.sleep(20)  # each arriving request costs Apache a password check, and its CPU time is shared
+        nodes.wait_until(lambda: int(nodes.on(nodes.find_active_node(), count_threads)) < 150, 60, "the rejections")
         times.append(time_live_pages())
         assert 16 <= int(nodes.on(nodes.find_active_node(), count_threads)) < 150
         assert "the site test" in " ".join(sites.run("status", code=None).split())
