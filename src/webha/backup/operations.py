@@ -32,7 +32,7 @@ from webha.run.remote import (
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
 from webha.site.facts import SiteInstallation, SiteReleases
-from webha.site.state import ReleaseState
+from webha.site.state import ReleaseState, choose_active_node
 from webha_node import protocol
 from webha_node.backup import restore
 from webha_node.backup.consistency import list_final_messages
@@ -388,4 +388,4 @@ def _get_site_fact(where: Site) -> Any:
 
 def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
     """Return the node that has the virtual IP, or the current host if no node has it."""
-    return next((name for name, volume in volumes.items() if volume is not None and volume.holds), str(host.name))
+    return choose_active_node(volumes, str(host.name))

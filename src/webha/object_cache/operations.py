@@ -16,6 +16,7 @@ from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.settings.configured_site import ConfiguredSite
 from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.state import choose_active_node
 from webha_node import protocol
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.model import Site
@@ -143,7 +144,7 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
         return
     site = host.get_fact(SiteInstallation, **where.storage)
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    node = next((name for name, volume in volumes.items() if volume is not None and volume.holds), host.name)
+    node = choose_active_node(volumes, host.name)
     all_nodes = NodeRunner(root=where.root)
     if site is None or (site.tables and not site.interruption):
         yield shell.build_command("sleep", str(_OPCACHE_SECONDS))

@@ -17,6 +17,7 @@ from webha.settings.schema import Settings
 from webha.site.facts import SiteReleases
 from webha.site.operations import read_site_state
 from webha.site.settings_files import OVERRIDING_SALT_PREFIX
+from webha.site.state import choose_active_node
 from webha_node import protocol
 from webha_node.site.cleaning import findings
 from webha_node.site.cleaning.processes import KEPT_DIR
@@ -185,4 +186,4 @@ def finish_cleaning(where: Site, nodes: Sequence[str], cluster: str, *, stays_cl
 
 def _find_active_node(where: Site, nodes: Sequence[str]) -> str:
     states = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    return next((name for name, state in states.items() if state and state.holds), nodes[0])
+    return choose_active_node(states, nodes[0])

@@ -1,5 +1,6 @@
 """State of the site as seen from one node: its application, database and releases."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from webha.ground.conversions import JsonSerializable
@@ -126,3 +127,8 @@ class ReleaseState(JsonSerializable):
     def is_local_copy_missing(self) -> bool:
         """True if the active release belongs on this node's local disk but is missing there."""
         return self.running is not None and self.running.endswith(layout.LOCAL_SUFFIX) and self.running not in self.here
+
+
+def choose_active_node(volumes: Mapping[str, ReleaseState | None], default: str) -> str:
+    """Return the node that has the virtual IP, or ``default`` if none is known to have it."""
+    return next((name for name, volume in volumes.items() if volume is not None and volume.holds), default)

@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator
 from webha_node.sql.dump import DELIMITER_PATTERN
 from webha_node.sql.lexer import StatementLexer
 
-QUOTED_NAME = rb"`((?:[^`]|``)*)`"
-_CREATE_TABLE_PATTERN = re.compile(rb"CREATE TABLE %s \(" % QUOTED_NAME)
+_QUOTED_NAME = rb"`((?:[^`]|``)*)`"
+_CREATE_TABLE_PATTERN = re.compile(rb"CREATE TABLE %s \(" % _QUOTED_NAME)
 # The beginning of a view, a trigger, an event or a routine.
 _DEFINER_PATTERN = re.compile(rb"\A((?:/\*!\d+ )?CREATE\b[^`'\"]*?)DEFINER=([`\"])(?:(?!\2).|\2\2)*\2(?:@\2.*?\2)?")
-_VIEW_PATTERN = re.compile(rb"/\*!50001 CREATE ALGORITHM=[^`]*VIEW %s" % QUOTED_NAME)
+_VIEW_PATTERN = re.compile(rb"/\*!50001 CREATE ALGORITHM=[^`]*VIEW %s" % _QUOTED_NAME)
 # The errors mean that access is denied, or that the view needs another one that was left out.
 _OPTIONAL_VIEW = b"""DELIMITER ;;
 BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR 1044, 1142, 1143, 1370, 1146, 1356 SELECT 'skipped view %s';

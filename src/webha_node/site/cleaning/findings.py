@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from webha_node.bricks.listing import open_file
 from webha_node.gluster import healing
 from webha_node.site import own_settings
 from webha_node.site.apps import App
@@ -112,10 +113,7 @@ def _list_suspect_files(tree: Path, folders: list[str], skipped: Collection[str]
 
 
 def _is_script(path: Path) -> bool:
-    with (
-        suppress(FileNotFoundError),
-        os.fdopen(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file,
-    ):
+    with suppress(FileNotFoundError), open_file(path) as file:
         folder = path.parent.stat()
         is_site_folder = folder.st_uid and stat.S_IMODE(folder.st_mode) != FENCE_MODE
         if os.fstat(file.fileno()).st_uid or is_site_folder:  # otherwise, the site cannot have written it
