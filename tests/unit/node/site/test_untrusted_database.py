@@ -1,6 +1,7 @@
 """Nothing in a site's database gains root's privileges through a dump, a restore or a drill."""
 
 import gzip
+import os
 import re
 import subprocess
 from pathlib import Path
@@ -70,6 +71,19 @@ def test_account_is_locked_before_the_tables_are_dropped(server, dump, monkeypat
     monkeypatch.setattr(database, "drop_all_objects", lambda _: states.append(server.run_query(IS_LOCKED)))
     restoring.restore_database("drupal", dump, "web", APACHE_ACCOUNT)
     assert states == ["true\n"]
+
+
+def test_restore_ends_the_open_connections_of_the_site(dump):
+    command, environment = (
+        (*sql.build_client_command("web"), "--unbuffered"),
+        {**os.environ, "MYSQL_PWD": "of the site"},
+    )
+    with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as page:
+        print("SELECT 'before';", file=page.stdin, flush=True)
+        assert page.stdout.readline() == "before\n"
+        restoring.restore_database("drupal", dump, "web", APACHE_ACCOUNT)
+        assert "after" not in page.communicate("SELECT 'after' FROM DUAL;\n")[0].splitlines()
+    assert page.returncode == 1
 
 
 def test_nothing_is_dropped_if_the_account_cannot_log_in(server, dump):
