@@ -17,6 +17,7 @@ from pathlib import Path
 
 from lab.patience import get_timeout_factor, is_cpu_starved, measure_slowdown
 from tests import history
+from tests.failures import summarize_failures
 from tests.lab import rotation
 from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
@@ -70,6 +71,7 @@ def run_suite(*, run_all: bool) -> int:
         codes = run_lab_tests(run_all=run_all, skipped_file=skipped_file, end=end)
         postponed = json.loads(skipped_file.read_text())
         codes.append(unit())
+        failures = summarize_failures(sorted(Path(folder).glob("*.xml")))
     release = os.environ.get("WEBHA_DRUPAL_ARCHIVE", "the default releases from drupal.org")
     print(
         f"Drupal: all of this ran with {'the STAND-IN, not with a real release' if 'stand-in' in release else release}"
@@ -77,6 +79,7 @@ def run_suite(*, run_all: bool) -> int:
     if not run_all:
         print_omitted_tests(postponed)
     print("not run: the tests on virtual machines, which take hours without KVM (script/test --vm)")
+    print(failures, end="")
     print(f"{'FAILED' if any(codes) else 'passed'} after {(time.monotonic() - begin) / 60:.0f} minutes; {speed}")
     return max(codes)
 
@@ -105,18 +108,21 @@ def get_slow_marker() -> str:
 def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]:
     """Run the lab tests and return the exit codes. Only core tests start after ``end`` on the monotonic clock."""
 
-    def run_part(suite: tuple[str, ...], *options: str) -> int:
+    def run_part(suite: tuple[str, ...], part: str, *options: str) -> int:
         markers = f"not {get_slow_marker()}" + (" and not any_release" if suite == BOOKWORM else "")
         ignored = [f"--ignore={path}" for path in LAB_SELF_TESTS] if suite == BOOKWORM else []
         selection = ("tests/lab", *suite, *ignored, "-m", "" if run_all else markers)
-        return run_program("pytest", "-q", "--durations=10", *selection, *options)
+        report = skipped_file.with_name(f"{part}-{suite[0].removeprefix('--suite=')}.xml")
+        return run_program(
+            "pytest", "-q", "--durations=10", f"--part={part}", f"--junitxml={report}", *selection, *options
+        )
 
     try:
-        codes = [run_part(suite, "--part=core") for suite in (BOOKWORM, TRIXIE)]
+        codes = [run_part(suite, "core") for suite in (BOOKWORM, TRIXIE)]
         if not is_cpu_starved():
             end = max(end, time.monotonic() + MINIMUM_ROTATION_MINUTES * 60)
         until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
-        codes += [run_part(suite, "--part=rest", *until) for suite in order_suites(history.read_entries())]
+        codes += [run_part(suite, "rest", *until) for suite in order_suites(history.read_entries())]
     finally:
         subprocess.run([BIN / "python", "-P", "-m", "lab", "down"], stdout=subprocess.DEVNULL, check=False)
     return codes
