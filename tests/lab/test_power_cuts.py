@@ -14,13 +14,14 @@ from pathlib import Path
 import pytest
 
 from lab import disk, lifecycle, power
-from lab.layout import NODES, Node
+from lab.layout import NODES, Node, run_command
 from tests.faults.cluster_folder import ClusterFolder
 from tests.faults.ledger import BRICK, describe_damage
 from tests.faults.measure import Request
 from tests.faults.power_cuts import find_missing_rows, wait_for_recovery
 from tests.faults.site import RATE, Site
 from tests.lab import nodes, standin
+from webha_node.bricks.listing import GFID_ATTRIBUTE
 from webha_node.site.layout import CURRENT_LINK, RELEASE_MARKER_FILE
 
 FOLDER = os.environ.get("WEBHA_LAB_FOLDER")
@@ -140,3 +141,29 @@ def test_passive_node_reads_the_new_release_after_a_power_cut_just_after_the_swi
         if exit_code:
             cluster.run(*arguments, "--data", "takeover=True")
     wait_for_recovery()
+
+
+@pytest.mark.parametrize("lost", ["ID", "handle"])
+def test_heal_finishes_after_a_cut_in_the_middle_of_a_creation(cluster: ClusterFolder, lost: str) -> None:
+    """Gluster creates the entry, then its ID, and then the handle by which it finds the ID."""
+    node, folder = prepare_passive_node(), f"{cluster.sites[0].uploads}/unfinished-{time.time_ns()}"
+    active, stored = nodes.find_active_node(), folder.replace(nodes.DOCROOT, BRICK, 1)
+    nodes.on(active, f"mkdir {folder}")
+    power.cut_power(node)
+    nodes.on(active, f"cd {folder}; for n in kept moved gone; do : > $n.file; mkdir $n.dir; ln -s target $n.link; done")
+    for source in Path(f"{node.disk.with_name(active)}/root{stored}").iterdir():
+        copy = f"{node.root}{stored}/{source.name}"
+        run_command("cp", "-RP", str(source), copy)
+        if lost == "handle":
+            gfid = os.getxattr(source, GFID_ATTRIBUTE, follow_symlinks=False)
+            os.setxattr(copy, GFID_ATTRIBUTE, gfid, follow_symlinks=False)
+    nodes.on(active, f"cd {folder}; echo a | tee *.file kept.dir/a moved.dir/a; rm -r gone.*")
+    nodes.on(
+        active,
+        f"cd {folder}; for n in moved.*; do mv $n new.$n; done",
+    )
+    lifecycle.boot_node(node)
+    wait_for_recovery()
+    listings = nodes.everywhere(f"find {stored} ! -type d -printf '%P %s\\n' -o -print | sort")
+    assert listings[node.name] == listings[active]
+    nodes.on(active, f"rm -r {folder}")

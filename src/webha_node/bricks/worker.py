@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from webha_node.bricks import durability, exchange, listing, replacement
+from webha_node.bricks import durability, exchange, listing, replacement, unfinished
 from webha_node.bricks.model import KEPT_DIR, Copy, Values
 from webha_node.gluster import counters, verification
 from webha_node.gluster.healing import LocalBrick
@@ -26,6 +26,8 @@ def summarize_brick(values: Values, top: str, skipped: str, with_contents: bool)
     backlog = max((heartbeat.pending.get(values.name, 0) for heartbeat in heartbeats), default=0)
     if backlog > _MAX_PENDING_HEALS or verification.UNFILLED_MARKER_PATH.exists():
         raise ChangeError("it is still being filled")
+    for path in (*brick.glob(".webha-*"), *values.local_exchange_dir.glob("*")):  # the nodes' messages are not compared
+        unfinished.remove_if_unfinished(brick, str(path.relative_to(brick)))
     return {
         "folders": listing.summarize_folders(brick, top, skipped, with_contents=with_contents),
         "boot": read_boot_id(),
@@ -37,6 +39,8 @@ def list_entries(values: Values, folders: Sequence[str], paths: Sequence[str], w
     entries: dict[str, Copy] = {}
     for folder in folders:
         entries |= listing.list_folder(Path(values.brick), folder, with_contents=with_contents)
+    for path in (path for path, copy in entries.items() if not copy.gfid):
+        unfinished.remove_if_unfinished(Path(values.brick), path)
     return entries | inspect_paths(values, paths)
 
 
