@@ -19,6 +19,7 @@ from lab import (
     network,
     node,
     packet_loss,
+    paths,
     power,
     reference,
     saves,
@@ -100,6 +101,8 @@ def print_status() -> int:
     print(f"lab: up, Debian {suite}" + (f", {variant.name}: {variant.about}" if variant.name != PLAIN else ""))
     for lab_node in (*NODES, *filter(node.is_on, SPARES), *[CLOUD] * cloud.is_enabled()):
         print(f"  {lab_node.name:8} {lab_node.address}  {_describe_node_state(lab_node)}")
+    if paths.read_conditions().list_paths():
+        print(f"network: {paths.read_conditions()}")
     print(f"page: {gateway.get_page_url()}")
     if arguments := topology.list_data_arguments():
         print(f"topology {topology.get_topology()}; give pyinfra: {shlex.join(arguments)}")
@@ -219,6 +222,12 @@ def drop_packets(rule: packet_loss.LossRule) -> None:
     print(f"lab: packets from {rule.source} to {rule.target} get lost")
 
 
+def set_network_conditions(conditions: paths.Conditions) -> None:
+    with _lock_running_lab():
+        paths.set_conditions(conditions)
+    print(f"lab: {conditions}")
+
+
 def undrop(lab_node: Node) -> None:
     with _lock_running_lab():
         packet_loss.remove_loss_rules(lab_node)
@@ -256,6 +265,35 @@ def _parse_vm_option(text: str) -> tuple[str, str]:
     if name not in names or kind not in kinds:
         raise argparse.ArgumentTypeError(f"expected {'|'.join(names)}={'|'.join(kinds)}, got {text!r}")
     return name, kind
+
+
+def _parse_mtu_option(text: str) -> tuple[str, int]:
+    name, _, size = text.partition("=")
+    if name not in paths.MACS or not size.isdecimal():
+        raise argparse.ArgumentTypeError(f"expected {'|'.join(paths.MACS)}=BYTES, got {text!r}")
+    return name, int(size)
+
+
+def _parse_milliseconds(text: str) -> float:
+    if not text.replace(".", "", 1).isdecimal():
+        raise argparse.ArgumentTypeError(f"expected a number of milliseconds, got {text!r}")
+    return float(text)
+
+
+def _add_network_parser(subparsers: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+    subparser = subparsers.add_parser(
+        "network", help="add delay, jitter or a smaller MTU; without options, remove them"
+    )
+    for option, help_text in (
+        ("--delay", "the round-trip time between the nodes"),
+        ("--control-delay", "the round-trip time of SSH"),
+        ("--jitter", "how far each of these delays varies in both directions"),
+    ):
+        subparser.add_argument(option, type=_parse_milliseconds, default=0, metavar="MS", help=help_text)
+    help_text = f"silently drop larger packets between NODE and the others, or those of SSH with {paths.CONTROL}=BYTES"
+    subparser.add_argument(
+        "--mtu", type=_parse_mtu_option, action="append", default=[], metavar="NODE=BYTES", help=help_text
+    )
 
 
 def _select_nodes(names: list[str]) -> list[Node]:
@@ -317,6 +355,7 @@ def _parse_arguments() -> argparse.Namespace:
     ):
         subparsers.add_parser(name, help=help_text).add_argument("name", nargs="?", metavar="NAME")
     _add_disk_parsers(subparsers)
+    _add_network_parser(subparsers)
     node_command_help = {
         "ssh": "log in to a node as root, or run a command there",
         "boot": "turn a node on",
@@ -387,6 +426,10 @@ def _dispatch_node_subcommand(arguments: argparse.Namespace) -> None:
             revert_to_snapshot(_NODES_BY_NAME[arguments.node], arguments.name)
         case "renew":
             replace_node(_NODES_BY_NAME[arguments.node], arguments.vm)
+        case "network":
+            set_network_conditions(
+                paths.Conditions(arguments.delay, arguments.jitter, arguments.control_delay, dict(arguments.mtu))
+            )
         case "drop":
             drop_packets(packet_loss.LossRule(arguments.node, arguments.other, arguments.port, arguments.percent))
         case verb:

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from lab import network, vm
+from lab import network, paths, vm
 from lab.layout import CLOUD, NODES, SHARE_DIR, SPARES, Node, has_kvm
 from lab.node import get_machine_cgroup
 
@@ -42,6 +42,7 @@ def run_vm(node: Node) -> int:
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text(str(_VM_NICENESS))
     network.create_node_network(node)
+    paths.divert_frames()
     with subprocess.Popen(get_machine_cgroup(node).wrap_command(*vm.build_qemu_command(node))) as qemu:
         while not has_kvm() and qemu.poll() is None:
             _lower_priority_of_gluster_clients()  # repeated, because every mount starts a new client
@@ -77,6 +78,7 @@ def supervise_node(node: Node) -> int:
     SHARE_DIR.mkdir(mode=0o700, exist_ok=True)
     while True:
         network.create_node_network(node)
+        paths.divert_frames()
         exit_code = subprocess.run(
             group.wrap_command(*command),
             env={**os.environ, **_NSPAWN_ENVIRONMENT},

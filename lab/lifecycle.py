@@ -9,7 +9,22 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from lab import access, cloud, disk, gateway, layers, limits, network, node, packet_loss, saves, topology, visitor, vm
+from lab import (
+    access,
+    cloud,
+    disk,
+    gateway,
+    layers,
+    limits,
+    network,
+    node,
+    packet_loss,
+    paths,
+    saves,
+    topology,
+    visitor,
+    vm,
+)
 from lab.cgroup import Cgroup
 from lab.layout import (
     CLOUD,
@@ -116,6 +131,7 @@ def reset_nodes(suite: str, save_name: str | None = None) -> None:
     gateway.ensure_gateway()
     layers.ensure_node_images(suite, get_current_variant())  # build missing layers while the old nodes still exist
     READY_FILE.unlink()  # if this reset is killed, the next `up` rebuilds the lab
+    paths.clear_conditions()
     had_cloud = cloud.is_enabled()
     if had_cloud:
         cloud.remove_cloud()
@@ -250,7 +266,8 @@ def _create_disks(lab_node: Node, images: tuple[Path, ...], variant: Variant) ->
 
 
 def clear_faults() -> None:
-    """Undo power cuts, pauses, unplugged cables, packet loss, memory limits and CPU pinning."""
+    """Undo power cuts, pauses, unplugged cables, packet loss, delays, memory limits and CPU pinning."""
+    paths.clear_conditions()
     gateway.ensure_gateway()
     for lab_node in NODES:
         node.resume_node(lab_node)

@@ -20,7 +20,7 @@ from lab.layout import (
 )
 from lab.patience import wait_for_condition
 
-BRIDGE = "hub"
+BRIDGE, BRIDGE_MAC = "hub", "02:00:0a:00:00:01"
 CLIENT_NAMESPACE = "client"  # namespace of an external client in the floating IP network
 EXTERNAL_NETWORK = "172.22.0.0/16"
 _ROUTER_ADDRESS, _CLIENT_ADDRESS = "172.22.0.1", "172.22.0.10"
@@ -55,7 +55,7 @@ def create_hub() -> None:
         "add",
         BRIDGE,
         "address",
-        "02:00:0a:00:00:01",
+        BRIDGE_MAC,
         "type",
         "bridge",
         "forward_delay",

@@ -153,7 +153,6 @@ SHORT = [fault.name for fault in FAULTS.values() if fault.short]
 NOT_SHOWN = {
     "A separate brick disk failing": "each node has one disk, so the disk faults hit every layer at once",
     "A clock jump on one node": "the nodes share a clock",
-    "Network latency": "simulating latency needs netem, which not every kernel has",
     "Loss of a drive's write cache": "a simulated power cut keeps every write that has reached the loop device",
     "Kernel panics and watchdogs": "the nodes share a kernel",
     "A DNS failure": "the lab has no DNS server, so all runs already take place without DNS",
