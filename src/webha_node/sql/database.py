@@ -9,12 +9,14 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, NamedTuple
 
-from webha_node.sql.dump import DumpError, strip_transaction_starts
+from webha_node.sql.dump import DumpError
+from webha_node.sql.transactions import strip_transaction_starts
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
 from webha_node.system.sql import build_client_command
 
+DumpFilter = Callable[[Iterable[bytes]], Iterable[bytes]]
 _GZIP_MAGIC = b"\x1f\x8b"
 _STDERR_TAIL_BYTES = 1 << 16
 OPEN_REQUESTS_TIMEOUT_SECONDS = 120.0  # for requests that are already running to finish
@@ -65,6 +67,8 @@ def load_dump(
     environment: Mapping[str, str] | None = None,
     output_file: IO[bytes] | None = None,
     on_start: Callable[["subprocess.Popen[bytes]"], None] | None = None,
+    *,
+    set_transactions: DumpFilter = strip_transaction_starts,
 ) -> str:
     """Load a dump into this cluster; return an error message, or an empty string on success.
 
@@ -75,7 +79,9 @@ def load_dump(
     previous_values = {name: run_sql(f"SELECT @@GLOBAL.{name}").strip() for name in LOAD_VARIABLES}
     run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in LOAD_VARIABLES.items()))
     try:
-        return pipe_dump_to_client(lines, command, environment, output_file, on_start)
+        return pipe_dump_to_client(
+            lines, command, environment, output_file, on_start, set_transactions=set_transactions
+        )
     finally:
         run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in previous_values.items()))
 
@@ -86,6 +92,8 @@ def pipe_dump_to_client(
     environment: Mapping[str, str] | None = None,
     output_file: IO[bytes] | None = None,
     on_start: Callable[["subprocess.Popen[bytes]"], None] | None = None,
+    *,
+    set_transactions: DumpFilter = strip_transaction_starts,
 ) -> str:
     """Feed a dump to the MariaDB client; return an error message, or an empty string on success.
 
@@ -106,7 +114,7 @@ def pipe_dump_to_client(
         try:
             if on_start:
                 on_start(process)
-            process.stdin.writelines(strip_transaction_starts(lines))
+            process.stdin.writelines(set_transactions(lines))
         except BrokenPipeError:
             pass  # the client stopped at a statement, and reports which one
         except DumpError as error:

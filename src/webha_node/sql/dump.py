@@ -90,14 +90,8 @@ _SYSTEM_DATABASES = {
 }
 _CLIENT_COMMAND_PATTERN = re.compile(rb"(\\|(system|source|tee|pager|edit)\s)", re.IGNORECASE)
 _MAX_QUOTED_CHARS = 60  # how much of a line an error message quotes
-# Statements that start a multi-statement transaction. mariadb-dump 11.8 puts the first form around each table
-# (--no-autocommit); phpMyAdmin writes the others.
-_TRANSACTION_START_PATTERN = re.compile(
-    rb"(SET\s+(@OLD_AUTOCOMMIT\b|(@@|SESSION\s+)?AUTOCOMMIT\s*=)|START TRANSACTION\s*;)", re.IGNORECASE
-)
 DELIMITER_PATTERN = re.compile(rb"DELIMITER\s+(\S+)", re.IGNORECASE)
 _COMMENT_START_PATTERN = re.compile(rb"/\*(?!M?!)")
-_NO_STATEMENT_PATTERN = re.compile(rb"\s*((--|#|/\*M?!999999).*|/\*(?!M?!)((?!\*/).)*(\*/\s*)?)?", re.DOTALL)
 _VERSIONED_DATA_PATTERN = re.compile(rb"(/\*M?!\d*\s*)?(INSERT|REPLACE)\b", re.IGNORECASE)
 # Messages that end up in a dump if standard error is merged into it (docker exec -t, ssh -t). None means lost data.
 HARMLESS_MESSAGE_PATTERN = re.compile(
@@ -111,31 +105,7 @@ class DumpError(Exception):
     """A dump that cannot be imported; the message gives the reason."""
 
 
-def strip_transaction_starts(lines: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the dump's lines except those that start a transaction, so each statement commits alone.
-
-    Galera replicates a transaction as one write set, which is held in memory and limited to 2 GB (wsrep_max_ws_size).
-    The bodies of routines are left unchanged.
-    """
-    lexer, in_statement = StatementLexer(), False
-    for line in lines:
-        rest = line
-        while rest:
-            if not in_statement and (match := DELIMITER_PATTERN.match(rest)) is not None:
-                lexer.delimiter = match[1]
-                yield rest
-                break
-            starts_transaction = not in_statement and not lexer.open_token and _TRANSACTION_START_PATTERN.match(rest)
-            was_in_comment = lexer.open_token == b"/*" and not in_statement
-            end = lexer.find_statement_end(rest)
-            piece, rest = _split_line(rest, end)
-            is_comment = was_in_comment or (not in_statement and _NO_STATEMENT_PATTERN.fullmatch(piece))
-            in_statement = end is None and not is_comment
-            if not (starts_transaction and end is not None):
-                yield piece
-
-
-def _split_line(line: bytes, end: int | None) -> tuple[bytes, bytes]:
+def split_line(line: bytes, end: int | None) -> tuple[bytes, bytes]:
     """Split a line after the offset ``end`` and any white space that follows it."""
     rest = b"" if end is None else line[end:].lstrip()
     return line[: len(line) - len(rest)], rest
@@ -186,7 +156,7 @@ class _DumpRewriter:
         if self._state == "comment" or (not self._state and _COMMENT_START_PATTERN.match(text)):
             close = line.find(b"*/", 0 if self._state else line.index(b"/*") + 2)
             self._state = "comment" if close < 0 else ""
-            comment, rest = _split_line(line, None if close < 0 else close + 2)
+            comment, rest = split_line(line, None if close < 0 else close + 2)
             return (self._scan_comment_for_database(comment),), rest
         is_first_line = not self._state
         if is_first_line:
@@ -194,7 +164,7 @@ class _DumpRewriter:
                 return output, b""
             self._state = "data" if _VERSIONED_DATA_PATTERN.match(text) else self._classify_statement(text)
         state, end = self._state, self._lexer.find_statement_end(line)
-        piece, rest = _split_line(line, end)
+        piece, rest = split_line(line, end)
         self._state = state if end is None else ""
         if state == "data":
             return (self._strip_database_from_insert(piece) if is_first_line else piece,), rest

@@ -20,6 +20,7 @@ from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
 from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
+from webha_node.sql.transactions import group_inserts
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
 from webha_node.system.hints import TaskHint
@@ -173,7 +174,9 @@ def _load_foreign_dump(database_name: str, path: Path, login: Login) -> list[str
             rewrite_dump(lines, make_collation_mapper()), system_versioning.query_max_timestamp()
         )
         command = (*login.words, "--show-warnings", f"--init-command={SESSION_INIT_SQL}", database_name)
-        problem = database.load_dump(rewritten_lines, command, login.environment, warnings)
+        problem = database.load_dump(
+            rewritten_lines, command, login.environment, warnings, set_transactions=group_inserts
+        )
         if problem:
             error_match = re.match(r"ERROR (\d+) ", problem)
             hint = f". {HINTS_BY_ERROR.get(error_match[1], _DEFAULT_HINT)}" if error_match else ""

@@ -7,7 +7,7 @@ import pytest
 from webha_node.backup import table_restore
 from webha_node.backup.repository import BackupError
 from webha_node.sql import database, dumping, restoring
-from webha_node.sql.dump import strip_transaction_starts
+from webha_node.sql.transactions import strip_transaction_starts
 from webha_node.web.account import APACHE_ACCOUNT
 
 from ..mariadb import LARGEST, PRESENT, server

@@ -5,7 +5,8 @@ import random
 
 import pytest
 
-from webha_node.sql.dump import rewrite_dump, strip_transaction_starts
+from webha_node.sql.dump import rewrite_dump
+from webha_node.sql.transactions import strip_transaction_starts
 
 TEXTS = (
     *(b"DEFINER=`a`@`b` ", b" ENGINE=MyISAM", b" ROW_FORMAT=COMPACT", b"COLLATE utf8mb4_0900_ai_ci", b"shop.orders"),
