@@ -7,7 +7,7 @@ no sign of a fault here, because its node may be down. A heartbeat that reaches 
 import os
 import select
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -30,13 +30,21 @@ class BrickWatcher:
     mount: Path
     heartbeat_seconds: float  # the usual time between two heartbeats of a node
     interrupted_at: float = 0.0  # when the brick was last seen to be down or cut off
+    # The heartbeats from before that. Their times prove nothing, because the node may boot with its clock behind.
+    outdated_heartbeats: Sequence[verification.Heartbeat] = ()
+
+    def record_interruption(self, at: float) -> None:
+        self.interrupted_at = at
+        remove_marker()
+        with suppress(OSError):
+            self.outdated_heartbeats = verification.read_heartbeats(self.brick)
 
     def is_complete(self) -> bool:
         """Return True if another node has confirmed since the last interruption that the brick lacks nothing."""
         doubts = (verification.DOUBT_MARKER_PATH, verification.UNFILLED_MARKER_PATH, counters.OUTDATED_MARKER_PATH)
         if any(path.exists() for path in doubts):
             return False
-        heartbeats = verification.read_heartbeats(self.brick)
+        heartbeats = [beat for beat in verification.read_heartbeats(self.brick) if beat not in self.outdated_heartbeats]
         recently = time.time() - verification.MAX_REPORT_AGE_SECONDS
         since = max(recently, self.interrupted_at + RECONNECT_SECONDS)
         return not verification.describe_copy_problem(self.name, heartbeats, since)
@@ -62,7 +70,7 @@ class BrickWatcher:
         while True:
             with suppress(OSError):
                 if process := former_port.find_brick_process(self.volume):
-                    self.interrupted_at = max(self.interrupted_at, process.started_at)
+                    self.record_interruption(max(self.interrupted_at, process.started_at))
                     self.follow_brick_process(process.pid)
             remove_marker()
             time.sleep(POLL_SECONDS)
@@ -84,8 +92,7 @@ class BrickWatcher:
     def probe_forever(self) -> None:
         while True:
             if any(map(self.has_missed_heartbeat, self.nodes)):
-                self.interrupted_at = time.time()
-                remove_marker()
+                self.record_interruption(time.time())
             time.sleep(POLL_SECONDS)
 
 

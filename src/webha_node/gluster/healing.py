@@ -170,8 +170,11 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
 def _is_confirmed_complete(brick: LocalBrick, pending_counts: Mapping[str, int | None], since: float) -> bool:
     """Return True if every other brick with pending heals has reported that none of them is for the local one."""
     heartbeats = {heartbeat.node: heartbeat for heartbeat in brick.read_heartbeats()}
+    latest = time.time() + 1  # a later heartbeat arrived before this node's clock went back
     confirming = {
-        node for node, beat in heartbeats.items() if beat.counted_at > since and beat.pending.get(brick.name) == 0
+        node
+        for node, beat in heartbeats.items()
+        if beat.counted_at > since and beat.written_at <= latest and beat.pending.get(brick.name) == 0
     }
     unfilled = {node for node, beat in heartbeats.items() if not beat.counted_at}  # a new brick makes no reports
     accusing = {name.partition(":")[0] for name, count in pending_counts.items() if count}

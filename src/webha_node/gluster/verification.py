@@ -8,7 +8,7 @@ makes a returning node's brick look current then also says that the brick is beh
 import json
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 HEARTBEAT_PREFIX = ".webha-ready."  # followed by the node's name; the file has the time, then the heal report
@@ -61,14 +61,15 @@ def parse_heartbeat(node: str, written_at: float, report: str) -> Heartbeat:
 
 def read_heartbeats(brick: Path) -> list[Heartbeat]:
     """Return the heartbeats that have reached a local brick. Raises OSError."""
-    return [
-        parse_heartbeat(
-            path.name.removeprefix(HEARTBEAT_PREFIX),
-            path.stat().st_mtime,
-            "".join(path.read_text(encoding="utf-8", errors="replace").splitlines()[1:2]),
-        )
-        for path in brick.glob(f"{HEARTBEAT_PREFIX}*")
-    ]
+    return [_read_heartbeat(path) for path in brick.glob(f"{HEARTBEAT_PREFIX}*")]
+
+
+def _read_heartbeat(path: Path) -> Heartbeat:
+    """Read a heartbeat. If its node's clock is ahead of the local one, its report is dated by the local clock."""
+    sent_at, report, *_ = *path.read_text(encoding="utf-8", errors="replace").splitlines(), "", ""
+    heartbeat = parse_heartbeat(path.name.removeprefix(HEARTBEAT_PREFIX), path.stat().st_mtime, report)
+    lead = int(sent_at) - heartbeat.written_at if sent_at.isdecimal() and heartbeat.counted_at else 0
+    return replace(heartbeat, counted_at=heartbeat.counted_at - lead) if lead > 1 else heartbeat
 
 
 def describe_copy_problem(name: str, heartbeats: Iterable[Heartbeat], since: float = 0.0) -> str:

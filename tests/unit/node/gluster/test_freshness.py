@@ -81,3 +81,23 @@ def test_marker_is_removed_when_the_brick_process_ends(watcher: freshness.BrickW
         process.kill()
         thread.join()
     assert not verification.COMPLETE_MARKER_PATH.exists()
+
+
+def test_node_that_boots_with_its_clock_behind_ignores_the_reports_from_before(watcher: freshness.BrickWatcher) -> None:
+    write_heartbeat(watcher.brick, age=-3600)
+    watcher.record_interruption(time.time() - 10)
+    assert not watcher.is_complete()
+    write_heartbeat(watcher.brick, node="web2")
+    assert watcher.is_complete()
+
+
+@pytest.mark.parametrize(("age", "is_complete"), [(20, False), (1, True)])
+def test_report_from_a_clock_that_is_ahead_counts_by_its_age(
+    watcher: freshness.BrickWatcher, age: float, is_complete: bool
+) -> None:
+    watcher.brick.mkdir()
+    watcher.record_interruption(time.time() - 15)
+    peer_time = time.time() + 3600
+    report = verification.format_heal_report(peer_time - age, {"web3": 0})
+    (watcher.brick / f"{verification.HEARTBEAT_PREFIX}web1").write_text(f"{peer_time:.0f}\n{report}\n")
+    assert watcher.is_complete() is is_complete
