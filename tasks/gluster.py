@@ -56,7 +56,9 @@ if context.is_cluster_node():
 
     log_directories(name="Gluster: log folders", path=TMPFILES_PATH, task="gluster", folders=LOG_DIRECTORIES)
 
-    machine.managed_files(name="Gluster: systemd drop-in for glusterd", files=units.render_glusterd_files())
+    machine.managed_files(
+        name="Gluster: systemd drop-in for glusterd", files=units.render_glusterd_files(data.gluster_brick)
+    )
 
     if node_keys:
         machine.managed_files(

@@ -1,5 +1,7 @@
 """Render the systemd units and drop-ins for glusterd and for the volume's mount."""
 
+from pathlib import PurePosixPath
+
 from webha.gluster import facts, manifest, state
 from webha.ground import render
 from webha.ground.manifest import UNIT_DIR, build_program_command
@@ -8,7 +10,7 @@ from webha.machine.operations import File
 from webha_node import protocol
 
 
-def render_glusterd_files() -> list[File]:
+def render_glusterd_files(brick: str) -> list[File]:
     """Return glusterd's drop-in, and the Python wrapper that it sets for geo-replication's helper."""
     return [
         File(manifest.GSYNCD_PYTHON, render.render("gluster/gsyncd-python.sh.j2"), mode="755"),
@@ -16,6 +18,9 @@ def render_glusterd_files() -> list[File]:
             manifest.GLUSTERD_DROP_IN,
             render.render(
                 "gluster/glusterd.service.conf.j2",
+                brick_mounts=[
+                    state.get_mount_unit_name(str(path)) for path in (brick, *PurePosixPath(brick).parents[:-1])
+                ],
                 secure=facts.SECURE_ACCESS_PATH,
                 management=facts.RUNNING_MANAGEMENT_TLS_PATH,
                 logs=build_tmpfiles_command(manifest.TMPFILES_PATH),
