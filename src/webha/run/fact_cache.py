@@ -144,6 +144,11 @@ class FactCache:
         stored_at, value = self._entries.get(query, (0.0, None))
         return value if value is not None and time.monotonic() - stored_at < CACHE_TTL_SECONDS else None
 
+    @property
+    def change_count(self) -> int:
+        """A number that grows whenever the cache is cleared."""
+        return self._change_count
+
     def get_or_fetch(self, query: FactQuery, fetch: Callable[[], T]) -> T:
         """Return the cached value if the current evaluation may use it; otherwise call ``fetch``."""
         evaluation = _current_evaluation.get()

@@ -5,8 +5,9 @@ together, and this repeats a few times. Errors are ignored here, because the ope
 See docs/decisions/0025-one-look.md.
 """
 
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any
+from collections.abc import Callable, Container, Iterable, Mapping
+from itertools import takewhile
+from typing import Any, NamedTuple
 
 import gevent
 from paramiko import SSHException
@@ -23,6 +24,7 @@ from webha.run.fact_cache import CacheMiss, Evaluation, FactCache, FactQuery
 from webha.run.remote import get_host_privileges
 
 MAX_PREFETCH_ROUNDS = 3  # most operations read one fact; some read three in sequence
+MIN_PREFETCHED_OPERATIONS = 4  # for fewer, the rounds would save nothing
 QUERY_TIMEOUT_SECONDS = 10  # per fact; an operation that needs a slower fact later waits as long as it takes
 BATCH_TIMEOUT_SECONDS = 40  # for all facts of one node
 
@@ -30,20 +32,32 @@ CommandGenerator = Callable[[], Iterable[Any]]
 
 
 class FactPrefetcher(BaseStateCallback):
-    """A pyinfra callback that prefetches facts before the first operation.
+    """A pyinfra callback that prefetches the facts of the coming operations.
 
     pyinfra declares its callback methods as static, but calls them on the handler instance.
     """
 
     def __init__(self, hosts: list[Host], cache: FactCache) -> None:
         self._hosts, self._cache = hosts, cache
-        self._has_prefetched = self.is_detection_deferred = False
+        self.is_detection_deferred = False
+        self._expected_changes: set[str] | None = None  # the hashes of operations, once the first one has started
+        self._covered: list[str] = []  # the operations whose facts were prefetched since the last change
+        self._order: list[str] = []
+        self._change_count = 0
 
-    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]  # noqa: ARG002
-        """Prefetch the facts for all operations of the run, before the first one starts."""
-        if not self._has_prefetched:
-            self._has_prefetched = True
-            prefetch_operation_facts(state, self._hosts, self._cache)
+    def operation_start(self, state: State, op_hash: str) -> None:  # type: ignore[override]
+        """Prefetch the facts for all operations before the first one, and again once a series of changes has ended."""
+        has_changed, self._change_count = self._change_count != self._cache.change_count, self._cache.change_count
+        if self._expected_changes is None:
+            self._covered = self._order = state.get_op_order()  # type: ignore[no-untyped-call]
+            self._expected_changes = prefetch_operation_facts(state, self._hosts, self._cache)
+        elif has_changed:
+            self._covered = []
+        elif op_hash in self._order and op_hash not in self._covered:
+            remaining, expected_changes = self._order[self._order.index(op_hash) :], self._expected_changes
+            self._covered = list(takewhile(lambda later: later not in expected_changes, remaining))
+            if len(self._covered) >= MIN_PREFETCHED_OPERATIONS:
+                prefetch_operation_facts(state, self._hosts, self._cache, self._covered)
 
     def detect_changes(self, state: State) -> None:
         """Determine which operations would change something, if :func:`defer_change_detection` deferred it."""
@@ -73,40 +87,54 @@ class FactPrefetcher(BaseStateCallback):
         return bool(
             unreadable
             and fact_cache.is_prefetchable(operation.operation_meta)
-            and unreadable & set(_find_missing_queries(host, operation.command_generator))
+            and unreadable & set(_preview_operation(host, operation.command_generator).missing)
         )
 
 
-def prefetch_operation_facts(state: State, hosts: Iterable[Host], cache: FactCache) -> None:
-    """Cache the facts that the prepared operations of ``hosts`` read before their first command."""
+def prefetch_operation_facts(
+    state: State, hosts: Iterable[Host], cache: FactCache, op_hashes: Container[str] | None = None
+) -> set[str]:
+    """Cache the facts that operations read before their first command, and return those that will probably change."""
     pending = [
-        (host, operation.command_generator)
+        (host, op_hash)
         for host in hosts
-        for operation in state.ops[host].values()
-        if fact_cache.is_prefetchable(operation.operation_meta)
+        for op_hash, operation in state.ops[host].items()
+        if fact_cache.is_prefetchable(operation.operation_meta) and (op_hashes is None or op_hash in op_hashes)
     ]
-    fetched: set[FactQuery] = set()
+    fetched, changing = set[FactQuery](), set[str]()
     for _ in range(MAX_PREFETCH_ROUNDS):
-        missing = [(host, generate, _find_missing_queries(host, generate)) for host, generate in pending]
-        pending = [(host, generate) for host, generate, queries in missing if queries]
-        new_queries = {query for _, _, queries in missing for query in queries} - fetched
+        previews = {
+            (host, op_hash): _preview_operation(host, state.ops[host][op_hash].command_generator)
+            for host, op_hash in pending
+        }
+        for (_, op_hash), preview in previews.items():
+            if preview.has_command or fetched.intersection(preview.missing):  # or its facts cannot be read yet
+                changing.add(op_hash)
+        pending = [key for key, preview in previews.items() if preview.missing]
+        new_queries = {query for preview in previews.values() for query in preview.missing} - fetched
         if not new_queries:
-            return
+            break
         fetched |= new_queries
         fetch_queries(new_queries, cache)
+    return changing
 
 
-def _find_missing_queries(host: Host, generate: CommandGenerator) -> list[FactQuery]:
-    """Return the fact queries that an operation needs next and that are not in the cache."""
+class _Preview(NamedTuple):
+    """What an operation does next, as far as the cached facts tell."""
+
+    missing: list[FactQuery]
+    has_command: bool = False
+
+
+def _preview_operation(host: Host, generate: CommandGenerator) -> _Preview:
     with ctx_host.use(host), fact_cache.use_evaluation(Evaluation(cache_only=True)) as evaluation:
         commands: Any = generate()
         try:
-            next(commands, None)
+            return _Preview([], has_command=next(commands, None) is not None)
         except (CacheMiss, Exception):  # the operation reports the error itself when it runs
-            return evaluation.missing
+            return _Preview(evaluation.missing)
         finally:
             commands.close()
-    return []
 
 
 def fetch_queries(queries: Iterable[FactQuery], cache: FactCache) -> None:
