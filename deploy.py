@@ -11,6 +11,7 @@ from pyinfra import local
 local.include("tasks/guards.py")
 local.include("tasks/hosts.py")
 local.include("tasks/firewall.py")
+local.include("tasks/network.py")
 local.include("tasks/packages.py")
 local.include("tasks/galera.py")
 local.include("tasks/apache.py")

@@ -162,6 +162,10 @@ minimum_ram_mb = None
 # The minimum free disk space, in MB.
 minimum_disk_mb = 3000
 
+# True: check the ports, the MTU and the round-trip time between the nodes, before a node joins and every minute.
+# Set this to False if your network drops the test packets although the cluster works. See docs/network.md.
+network_checks = True
+
 # The maximum difference between the clocks of two nodes, in seconds.
 maximum_clock_skew = 1.0
 

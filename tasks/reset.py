@@ -1,6 +1,6 @@
 """Erase the whole cluster, or some of its layers, from the machines.
 
-The layers are cloud, vip, metrics, backup, drupal, gluster, cluster, apache, galera, firewall and hosts.
+The layers are cloud, vip, metrics, backup, drupal, gluster, cluster, apache, galera, network, firewall and hosts.
 
 Options:
     --data confirm=CLUSTER      the cluster's name, to confirm that data is erased (required)

@@ -14,7 +14,7 @@ from pathlib import Path
 from pyinfra.context import host
 
 from webha.deployment import run as deployment
-from webha.run import context, survey
+from webha.run import context, login_errors, survey
 from webha.site.served_files import list_served_writable_folders
 from webha.status import brick_recheck, slow_checks
 from webha.status.decisions import build_report
@@ -66,7 +66,8 @@ node_states = survey.collect_from_nodes(
 
 if node_states is not None:
     node_states = add_further_sites(node_states)
-    expected = ExpectedStack(tuple(node.name for node in nodes), data)
+    names = tuple(node.name for node in nodes)
+    expected = ExpectedStack(names, data, login_errors.get_advice(names))
     status_report = build_report(node_states, expected)
     for site_name in list_sites_to_recheck(status_report, data):
         node_states = repeat_slow_checks(node_states, data.by_site[site_name])

@@ -27,7 +27,7 @@ of `deploy.py`. Most layers are named like their step, such as `webha.galera.dep
 
 | step | function |
 |---|---|
-| `guards`, `packages` | `webha.deploys.guards()`, `webha.deploys.packages()` |
+| `guards`, `network`, `packages` | `webha.deploys.guards()`, `webha.deploys.network()`, `webha.deploys.packages()` |
 | `drupal` | `webha.site.deploy()` |
 | `backups` | `webha.backup.deploy()` |
 | `watch` | `webha.alerts.deploy()` |

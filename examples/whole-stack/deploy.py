@@ -7,6 +7,7 @@ from webha import alerts, apache, backup, cluster, deploys, firewall, galera, gl
 deploys.guards()
 hosts.deploy()
 firewall.deploy()
+deploys.network()
 deploys.packages()
 galera.deploy()
 apache.deploy()

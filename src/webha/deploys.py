@@ -58,4 +58,5 @@ def _patch_local_include() -> None:
 
 # Deploys that belong to no layer.
 guards = create_task_deploy("guards")
+network = create_task_deploy("network")
 packages = create_task_deploy("packages")

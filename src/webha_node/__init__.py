@@ -24,6 +24,7 @@ PROGRAMS = {
     "galera-keeper": "webha_node.galera.keeper",
     "guard": "webha_node.failover.guard",
     "handover": "webha_node.failover.handover",
+    "paths": "webha_node.network.program",
     "public-link": "webha_node.failover.public_link",
     "ready": "webha_node.failover.ready",
     "release": "webha_node.site.fetch",

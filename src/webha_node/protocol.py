@@ -65,6 +65,15 @@ class RenewCertificate(Request):
     fingerprint: str = ""
 
 
+class MeasurePaths(Request):
+    """Measure the network paths to the nodes ``peers``."""
+
+    program = "paths"
+    peers: Sequence[str]
+    corosync_port: int
+    render_port: int
+
+
 class OneSiteRequest(Request):
     """A request that concerns one site."""
 

@@ -24,6 +24,7 @@ if (is_file('wp-load.php')) {
         exit(is_wp_error(activate_plugin('woocommerce/woocommerce.php')) ? "the site's code lacks WooCommerce" : 'repeat');
     }
     update_option('woocommerce_coming_soon', 'no');
+    update_option('woocommerce_cod_settings', ['enabled' => 'yes']);
     update_option('woocommerce_catalog_columns', 3);
     update_option('woocommerce_catalog_rows', IMAGES / 3);
     for ($number = (int) wp_count_posts('product')->publish; $number < IMAGES; $number++) {

@@ -12,6 +12,7 @@ from webha.ground.exporters import EXPORTERS
 from webha.ground.ports import Port
 from webha.layers.record import Layer, Step
 from webha.metrics import manifest as metrics
+from webha.network import manifest as network
 from webha.object_cache.manifest import build_cache_part
 from webha.proxy import manifest as proxy
 from webha.site import manifest as site
@@ -28,6 +29,7 @@ TABLE: tuple[Step, ...] = (
         packages=lambda data: (*data.firewall_packages, "python3"),  # for the program that follows sshd's port
         parts=lambda _: (firewall.FIREWALL,),
     ),
+    Layer(name="network", task="network", parts=lambda _: (network.KERNEL_SETTINGS,), has_status=False),
     Step(task="packages"),
     Layer(
         name="galera",

@@ -89,6 +89,8 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
         active_port=active_port,
         acme=int(settings.https == "acme"),
         fencing=int(settings.is_fencing_enabled),
+        paths=int(settings.network_checks),
+        render_port=settings.render_port if settings.shared_sites else 0,
     )
 
 

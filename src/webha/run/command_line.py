@@ -4,7 +4,7 @@ from pyinfra import logger
 from pyinfra.context import config
 
 from webha.ground.package_data import TASKS_DIR
-from webha.run import failure, login, order, outcome, pyinfra_patches, user_files
+from webha.run import failure, login, login_errors, order, outcome, pyinfra_patches, user_files
 from webha.run.arguments import get_deploy_files, get_needed_nodes, get_raw_cli_data
 from webha.run.connection import ignore_abandoned_channels
 from webha.run.pyinfra_patches import get_cli_parameter
@@ -39,6 +39,7 @@ def configure() -> None:
         pyinfra_patches.SSH_LOGIN.wrap(login.connect_with_timeout)
     if get_needed_nodes() is NeededNodes.OTHERS:
         pyinfra_patches.SSH_LOGIN.wrap(login.connect_unless_evicted)
+    pyinfra_patches.SSH_LOGIN.wrap(login_errors.connect_and_record_error)
     ignore_abandoned_channels()
     outcome.require_completion()
     pyinfra_patches.wrap_error_display(failure.show_error)

@@ -1,6 +1,7 @@
 """Log in to the nodes, and check that the run has reached those that it needs."""
 
 import logging
+import socket
 import time
 from collections.abc import Callable
 
@@ -107,8 +108,12 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
     except gevent.Timeout as expired:
         if expired is not timeout:
             raise
-        _abort_login(connector)
         message = f"no login within {time.monotonic() - start_time:.0f} s"
+        if _has_sent_banner(connector) or isinstance(
+            getattr(get_ssh_transport(connector), "sock", None), socket.socket
+        ):
+            message += "; sshd is too slow"  # a connection through a proxy would prove nothing about the node
+        _abort_login(connector)
         raise_connect_error(connector.host, "Could not connect", TimeoutError(message))
     finally:
         banner_watchdog.kill(block=False)

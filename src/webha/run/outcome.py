@@ -17,7 +17,7 @@ from pyinfra.api.host import Host
 from pyinfra.api.state import State, StateOperationHostData, StateStage
 from pyinfra.context import ctx_host
 
-from webha.run import changes, pyinfra_patches, summary
+from webha.run import changes, login_errors, pyinfra_patches, summary
 from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
 
@@ -45,6 +45,8 @@ def has_reached_a_node(state: State) -> bool:
 
 def describe_failed_logins(state: State) -> str:
     names = ", ".join(sorted(host.name for host in state.failed_hosts))
+    if advice := login_errors.get_advice(sorted(host.name for host in state.failed_hosts)):
+        return f"cannot log in to {names}: {'; '.join(advice.values())}"
     return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
 
 

@@ -44,6 +44,8 @@ _NODE_LINES_PATTERN = re.compile(r'(^    \(".+_login}\),\n)+', re.MULTILINE)
 # The manual pages for cluster operators.
 MANUAL_PAGES = (
     "install.md",
+    "machines.md",
+    "network.md",
     "commands.md",
     "going-live.md",
     "fencing.md",

@@ -17,6 +17,7 @@ from webha.status import active_node, database, diagnosis, hosts, pacemaker, res
 from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha_node.monitor.alerts.events import CLUSTER_WIDE_CODES
 from webha_node.monitor.codes import KINDS
+from webha_node.network.problems import CODES as PATH_CODES
 
 # The layers that have a status line. The restore points come last, because the site works without them.
 LAYERS = tuple(
@@ -81,6 +82,7 @@ def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
     not_reached = build_unknown("the node was not reached", code="node-unreachable")
     unknown = [not_reached.found_on(node) for node in expected.names if node not in statuses]
     reported = [problem for node, status in statuses.items() for problem in _list_reported_problems(node, status)]
+    reported += hosts.list_path_problems(statuses)
     layers = {}
     for name in LAYERS:
         check = _CHECKS.get(name, partial(_check_daemons, table.LAYERS[name]))
@@ -96,6 +98,8 @@ def _list_reported_problems(node: str, status: NodeStatus) -> Iterator[Problem]:
         text = "its own checks gave no result, as with older or damaged programs"
         yield build_problem("checks-skipped", text, DEPLOY_HINT).found_on(node)
     for found in status.problems or ():
+        if found.code in PATH_CODES:
+            continue
         problem = build_problem(found.code, found.text, found.help, f"run {found.help}" if found.help else "")
         yield problem if found.code in CLUSTER_WIDE_CODES else problem.found_on(node)
 

@@ -36,8 +36,9 @@ _NODES, _RECOVER, _REPAIR = TaskHint("nodes"), TaskHint("recover"), TaskHint("re
 def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
     """Return the diagnosis if nodes are missing, new, slow or evicted, or a recovery is unfinished; otherwise None."""
     unreachable = tuple(name for name in expected.names if name not in statuses)
+    advice = "; ".join(expected.login_advice.values())
     if not statuses:
-        step = "switch the machines on, or check their addresses and login in inventory.py"
+        step = advice or "switch the machines on, or check their addresses and login in inventory.py"
         return Diagnosis("node-unreachable", "no node answers", step, STATUS_HINT.line, unreachable)
     slow = diagnose_slow_node(statuses)
     if known := _diagnose_recovery(statuses, expected) or (slow if slow and {*unreachable} <= {*slow.absent} else None):
@@ -51,7 +52,7 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
         return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, absent)
     if not new:
         return (
-            _diagnose_unreachable_nodes(statuses, unreachable)
+            _diagnose_unreachable_nodes(statuses, unreachable, advice)
             if unreachable
             else _diagnose_outdated_bricks(gluster_states)
         )
@@ -108,13 +109,15 @@ def is_volume_quorum_off(volume: Volume, expected: ExpectedStack) -> bool:
     return volume.options.get(option) == "none" and expected.data.gluster_options.get(option) != "none"
 
 
-def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable: tuple[str, ...]) -> Diagnosis:
+def _diagnose_unreachable_nodes(
+    statuses: Mapping[str, NodeStatus], unreachable: tuple[str, ...], login_advice: str
+) -> Diagnosis:
     names = " and ".join(unreachable)
     views = [status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status]
     online = {node.name for view in views for node in view.nodes if node.online}
     if online >= set(unreachable):
         cause = f"this machine cannot log in to {names}, which the other nodes still see"
-        step = f"check the address and login in inventory.py, then run {STATUS_HINT}"
+        step = f"{login_advice or 'check the address and login in inventory.py'}, then run {STATUS_HINT}"
         return Diagnosis("login-failed", cause, step, STATUS_HINT.line, unreachable)
     if len(statuses) > len(unreachable) or any(view.quorate for view in views):
         repair = TaskHint("replace", node=unreachable[0]) if len(unreachable) == 1 else _NODES
@@ -124,7 +127,7 @@ def _diagnose_unreachable_nodes(statuses: Mapping[str, NodeStatus], unreachable:
         way_out = f"run {_RECOVER}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
         cause = f"{names} do not answer, and without a majority the site is not served"
         step = f"switch {names} on; if lost for good, {way_out}"
-    return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, unreachable)
+    return Diagnosis("node-unreachable", cause, login_advice or step, STATUS_HINT.line, unreachable)
 
 
 def is_consequence(problem: Problem, diagnosis: Diagnosis, *, has_majority: bool) -> bool:

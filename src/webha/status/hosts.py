@@ -9,6 +9,7 @@ from webha.machine.decisions import describe_unfinished_upgrade, find_boot_probl
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.monitor.capacity import FULL_RATIO
+from webha_node.network.problems import CODES as PATH_CODES
 from webha_node.system.hints import TaskHint
 
 DISK_FULL_PERCENT = round(100 * (1 - FULL_RATIO))
@@ -46,6 +47,18 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
         if status.system.is_slow
     ]
     return LayerStatus(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
+
+
+def list_path_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
+    """Return the problems of the paths between those nodes that answer and are not evicted."""
+    members = set(statuses) - {status.recorded.evicted_node for status in statuses.values()}
+    problems = []
+    for name, status in statuses.items():
+        for found in status.problems or ():
+            if found.code in PATH_CODES and {name, found.about} <= members:
+                cause, _, repair = found.text.rpartition(": ")
+                problems.append(build_problem(found.code, cause, found.help, repair, sorted((name, found.about))))
+    return list(dict.fromkeys(problems))
 
 
 def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:

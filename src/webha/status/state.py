@@ -163,6 +163,7 @@ class ExpectedStack:
 
     names: tuple[str, ...]
     data: Settings
+    login_advice: Mapping[str, str] = field(default_factory=dict)  # by node, if its login failed for a known reason
 
 
 @dataclass(frozen=True)

@@ -55,6 +55,9 @@ KINDS = {
     "clock-skew": Kind("hosts", WARNING),
     "reboot-collision": Kind("hosts", WARNING),
     "address-conflict": Kind("hosts", ERROR),
+    "path-blocked": Kind("hosts", ERROR, "cannot connect to another node", "no puede conectar con otro nodo"),
+    "path-mtu": Kind("hosts", ERROR, "large packets to another node are lost", "se pierden los paquetes grandes"),
+    "path-slow": Kind("hosts", NOTE),
     "settings-differ": Kind("hosts", WARNING),
     "node-certificate": Kind(
         "hosts", WARNING, "a certificate between the nodes expires within {} days, has expired or is missing"

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from webha_node.monitor import brick_problems, capacity, insecure_versions, site_limits
 from webha_node.monitor.state import Problem, create_problem
+from webha_node.network import problems as path_problems
 
 
 @dataclass(frozen=True)
@@ -27,6 +28,8 @@ class Values:
     active_port: int = 0  # the port of the health URL, or 0 if the nodes reach the virtual IP
     acme: int = 0  # 1 if webha-acme provides the certificate
     fencing: int = 0  # 1 if fencing is enabled
+    paths: int = 0  # 1 if the paths to the other nodes are checked
+    render_port: int = 0  # 0 unless the nodes render pages for each other
 
 
 class Check(NamedTuple):
@@ -42,7 +45,12 @@ class Check(NamedTuple):
         return None if problems is None else tuple(problems)
 
 
+def _find_path_problems(values: Values) -> Iterable[Problem]:
+    return path_problems.find_problems(values.name, values.nodes, values.render_port) if values.paths else ()
+
+
 CHECKS = (
+    Check(path_problems.CODES, _find_path_problems),
     Check(capacity.CODES, lambda values: capacity.find_shortages(values.brick), is_in_status=False),
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
     Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=0),

@@ -4,8 +4,8 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 STEPS = (
-    *("guards", "hosts", "firewall", "packages", "galera", "apache", "cluster", "gluster", "drupal", "backups"),
-    *("watch", "metrics", "vip", "fencing", "cloud"),
+    *("guards", "hosts", "firewall", "network", "packages", "galera", "apache", "cluster", "gluster", "drupal"),
+    *("backups", "watch", "metrics", "vip", "fencing", "cloud"),
 )
 
 

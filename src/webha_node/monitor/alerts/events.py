@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webha_node.monitor.state import Failover, Problem
+from webha_node.network.problems import CODES as PATH_CODES
 
 SITE_TOPIC = "site"  # the topic for a site that is not served
 # Maps each topic to the number of alerts sent about it and whether it is open. The mark with the higher number is
@@ -53,6 +54,8 @@ OTHER_DELAY_SECONDS = {
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
+    "path-blocked": (150.0, 300.0),  # three checks
+    "path-mtu": (150.0, 300.0),
     "brick-away": (60.0, 300.0),
     "brick-outdated": (25.0, 25.0),
     "brick-differs": (120.0, 300.0),  # the nodes first settle what a power cut has interrupted
@@ -79,6 +82,7 @@ CLUSTER_WIDE_CODES = (
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
     *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
     *("volume-full", "site-closed", "site-limit"),
+    *PATH_CODES,
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
 
@@ -205,6 +209,8 @@ def _get_topic(node: str, problem: Problem) -> str:
         return problem.about
     if problem.code in NODE_DELAY_SECONDS:
         return node
+    if problem.code in PATH_CODES:  # one fault usually affects several paths
+        return problem.code
     node_suffix = "" if problem.code in (*CLUSTER_WIDE_CODES, *SHARED_NODE_CODES) else node
     return " ".join(filter(None, (problem.code, problem.about, node_suffix)))
 

@@ -128,6 +128,8 @@ class NodeMonitor:
         away = () if members is None else tuple(node for node in values.nodes if node not in members.members)
         self.departures.update_from_log()
         results = {codes: check.get_latest_result() for codes, check in self.node_checks.items()}
+        found = [problem for problems in results.values() for problem in problems or ()]
+        present = members.members if members else frozenset()  # the others may simply be off
         return MonitorSnapshot(
             seen=measurements,
             volume=values.volume,
@@ -150,7 +152,7 @@ class NodeMonitor:
             slow_node=slow_node.read_slow_node(),
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
-            found=tuple(problem for problems in results.values() for problem in problems or ()),
+            found=tuple(problem for problem in found if problem.code != "path-blocked" or problem.about in present),
             unverified=tuple(code for codes, problems in results.items() if problems is None for code in codes),
             further_points=self.further_restore_points.get_latest_result(),
         )

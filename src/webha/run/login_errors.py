@@ -1,0 +1,45 @@
+"""The advice for a login that has failed, by its cause."""
+
+import re
+import shlex
+from collections.abc import Callable, Iterable
+
+from pyinfra.api.exceptions import ConnectError
+from pyinfra.connectors.ssh import SSHConnector
+
+from webha.run.current import get_run
+
+
+class _AdviceByNode(dict[str, str]):
+    """The advice for each of a run's failed logins."""
+
+
+def connect_and_record_error(connect: Callable[[SSHConnector], None], connector: SSHConnector) -> None:
+    try:
+        connect(connector)
+    except ConnectError as error:
+        host = connector.host
+        advice = advise_on_error(
+            host.name, str(error), host.data.get("ssh_port"), host.data.get("ssh_known_hosts_file")
+        )
+        get_run().get_part(_AdviceByNode)[host.name] = advice
+        raise
+
+
+def advise_on_error(node: str, error: str, port: object = None, known_hosts: str | None = None) -> str:
+    """Return the advice for an error of pyinfra's SSH connector, or an empty string if the inventory may be wrong."""
+    if match := re.search(r"Host key for (\S+) does not match", error):
+        entry = match[1] if str(port or 22) == "22" else f"[{match[1]}]:{port}"
+        command = shlex.join(("ssh-keygen", "-R", entry, *(("-f", str(known_hosts)) if known_hosts else ())))
+        return f"the SSH host key of {node} has changed; if you expect that, as after a reinstallation, run {command}"
+    # The kernel has accepted the connection, but sshd is too slow or has dropped it (MaxStartups in sshd_config(5)).
+    if re.search(
+        r"protocol banner|reset by peer|EOF error|No existing session|Authentication timeout|sshd is too slow", error
+    ):
+        return f"sshd on {node} does not finish a login; check that node's load, memory and disk on its console"
+    return ""
+
+
+def get_advice(nodes: Iterable[str]) -> dict[str, str]:
+    """Return the advice for those of the nodes whose login has failed for a known reason."""
+    return {node: advice for node in nodes if (advice := get_run().get_part(_AdviceByNode).get(node))}

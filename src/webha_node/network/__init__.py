@@ -1,0 +1,1 @@
+"""Checks of the network paths between the nodes (docs/network.md)."""
