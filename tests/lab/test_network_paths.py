@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
+from secrets import token_hex
 
 import pytest
 
@@ -51,6 +52,10 @@ def test_writes_go_on_if_large_packets_to_a_passive_node_are_lost_and_the_status
     with impair_network(Conditions(mtu={passive: 1400})):
         times = nodes.on(active, WRITE_LOOP.replace("SECONDS_TO_RUN", str(seconds))).split()
         status = read_status()
+        large_value = token_hex(2000)  # Corosync must carry it
+        nodes.on(active, f"attrd_updater -p -n trial -U {large_value}")
+        query = "attrd_updater -QA -n trial || :"
+        nodes.wait_until(lambda: large_value in nodes.on(passive, query), 10, "Pacemaker's messages arrive")
     gap = max(later - earlier for earlier, later in pairwise(map(float, times)))
     print(f"{len(times) - 2} writes, the longest gap was {gap:.1f} s")
     assert gap < seconds / 2

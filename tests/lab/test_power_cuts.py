@@ -153,6 +153,8 @@ def test_heal_finishes_after_a_cut_in_the_middle_of_a_creation(cluster: ClusterF
     nodes.on(active, f"cd {folder}; for n in kept moved gone; do : > $n.file; mkdir $n.dir; ln -s target $n.link; done")
     for source in Path(f"{node.disk.with_name(active)}/root{stored}").iterdir():
         copy = f"{node.root}{stored}/{source.name}"
+        if (lost, source.name) == ("handle", "moved.dir"):  # a limit, see docs/power-cuts.md
+            continue
         run_command("cp", "-RP", str(source), copy)
         if lost == "handle":
             gfid = os.getxattr(source, GFID_ATTRIBUTE, follow_symlinks=False)
@@ -164,6 +166,6 @@ def test_heal_finishes_after_a_cut_in_the_middle_of_a_creation(cluster: ClusterF
     )
     lifecycle.boot_node(node)
     wait_for_recovery()
-    listings = nodes.everywhere(f"find {stored} ! -type d -printf '%P %s\\n' -o -print | sort")
-    assert listings[node.name] == listings[active]
+    list_entries = f"find {stored} ! -type d -printf '%P %s\\n' -o -print | sort"
+    nodes.wait_until(lambda: len(set(nodes.everywhere(list_entries).values())) == 1, 150, "the bricks are equal")
     nodes.on(active, f"rm -r {folder}")

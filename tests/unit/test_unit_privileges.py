@@ -19,6 +19,7 @@ UNITS = [
 # These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.
 WITHOUT_A_UNIT = {
+    "paths",
     "console",
     "copy",
     "logs",

@@ -8,6 +8,7 @@ RELOADABLE_SETTINGS = (
     "totem.token",
     "totem.token_coefficient",
     "totem.consensus",
+    "totem.knet_mtu",
     "totem.crypto_cipher",
     "totem.crypto_hash",
     "totem.interface.knet_ping_timeout",

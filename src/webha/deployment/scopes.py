@@ -9,9 +9,10 @@ from webha_node.system.task_commands import STEPS
 UPDATE_STEP = "update"  # tasks/site.py counts as a step, because it applies settings
 LAST_STEP = "vip"
 MAIN_STEPS = ("galera", "apache", "cluster", "gluster", "drupal", LAST_STEP)  # with these, a run is a whole deploy
-STEPS_WITHOUT_PROGRAMS = ("guards", "hosts", "network", "packages", "galera", "metrics", "cloud")
+STEPS_WITHOUT_PROGRAMS = ("guards", "hosts", "packages", "galera", "metrics", "cloud")
 # No setting waits for these. Each step installs its own packages and programs, and the step drupal records a source.
-OPTIONAL_STEPS = ("packages", "programs", UPDATE_STEP)
+# The step network only checks with its settings.
+OPTIONAL_STEPS = ("network", "packages", "programs", UPDATE_STEP)
 
 
 def list_requested_steps(files: Sequence[str]) -> set[str]:

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from webha_node.monitor.path_problems import describe_blocked_ports, describe_path
 from webha_node.monitor.state import Problem
 from webha_node.network.paths import PathReport
-from webha_node.network.problems import describe_blocked_ports, describe_path
 
 
 def find_path_problems(reports: Mapping[tuple[str, str], PathReport], corosync_port: int) -> Iterator[Problem]:

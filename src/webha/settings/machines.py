@@ -183,7 +183,7 @@ class MachineSettings:
 
     # True: check the ports, the MTU and the round-trip time between the nodes, before a node joins and every minute.
     # Set this to False if your network drops the test packets although the cluster works. See docs/network.md.
-    network_checks: Annotated[bool, Setting("watch programs")] = True
+    network_checks: Annotated[bool, Setting("watch programs network")] = True
 
     # The maximum difference between the clocks of two nodes, in seconds.
     maximum_clock_skew: Annotated[

@@ -126,11 +126,13 @@ class ServiceSettings:
 
     # True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
     # visitors. Requires galera_tls and PHP-FPM (see php_handler).
-    render_on_all_nodes: Annotated[bool, Setting("apache firewall packages drupal vip", Trait.PER_SITE)] = False
+    render_on_all_nodes: Annotated[
+        bool, Setting("apache firewall packages drupal vip network watch programs", Trait.PER_SITE),
+    ] = False
 
     # The port on which the passive nodes receive page requests from the active node. Used only if render_on_all_nodes
     # is True.
-    render_port: Annotated[types.Port, Setting("apache firewall vip")] = 8083
+    render_port: Annotated[types.Port, Setting("apache firewall vip network watch programs")] = 8083
 
     # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
     # down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
@@ -271,7 +273,7 @@ class ServiceSettings:
     ] = "sha256"
 
     # Corosync's UDP port (mcastport in the how-to).
-    corosync_port: Annotated[types.Port, Setting("cluster firewall vip")] = 5405
+    corosync_port: Annotated[types.Port, Setting("cluster firewall vip network")] = 5405
 
     # The fence agent to use for each node, with its parameters. A fence agent is the program that switches off an
     # unresponsive node (docs/fencing.md). If this setting is empty, there is no fencing, as in the how-to, and every

@@ -17,7 +17,7 @@ from webha.status import active_node, database, diagnosis, hosts, pacemaker, res
 from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, Report
 from webha_node.monitor.alerts.events import CLUSTER_WIDE_CODES
 from webha_node.monitor.codes import KINDS
-from webha_node.network.problems import CODES as PATH_CODES
+from webha_node.monitor.path_problems import CODES as PATH_CODES
 
 # The layers that have a status line. The restore points come last, because the site works without them.
 LAYERS = tuple(

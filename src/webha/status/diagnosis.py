@@ -38,7 +38,8 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     unreachable = tuple(name for name in expected.names if name not in statuses)
     advice = "; ".join(expected.login_advice.values())
     if not statuses:
-        step = advice or "switch the machines on, or check their addresses and login in inventory.py"
+        step = "switch the machines on, or check their addresses and login in inventory.py"
+        step = f"{advice}. Otherwise, {step}" if advice else step
         return Diagnosis("node-unreachable", "no node answers", step, STATUS_HINT.line, unreachable)
     slow = diagnose_slow_node(statuses)
     if known := _diagnose_recovery(statuses, expected) or (slow if slow and {*unreachable} <= {*slow.absent} else None):
@@ -127,7 +128,8 @@ def _diagnose_unreachable_nodes(
         way_out = f"run {_RECOVER}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
         cause = f"{names} do not answer, and without a majority the site is not served"
         step = f"switch {names} on; if lost for good, {way_out}"
-    return Diagnosis("node-unreachable", cause, login_advice or step, STATUS_HINT.line, unreachable)
+    step = f"{login_advice}. Otherwise, {step}" if login_advice else step
+    return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, unreachable)
 
 
 def is_consequence(problem: Problem, diagnosis: Diagnosis, *, has_majority: bool) -> bool:

@@ -9,7 +9,7 @@ from webha.machine.decisions import describe_unfinished_upgrade, find_boot_probl
 from webha.status.diagnosis import diagnose_slow_node
 from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.monitor.capacity import FULL_RATIO
-from webha_node.network.problems import CODES as PATH_CODES
+from webha_node.monitor.path_problems import CODES as PATH_CODES
 from webha_node.system.hints import TaskHint
 
 DISK_FULL_PERCENT = round(100 * (1 - FULL_RATIO))

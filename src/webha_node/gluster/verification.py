@@ -66,9 +66,10 @@ def read_heartbeats(brick: Path) -> list[Heartbeat]:
 
 def _read_heartbeat(path: Path) -> Heartbeat:
     """Read a heartbeat. If its node's clock is ahead of the local one, its report is dated by the local clock."""
+    written_at = path.stat().st_mtime  # first, so that an old report never gets a new time
     sent_at, report, *_ = *path.read_text(encoding="utf-8", errors="replace").splitlines(), "", ""
-    heartbeat = parse_heartbeat(path.name.removeprefix(HEARTBEAT_PREFIX), path.stat().st_mtime, report)
-    lead = int(sent_at) - heartbeat.written_at if sent_at.isdecimal() and heartbeat.counted_at else 0
+    heartbeat = parse_heartbeat(path.name.removeprefix(HEARTBEAT_PREFIX), written_at, report)
+    lead = int(sent_at) - written_at if sent_at.isdecimal() and heartbeat.counted_at else 0
     return replace(heartbeat, counted_at=heartbeat.counted_at - lead) if lead > 1 else heartbeat
 
 

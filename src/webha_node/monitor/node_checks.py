@@ -5,9 +5,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from typing import NamedTuple
 
-from webha_node.monitor import brick_problems, capacity, insecure_versions, site_limits
+from webha_node.monitor import brick_problems, capacity, insecure_versions, path_problems, site_limits
 from webha_node.monitor.state import Problem, create_problem
-from webha_node.network import problems as path_problems
 
 
 @dataclass(frozen=True)
@@ -49,8 +48,9 @@ def _find_path_problems(values: Values) -> Iterable[Problem]:
     return path_problems.find_problems(values.name, values.nodes, values.render_port) if values.paths else ()
 
 
+PATH_CHECK = Check(path_problems.CODES, _find_path_problems, interval=0)  # webha-watch runs it for fewer nodes
 CHECKS = (
-    Check(path_problems.CODES, _find_path_problems),
+    PATH_CHECK,
     Check(capacity.CODES, lambda values: capacity.find_shortages(values.brick), is_in_status=False),
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
     Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=0),

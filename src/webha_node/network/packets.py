@@ -98,7 +98,7 @@ def _parse_answer(segment: bytes, seconds: float) -> Answer:
     return Answer(bool(segment[13] & _SYN), seconds, int.from_bytes(segment[22:24]) + HEADER_BYTES if has_mss else None)
 
 
-def exchange_datagrams(addresses: Collection[str], port: int, seconds: float) -> set[str]:
+def exchange_datagrams(source: str, addresses: Collection[str], port: int, seconds: float) -> set[str]:
     """Send UDP packets from and to ``port``, as Corosync does, and return the addresses from which some arrive.
 
     The other nodes must do the same meanwhile. A raw socket works beside Corosync, and gets what passes the firewall.
@@ -106,6 +106,7 @@ def exchange_datagrams(addresses: Collection[str], port: int, seconds: float) ->
     datagram = struct.pack("!HHHH", port, port, 8 + len(_GREETING), 0) + _GREETING
     heard, deadline = set[str](), time.monotonic() + seconds
     with socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP) as raw:
+        raw.bind((source, 0))
         while time.monotonic() < deadline:
             for address in addresses:
                 with suppress(OSError):

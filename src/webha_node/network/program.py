@@ -17,7 +17,9 @@ def main(values: Values) -> None:
     """Print the reports for a ``MeasurePaths`` request, which all nodes get at the same time."""
     request = protocol.decode_request(sys.stdin.read(), [protocol.MeasurePaths])
     addresses = {name: values.nodes[name] for name in request.peers}
-    heard = packets.exchange_datagrams(addresses.values(), request.corosync_port, _MEETING_SECONDS)
+    heard = packets.exchange_datagrams(
+        values.nodes[values.name], addresses.values(), request.corosync_port, _MEETING_SECONDS
+    )
     reports = measure_paths(addresses, request.render_port)
     print(
         json.dumps({name: asdict(replace(reports[name], is_udp_received=addresses[name] in heard)) for name in reports})

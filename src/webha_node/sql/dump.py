@@ -90,7 +90,7 @@ _SYSTEM_DATABASES = {
 }
 _CLIENT_COMMAND_PATTERN = re.compile(rb"(\\|(system|source|tee|pager|edit)\s)", re.IGNORECASE)
 _MAX_QUOTED_CHARS = 60  # how much of a line an error message quotes
-DELIMITER_PATTERN = re.compile(rb"DELIMITER\s+(\S+)", re.IGNORECASE)
+DELIMITER_PATTERN = re.compile(rb"DELIMITER\s+['\"`]?(\S+?)['\"`]?(?!\S)", re.IGNORECASE)
 _COMMENT_START_PATTERN = re.compile(rb"/\*(?!M?!)")
 _VERSIONED_DATA_PATTERN = re.compile(rb"(/\*M?!\d*\s*)?(INSERT|REPLACE)\b", re.IGNORECASE)
 # Messages that end up in a dump if standard error is merged into it (docker exec -t, ssh -t). None means lost data.

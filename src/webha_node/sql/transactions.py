@@ -40,7 +40,9 @@ def group_inserts(lines: Iterable[bytes]) -> Iterator[bytes]:
             yield b"COMMIT" + lexer.delimiter
             uncommitted_bytes = 0
         if is_insert and not uncommitted_bytes:
-            yield b"START TRANSACTION" + lexer.delimiter
+            # Without unique_checks, InnoDB fills an empty table in bulk (MDEV-515). A duplicate in an INSERT IGNORE
+            # would then silently undo the whole transaction.
+            yield b"SET unique_checks=1%sSTART TRANSACTION%s" % (lexer.delimiter, lexer.delimiter)
         if is_insert or uncommitted_bytes:
             uncommitted_bytes += len(piece)
         elif b"NO_BACKSLASH_ESCAPES" in piece.upper():  # the lexer could take a string's contents for a statement

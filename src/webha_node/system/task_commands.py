@@ -60,7 +60,7 @@ _BACKUP = Scope(
 )
 _FENCING = ("fencing", "sbd_*", "stonith_enabled", "fence_password*")
 _MEMBERSHIP = Scope(
-    ("address", "ssh_*", *_FENCING, "vip_netmask", "mariadb_*", "*_packages"),
+    ("address", "ssh_*", *_FENCING, "vip_netmask", "mariadb_*", "*_packages", "network_checks"),
     reconfigures=True,
     allows_eviction=True,
 )

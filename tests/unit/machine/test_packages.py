@@ -32,10 +32,13 @@ def record_packages(file, **settings):
 @pytest.mark.parametrize(
     ("settings", "steps"),
     [
-        ({}, ["Firewall: packages", COMBINED_OPERATION, *STEPS]),
-        ({"firewall": False}, [COMBINED_OPERATION, *STEPS]),
-        ({"wsrep_sst_method": "rsync"}, ["Firewall: packages", COMBINED_OPERATION, *STEPS]),
-        ({"backup_target": "/srv/points"}, ["Firewall: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
+        ({}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS]),
+        ({"firewall": False}, ["Network: packages", COMBINED_OPERATION, *STEPS]),
+        ({"wsrep_sst_method": "rsync"}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS]),
+        (
+            {"backup_target": "/srv/points"},
+            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"],
+        ),
     ],
 )
 def test_combined_package_installation_covers_the_packages_of_every_deploy_step(settings, steps):

@@ -17,7 +17,7 @@ old_connection = socket.create_connection(("127.0.0.1", 24007)), glusterd.accept
 rules = "table ip t {\\nchain c { type filter hook input priority 0; %s\\n}\\n}\\n" % sys.argv[1]
 subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True)
 report = vars(paths.measure_paths({"peer": "127.0.0.1"}, 8083)["peer"])
-report["is_udp_received"] = bool(packets.exchange_datagrams(["127.0.0.1"], 5405, 1))
+report["is_udp_received"] = bool(packets.exchange_datagrams("127.0.0.1", ["127.0.0.1"], 5405, 1))
 assert not select.select([glusterd, transfer], [], [], 0)[0], "a daemon has seen a connection"
 print(json.dumps(report))
 """

@@ -7,8 +7,8 @@ import pytest
 from webha.network.decisions import find_path_problems
 from webha.run.login_errors import advise_on_error
 from webha.status.hosts import list_path_problems
+from webha_node.monitor.path_problems import describe_path
 from webha_node.network.paths import PathReport
-from webha_node.network.problems import describe_path
 
 WORKING, NARROW = PathReport((), 0.2, 1500), PathReport((), 0.2, 1500, 1400)
 

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from webha_node.monitor.path_problems import CODES as PATH_CODES
 from webha_node.monitor.state import Failover, Problem
-from webha_node.network.problems import CODES as PATH_CODES
 
 SITE_TOPIC = "site"  # the topic for a site that is not served
 # Maps each topic to the number of alerts sent about it and whether it is open. The mark with the higher number is

@@ -18,7 +18,7 @@ from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, query_fencing_state
-from webha_node.monitor.node_checks import CHECKS, Check, Values
+from webha_node.monitor.node_checks import CHECKS, PATH_CHECK, Check, Values
 from webha_node.monitor.page import live
 from webha_node.monitor.page.markup import render_status_page
 from webha_node.monitor.problems import MonitorSnapshot, find_problems, find_unverifiable_codes, is_donor_message
@@ -67,6 +67,7 @@ class NodeMonitor:
             for check in (*_OWN_CHECKS, *CHECKS)
             if check.interval
         }
+        self.node_checks[PATH_CHECK.codes] = PeriodicCheck(self._check_paths_to_members, 60)
         self.fencing = PeriodicCheck(query_fencing_state, 15)
         self.queue_timeouts: PeriodicCheck[None] = PeriodicCheck(QueueTimeoutWatcher().mark_overloaded_sites, 5)
         self.known_problems = state.read_previous_problems()
@@ -76,6 +77,12 @@ class NodeMonitor:
         self._silent_members: tuple[str, ...] = ()  # Members that publish no report.
         # Time and value of the last reading of Galera's flow control pause counter.
         self._last_pause_sample: tuple[float, float] | None = None
+
+    def _check_paths_to_members(self) -> tuple[Problem, ...] | None:
+        """Check only the paths to Corosync's members, because the other nodes may simply be off."""
+        view = self.members.get_latest_result()
+        nodes = {name: address for name, address in self.values.nodes.items() if view and name in view.members}
+        return PATH_CHECK.run(replace(self.values, nodes=nodes)) if view else None
 
     def start_checks(self) -> None:
         """Start the threads for the checks that apply to this node and for sending alerts."""
@@ -128,8 +135,6 @@ class NodeMonitor:
         away = () if members is None else tuple(node for node in values.nodes if node not in members.members)
         self.departures.update_from_log()
         results = {codes: check.get_latest_result() for codes, check in self.node_checks.items()}
-        found = [problem for problems in results.values() for problem in problems or ()]
-        present = members.members if members else frozenset()  # the others may simply be off
         return MonitorSnapshot(
             seen=measurements,
             volume=values.volume,
@@ -152,7 +157,12 @@ class NodeMonitor:
             slow_node=slow_node.read_slow_node(),
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
-            found=tuple(problem for problem in found if problem.code != "path-blocked" or problem.about in present),
+            found=tuple(
+                problem
+                for problems in results.values()
+                for problem in problems or ()
+                if not (problem.code == "path-blocked" and problem.about in away)
+            ),
             unverified=tuple(code for codes, problems in results.items() if problems is None for code in codes),
             further_points=self.further_restore_points.get_latest_result(),
         )

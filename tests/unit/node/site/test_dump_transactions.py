@@ -42,6 +42,7 @@ def test_single_rows_share_transactions_that_stay_below_the_write_set_limit(serv
         FIRST + b"\n/* two\nlines */ INSERT INTO t\nVALUES ('b');\n",
         b"BEGIN;\n" + FIRST + b"\nCOMMIT;\nLOCK TABLES t WRITE;\n" + SECOND + b"\nUNLOCK TABLES;\n",
         FIRST + b"\nSET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + SECOND,
+        FIRST + b"\nDELIMITER '//'\n" + SECOND[:-1] + b"//\n",
         FIRST + b"\nDELIMITER $$\n" + SECOND[:-1] + b"$$\n",
         FIRST + b"\n DELIMITER ;;\nCREATE OR REPLACE PROCEDURE p() BEGIN\n" + SECOND + b"\nEND;;\nDELIMITER ;\nCALL p;",
     ],
@@ -59,3 +60,10 @@ def test_no_commit_is_added_inside_a_string_that_has_no_backslash_escapes(server
 @pytest.mark.usefixtures("server")
 def test_error_names_the_line_of_the_dump():
     assert "at line 4:" in load(FIRST + b"\nDO 1;\nINSERT INTO missing VALUES (1);\n")
+
+
+def test_ignored_duplicate_does_not_undo_the_earlier_rows_of_its_transaction(server):
+    header = b"ALTER TABLE t MODIFY v CHAR(1) PRIMARY KEY;\nSET unique_checks=0, foreign_key_checks=0;\n"
+    assert load(header + FIRST + SECOND + SECOND.replace(b"INSERT", b"INSERT IGNORE")) == ""
+    assert server.run_query("SELECT v FROM t ORDER BY v").split() == ["a", "b"]
+    assert "ERROR" in load(header + FIRST + FIRST)
