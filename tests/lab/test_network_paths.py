@@ -49,6 +49,12 @@ def test_writes_go_on_if_large_packets_to_a_passive_node_are_lost_and_the_status
     nodes.on(
         active, "mariadb -e 'CREATE OR REPLACE DATABASE webha_paths; CREATE TABLE webha_paths.t (id INT KEY, v TEXT)'"
     )
+    # After an earlier fault, the connections would still use small packets.
+    nodes.on(
+        passive, "; ".join(f"ss -Kt dst {address}" for name, address in nodes.ADDRESSES.items() if name != passive)
+    )
+    nodes.on(active, WRITE_LOOP.replace("SECONDS_TO_RUN", "8"))
+    nodes.wait_for_healthy_cluster()
     with impair_network(Conditions(mtu={passive: 1400})):
         times = nodes.on(active, WRITE_LOOP.replace("SECONDS_TO_RUN", str(seconds))).split()
         status = read_status()
