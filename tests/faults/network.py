@@ -30,6 +30,7 @@ from webha_node.values import NODE_ARCHIVE
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 DELAYS, DUMP_ROWS = (0, 2, 10), 50_000
+REQUESTS_PER_SECOND = 4  # every second one changes two files in the same folder, and those changes take turns
 _ORDER = {
     "payment_method": "cod",
     "billing_address": dict.fromkeys(("first_name", "last_name", "address_1", "city"), "Example")
@@ -62,7 +63,7 @@ def impair_network(conditions: paths.Conditions) -> Iterator[None]:
 @contextmanager
 def install_probe(cluster: ClusterFolder) -> Iterator[Site]:
     """Provide the client of the fault benchmarks."""
-    probe = Site(user=nodes.on("nodoha", f"stat -c %U {cluster.sites[0].uploads}/"))
+    probe = Site(REQUESTS_PER_SECOND, user=nodes.on("nodoha", f"stat -c %U {cluster.sites[0].uploads}/"))
     visitor.connect_guest()
     try:
         probe.prepare()
