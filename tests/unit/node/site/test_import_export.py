@@ -97,7 +97,8 @@ def import_dump(root: Path, path: Path, updates: int = 0) -> FakeSite:
 
 def test_database_import_runs_its_steps_in_order_and_records_the_dumps_checksum(root, fake_database, tmp_path):
     import_dump(root, write_dump(tmp_path))
-    assert (tmp_path / "sql").read_text().startswith("CREATE TABLE x (a int);\nINSERT INTO x VALUES (1);\n")
+    rows = "SET unique_checks=1;START TRANSACTION;INSERT INTO x VALUES (1);\n"
+    assert (tmp_path / "sql").read_text().startswith(f"CREATE TABLE x (a int);\n{rows}")
     text = " ".join(fake_database["statements"])
     order = (
         "EMPTY",
