@@ -67,6 +67,7 @@ node_states = survey.collect_from_nodes(
 if node_states is not None:
     node_states = add_further_sites(node_states)
     names = tuple(node.name for node in nodes)
+    login_errors.examine_sessions(host.state.inventory.get_host(name) for name in names if not node_states.get(name))
     expected = ExpectedStack(names, data, login_errors.get_advice(names))
     status_report = build_report(node_states, expected)
     for site_name in list_sites_to_recheck(status_report, data):

@@ -88,7 +88,7 @@ def find_lock_conflicts(nodes: LockStatesByNode, takeover: bool, now: float) -> 
     free = {name for name, lock_state in nodes.items() if lock_state is not None and lock_state.lock is None}
     unreadable_message = (
         f"cannot read {LOCK_FILE}, so another run may hold the cluster's lock: log in there as this run does, "
-        "and look at that file"
+        "and look at that file. The cause can also be an expired password, or a sudo that asks for one"
     )
     conflicts = [f"{name}: {unreadable_message}" for name in status.unknown]
     for lock_copies in status.held:

@@ -3,11 +3,17 @@
 import re
 import shlex
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 
+import gevent
+from paramiko import SSHException
 from pyinfra.api.exceptions import ConnectError
+from pyinfra.api.host import Host
 from pyinfra.connectors.ssh import SSHConnector
 
 from webha.run.current import get_run
+
+_EXAMINATION_SECONDS = 1
 
 
 class _AdviceByNode(dict[str, str]):
@@ -27,16 +33,44 @@ def connect_and_record_error(connect: Callable[[SSHConnector], None], connector:
 
 
 def advise_on_error(node: str, error: str, port: object = None, known_hosts: str | None = None) -> str:
-    """Return the advice for an error of pyinfra's SSH connector, or an empty string if the inventory may be wrong."""
+    """Return the advice for an error of pyinfra's SSH connector, or an empty string if the node did not answer."""
     if match := re.search(r"Host key for (\S+) does not match", error):
         entry = match[1] if str(port or 22) == "22" else f"[{match[1]}]:{port}"
         command = shlex.join(("ssh-keygen", "-R", entry, *(("-f", str(known_hosts)) if known_hosts else ())))
         return f"the SSH host key of {node} has changed; if you expect that, as after a reinstallation, run {command}"
+    if "No host key for" in error:
+        return f"the SSH host key of {node} is unknown; log in once with ssh, or add the key to your known_hosts file"
     # The kernel has accepted the connection, but sshd is too slow or has dropped it (MaxStartups in sshd_config(5)).
     if re.search(
         r"protocol banner|reset by peer|EOF error|No existing session|Authentication timeout|sshd is too slow", error
     ):
         return f"sshd on {node} does not finish a login; check that node's load, memory and disk on its console"
+    if "Authentication error" in error:
+        return f"{node} has refused the key; check the user and the key in inventory.py"
+    return ""
+
+
+def examine_sessions(hosts: Iterable[Host]) -> None:
+    """Record advice for those of these hosts whose login has succeeded, but which run no command as root."""
+
+    def examine(host: Host) -> None:
+        client = getattr(host.connector, "client", None)
+        if client is None or not host.connected:
+            return
+        with gevent.Timeout(_EXAMINATION_SECONDS, False), suppress(SSHException, OSError, EOFError):
+            _, _, errors = client.exec_command("LC_ALL=C sudo -n true" if host.data.get("_sudo") else "true")
+            if advice := advise_on_session(host.name, errors.read().decode(errors="replace")):
+                get_run().get_part(_AdviceByNode)[host.name] = advice
+
+    gevent.joinall([gevent.spawn(examine, host) for host in hosts])
+
+
+def advise_on_session(node: str, errors: str) -> str:
+    """Return the advice for what sshd or sudo has printed in place of running a command, or an empty string."""
+    if "password has expired" in errors:
+        return f"the SSH user's password on {node} has expired; log in with ssh to change it"
+    if "a password is required" in errors:
+        return f"sudo on {node} asks for a password; give the SSH user NOPASSWD in /etc/sudoers.d"
     return ""
 
 

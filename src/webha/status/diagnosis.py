@@ -38,9 +38,12 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     unreachable = tuple(name for name in expected.names if name not in statuses)
     advice = "; ".join(expected.login_advice.values())
     if not statuses:
-        step = "switch the machines on, or check their addresses and login in inventory.py"
-        step = f"{advice}. Otherwise, {step}" if advice else step
-        return Diagnosis("node-unreachable", "no node answers", step, STATUS_HINT.line, unreachable)
+        cause, step = "no node answers", "switch the machines on, or check their addresses and login in inventory.py"
+        if expected.login_advice.keys() >= set(unreachable):
+            cause, step = "no node accepts the login", advice
+        elif advice:
+            step = f"{advice}. Otherwise, {step}"
+        return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, unreachable)
     slow = diagnose_slow_node(statuses)
     if known := _diagnose_recovery(statuses, expected) or (slow if slow and {*unreachable} <= {*slow.absent} else None):
         return known

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from webha.network.decisions import find_path_problems
-from webha.run.login_errors import advise_on_error
+from webha.run.login_errors import advise_on_error, advise_on_session
 from webha.status.hosts import list_path_problems
 from webha_node.monitor.path_problems import describe_path
 from webha_node.network.paths import PathReport
@@ -56,4 +56,20 @@ def test_changed_host_key_gets_the_command_that_removes_it():
 def test_starved_node_is_told_from_a_wrong_inventory():
     assert "load, memory and disk" in advise_on_error("web1", "SSH error (Error reading SSH protocol banner)")
     assert advise_on_error("web1", "Could not connect (timed out)") == ""
-    assert advise_on_error("web1", "Authentication error (username=root) (Authentication failed.)") == ""
+
+
+@pytest.mark.parametrize(
+    ("advise", "error", "advice"),
+    [
+        (advise_on_error, "Authentication error (username=root) (Authentication failed.)", "has refused the key"),
+        (
+            advise_on_error,
+            "SSH error (StrictPolicy: No host key for web1 found in known_hosts)",
+            "key of web1 is unknown",
+        ),
+        (advise_on_session, "WARNING: Your password has expired.\nPassword change required", "has expired"),
+        (advise_on_session, "sudo: a password is required\n", "NOPASSWD"),
+    ],
+)
+def test_node_that_answers_but_refuses_the_login_is_not_taken_for_one_that_is_off(advise, error, advice):
+    assert advice in advise("web1", error)
