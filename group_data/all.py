@@ -681,6 +681,10 @@ drupal_trusted_hosts = []
 # other new site uses 15, and an existing site keeps its current value.
 drupal_cron_minutes = None
 
+# True: the site runs no cron, sends no mail and cannot connect to other servers. Set this before you import a copy
+# of a live site, and remove it when the site goes live. See docs/moving-in.md.
+site_quiet = False
+
 # --- Several sites ------------------------------------------------------------------------------------------------
 
 # Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains

@@ -86,6 +86,8 @@ if context.is_cluster_node():
     if data.has_site_accounts:
         php.finish_site_services(data, sizes, debian)
 
+    php.remove_unused_blocks(data)
+
     # The nodes link these folders only now that Apache protects them.
     machine.managed_files(
         name="Apache: list of writable folders",

@@ -1,15 +1,20 @@
 """Import the database and uploads of an existing site.
 
 First set site_source to the site's code, and deploy with --data site_install=False. One archive, such as a hosting
-provider's backup, may be given for several options.
+provider's backup, may be given for several options. A plain import needs an empty database, and only adds uploads.
+With the option replace, the site is saved as a restore point, and its data becomes equal to what you give.
 
 Options:
     --data site=NAME          the site, if there are several
     --data database=DUMP      the SQL dump to import
-    --data files=ARCHIVE      the uploads to import
-    --data private=ARCHIVE    Drupal's private files
+    --data files=ARCHIVE      the uploads to import, as an archive or a folder
+    --data private=ARCHIVE    Drupal's private files, as an archive or a folder
+    --data replace=True       replace the database and the uploads, instead of adding to them
+    --data confirm=CLUSTER    the cluster's name, to replace them
+    --data live=True          replace them although the site is not quiet, and may have new data
+    --data max_delete=COUNT   the number of uploads that this may delete; by default half, or 100
 
-See docs/sites.md.
+See docs/moving-in.md.
 """
 
 from functools import partial
@@ -23,13 +28,14 @@ from webha.programs import values as programs
 from webha.run import context
 from webha.site import preflight
 from webha.site.settings_files import render_update_script
-from webha.site.transfer import dumps, inputs, operations
+from webha.site.transfer import announcements, dumps, inputs, operations, replacing
 from webha.site.transfer.dump_tables import require_usable_tables
-from webha.site.transfer.uploads import read_uploads_archive
+from webha.site.transfer.uploads import read_uploads_once
 from webha_node.system.hints import OptionHint
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
+    names = [node.name for node in nodes]
     data = context.get_site_settings()
     step = data.site.name_step("Site")
     location = data.site
@@ -49,37 +55,48 @@ if context.is_cluster_node():
     if dump_path and dump:
         require_usable_tables(dump_path, dump.tables, data.site.app, data.site.root)
         # An earlier task of the same run may still have to create the site.
-        if (uploads_path or private_path) and context.is_command_run() and context.is_first_node():
+        if (uploads_path or private_path) and not data.replace and context.is_command_run() and context.is_first_node():
             preflight.require_importable_dump(data, dump.checksum)
+
+    uploads = {
+        what: context.call_or_abort(partial(read_uploads_once, private=what == "private"), path)
+        for what, path in (("files", uploads_path), ("private", private_path))
+        if path
+    }
+    salts = announcements.read_salts(data.site) if dump and context.is_first_node() else {}
 
     machine.managed_files(
         name=f"{step}: programs on the nodes",
         files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
-    operations.import_data(
-        name=f"{step}: import uploads",
-        what="files",
-        path=context.call_or_abort(read_uploads_archive, uploads_path) if uploads_path else None,
-        nodes=[member.name for member in nodes],
-        where=location,
-        _if=context.is_first_node,
-    )
+    if not data.replace:
+        for what, title in (("files", "uploads"), ("private", "private files")):
+            operations.import_data(
+                name=f"{step}: import {title}",
+                what=what,
+                path=uploads.get(what),
+                nodes=names,
+                where=location,
+                _if=context.is_first_node,
+            )
 
-    operations.import_data(
-        name=f"{step}: import private files",
-        what="private",
-        path=context.call_or_abort(partial(read_uploads_archive, private=True), private_path) if private_path else None,
-        nodes=[member.name for member in nodes],
-        where=location,
-        _if=context.is_first_node,
-    )
+        operations.import_data(
+            name=f"{step}: import database",
+            what="database",
+            path=dump,
+            nodes=names,
+            where=location,
+            salts=salts,
+            _if=context.is_first_node,
+        )
+    elif context.is_first_node():
+        replacing.replace_site_data(
+            name=f"{step}: replace its data",
+            plan=replacing.plan_replacement(data, names, dump, uploads, salts),
+            nodes=names,
+            where=location,
+        )
 
-    operations.import_data(
-        name=f"{step}: import database",
-        what="database",
-        path=dump,
-        nodes=[member.name for member in nodes],
-        where=location,
-        _if=context.is_first_node,
-    )
+    if dump and context.is_first_node():
+        announcements.warn_about_jobs(data.site)

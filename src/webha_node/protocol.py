@@ -207,6 +207,7 @@ class ImportFile(SiteRequest, verb="bring"):
     checksum: str
     files: int | None = None  # the number of files in the archive
     unpacked_bytes: int = 0  # the space that they take
+    salts: Mapping[str, str] | None = field(default=None, repr=False)  # WordPress's constants on the old server
 
 
 class ExportSite(SiteRequest, verb="export"):
@@ -282,6 +283,24 @@ class CopyData(CopyRequest, verb="data"):
     saved_point: str = ""  # the restore point that undoes it
 
 
+class ListUploads(OneSiteRequest, verb="list-uploads"):
+    """Print the site's files of these kinds (files, private) with their checksums, as JSON."""
+
+    program = "copy"
+    kinds: Sequence[str]
+
+
+class ReplaceData(OneSiteRequest, verb="replace"):
+    """Replace the data of a site that ``CloseForImport`` has closed, and open it."""
+
+    program = "copy"
+    changes: Sequence[Mapping[str, Any]]  # the fields of webha_node.site.transfer.mirror.Change
+    dump: str  # its path on the node; empty if the database stays
+    checksum: str
+    salts: Mapping[str, str] = field(repr=False)
+    has_tables: bool
+
+
 class BackupRequest(OneSiteRequest):
     """A request to :mod:`webha_node.backup.program`."""
 
@@ -310,6 +329,14 @@ class CreateRestorePoint(BackupRequest, verb="make"):
 
 class SaveBeforeCopy(BackupRequest, verb="save"):
     """Save a site that is about to be overwritten, and print the restore point with its last complete state."""
+
+
+class CloseForImport(BackupRequest, verb="close"):
+    """Close a site whose data an import replaces, save it, and print the restore point that undoes the import."""
+
+    parts: str  # those of database, files and private that are replaced
+    command: str  # the command that repeats the import
+    has_data: bool
 
 
 class Restore(BackupRequest, verb="restore"):

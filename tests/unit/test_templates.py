@@ -35,7 +35,11 @@ def rendered():
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
-        ("apache", ("apache/site", "apache/staging"), {"further_sites": FURTHER_SITES}),
+        (
+            "apache",
+            ("apache/site", "apache/staging", "apache/block-", "apache/discard-"),
+            {"further_sites": FURTHER_SITES},
+        ),
         ("apache", "object_cache/", {"object_cache": True}),
         ("apache", "proxy/", {"render_on_all_nodes": True, "client_limits": True}),
         ("drupal", "proxy/", {"render_on_all_nodes": True}),

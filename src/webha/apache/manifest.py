@@ -125,7 +125,7 @@ def list_packages(data: Settings) -> tuple[str, ...]:
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
     has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
     app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
-    app_packages += ("nftables",) * any(site.staging_of for site in data.sites)
+    app_packages += ("nftables",) * any(site.is_quiet for site in data.sites)
     return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
 
 

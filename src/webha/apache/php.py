@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from webha.apache import manifest, page_cache
+from webha.apache import manifest, page_cache, quiet
 from webha.apache.handler import WebTier
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -50,7 +50,7 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
         "session.save_path": f"{site.root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,
-        **(sendmail if site.staging_of else {}),
+        **({"sendmail_path": f"{quiet.get_block(site).sendmail} -t"} if site.is_quiet else {}),
     }
     if values.get("open_basedir"):
         required_paths = (

@@ -4,7 +4,7 @@ import json
 from dataclasses import asdict
 from posixpath import dirname
 
-from webha.apache import manifest, php, staging
+from webha.apache import manifest, php, quiet, staging
 from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
@@ -44,7 +44,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         sandbox=sandbox,
         launcher=folder / LAUNCHER_FILE,
         create_folders=build_tmpfiles_command(tmpfiles),
-        block_outbound=folder / staging.OUTBOUND_SCRIPT if site.staging_of else None,
+        block_outbound=quiet.get_block(site).script if site.staging_of else None,
     )
     directories = render.render(
         "apache/site-tmpfiles.conf.j2",
@@ -65,6 +65,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
             if site.staging_of
             else render_mail_files(read_mail_settings(data), site.account)
         ),
+        *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
         File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
         File(tmpfiles, directories),

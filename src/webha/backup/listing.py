@@ -16,7 +16,7 @@ LIST_SCRIPT = load_script(
     "backup/list_points", ENVIRONMENT=str(repository.ENVIRONMENT_FILE), CACHE=str(repository.CACHE_DIR)
 )
 TAG_DESCRIPTIONS = {
-    repository.BEFORE_RESTORE_TAG: "saved before a restore",
+    repository.BEFORE_RESTORE_TAG: "saved before a restore or an import",
     repository.BEFORE_COPY_TAG: "saved before a copy",
     repository.INCONSISTENT_TAG: "database and files from different moments",
     repository.UNVERIFIED_TAG: "unverified, and may lack files",

@@ -5,7 +5,7 @@ from pprint import pformat
 
 import click
 
-from webha.cli import console, project, pull, tasks
+from webha.cli import check, console, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
 from webha.settings.names import get_preferred_name
 from webha.settings.schema import VALIDATORS, Settings
@@ -22,7 +22,7 @@ class SectionedGroup(click.Group):
     """A group whose help lists the commands under headings."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        sections = {"Folder": ["init", "pull", "refresh", "settings"]}
+        sections = {"Folder": ["check", "init", "pull", "refresh", "settings"]}
         sections |= {title: [task.name for task in commands] for title, commands in task_commands.SECTIONS.items()}
         sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
@@ -65,6 +65,7 @@ def settings(word: str) -> None:
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
 
 
+cli.add_command(check.check)
 cli.add_command(project.init)
 cli.add_command(pull.pull)
 cli.add_command(project.refresh)

@@ -159,7 +159,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
     click.echo(
         "    webha deploy    # shows the changes and asks\n"
         "    webha status\n\n"
-        "The manual starts at docs/install.md. If you have a site already, read docs/sites.md before you deploy."
+        "The manual starts at docs/install.md. If you have a site already, read docs/moving-in.md before you deploy."
     )
 
 

@@ -4,6 +4,7 @@ The format is detected from the file's content, not from its name.
 """
 
 import lzma
+import os
 import re
 import stat
 import tarfile
@@ -13,6 +14,7 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from functools import partial
 from io import BufferedReader
+from operator import attrgetter
 from pathlib import Path
 from typing import IO, Any
 
@@ -35,6 +37,7 @@ ARCHIVE_READ_ERRORS = (
     NotImplementedError,
     UnicodeError,
 )
+LFS_POINTER = b"version https://git-lfs"
 _HEAD_BYTES = 1024  # enough to identify the file type
 # Signatures of the formats that the nodes' Python cannot read as tar: zip, and zstd before 3.14.
 MAGIC_UNSUPPORTED_ON_NODES = (ZIP_MAGIC, ZSTD_MAGIC)
@@ -49,7 +52,7 @@ _OTHER_FILE_TYPES = {
     b"\x1f\x9d": ("compressed with compress", "unpack it (uncompress FILE.Z) and use the tar archive in it"),
     b"LZIP": ("compressed with lzip", "unpack it (lzip -d FILE) and use the tar archive in it"),
     b"!<arch>": ("a Debian package", "name a tar archive of the site"),
-    b"version https://git-lfs": ("a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
+    LFS_POINTER: ("a Git LFS pointer, not the file", "fetch the file itself with git lfs pull"),
     b"-- ": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
     b"/*": ("a database dump", f"import it with {TaskHint('import_site', database='FILE')}"),
     b"<?php": ("a PHP file", "pack the whole folder with tar -czf"),
@@ -93,8 +96,15 @@ def translate_archive_errors(path: Path) -> Generator[None]:
 def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
     """Yield each member of an archive in order, with a function that opens its content.
 
-    Raises ReleaseError, with a remedy, if the file is not an archive or is damaged.
+    A directory is read as if it had been packed with ``tar -C DIRECTORY .``. Raises ReleaseError, with a remedy, if the
+    file is not an archive or is damaged.
     """
+    if path.is_dir():
+        try:
+            yield from ((member, partial(open_member, path, member)) for member in _iter_directory(path, "."))
+        except OSError as error:
+            raise ReleaseError(f"{error.filename} cannot be read: {error.strerror}") from error
+        return
     with translate_archive_errors(path):
         if not read_magic_bytes(path):
             raise ReleaseError(f"{path} is empty: download or pack it again")
@@ -110,7 +120,30 @@ def iter_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
             raise ReleaseError(f"{path} is empty: download or pack it again")
 
 
+def open_member(directory: Path, member: ArchiveMember) -> BufferedReader:
+    try:
+        return open(f"{directory}/{member.name}", "rb")  # noqa: PTH123 (Path is slow for this many files)
+    except OSError as error:
+        raise ReleaseError(f"{directory / member.name} cannot be read: {error.strerror}") from error
+
+
+def _iter_directory(directory: Path, folder: str) -> Iterator[ArchiveMember]:
+    with os.scandir(directory / folder) as children:
+        entries = sorted(children, key=attrgetter("name"))
+    for entry in entries:
+        name = f"{folder}/{entry.name}"
+        if entry.is_symlink():
+            yield ArchiveMember(name, "link", target=str(Path(entry).readlink()))
+        elif entry.is_dir():
+            yield ArchiveMember(name, "folder")
+            yield from _iter_directory(directory, name)
+        elif entry.is_file():
+            yield ArchiveMember(name, "file", entry.stat().st_size)
+
+
 def read_magic_bytes(path: Path) -> bytes:
+    if path.is_dir():
+        return b""
     with path.open("rb") as file:
         return file.read(len(ZIP_MAGIC))
 

@@ -31,9 +31,13 @@ def write_folder_list(folder: Path, members: Iterable[ArchiveMember], cache: Pat
     return path
 
 
+def get_folder(path: Path) -> Path:
+    return path.with_suffix(".folder").readlink()
+
+
 def iter_folder_members(path: Path) -> Iterator[tuple[ArchiveMember, Callable[[], Any]]]:
     """Yield each entry of the listed folder, with a function that opens its content."""
-    folder = path.with_suffix(".folder").readlink()
+    folder = get_folder(path)
     for fields in json.loads(path.read_bytes().removeprefix(MAGIC)):
         member = ArchiveMember(*fields)
         yield member, partial(open, f"{folder}/{member.name.removeprefix(TOP_DIR)}", "rb")

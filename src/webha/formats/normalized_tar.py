@@ -9,9 +9,9 @@ import re
 import shutil
 import tarfile
 from array import array
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from itertools import pairwise
 from operator import attrgetter
 from pathlib import Path
@@ -21,8 +21,11 @@ from typing import IO
 from webha.formats.archive_listing import Listing, iter_with_progress
 from webha.formats.archive_reader import (
     CHUNK_BYTES,
+    LFS_POINTER,
     MAGIC_UNSUPPORTED_ON_NODES,
+    ContentOpener,
     iter_members,
+    open_member,
     read_magic_bytes,
     translate_archive_errors,
 )
@@ -37,6 +40,8 @@ BLOCK_BYTES = 4096
 MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/sites.md
 _MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
 _PROGRESS_TEMPLATE = "{count} files, {mb} MB"
+_SETTINGS_NAMES = ("wp-config.php", "wp-config.local.php", ".env", "settings.php", "settings.local.php")
+_LFS_POINTER_SIZES = range(120, 150)  # three lines, of which only the size varies (git-lfs's specification)
 _MACOS_METADATA_NAMES = ("__MACOSX", ".DS_Store")
 
 
@@ -51,6 +56,9 @@ class ArchiveContents:
     versions: Mapping[int, str] = field(compare=False)  # application versions, by member index
     minimum_php: Mapping[int, tuple[int, int]] = field(compare=False)  # required PHP versions, by member index
     top: str = ""  # the directory, with a trailing slash
+    # These two have paths from the top of the archive.
+    settings_files: Mapping[str, bytes] = field(default_factory=dict, compare=False, repr=False)
+    lfs_pointers: Collection[str] = field(default=(), compare=False)
 
     @property
     def paths(self) -> Iterator[str | None]:
@@ -78,6 +86,12 @@ class ArchiveContents:
             if path and member.kind == "link" and is_escaping_link(path, member.target)
         ]
 
+    def iter_contents(self) -> Iterator[tuple[ArchiveMember, ContentOpener]]:
+        """Yield the members with their contents. Files that a directory has gained since the scan are left out."""
+        if self.path.is_dir():
+            return ((member, partial(open_member, self.path, member)) for member in self.members)
+        return iter_members(self.path)
+
     def iter_names(self) -> Iterator[str]:
         return (name for name in self.paths if name)
 
@@ -104,11 +118,11 @@ def _get_sole_name(names: Iterator[str]) -> str | None:
 
 
 def read_archive_contents(path: Path) -> ArchiveContents:
-    """Return the contents of an archive.
+    """Return the contents of an archive or a directory.
 
     Raises ReleaseError if the file is not an archive, is damaged or has paths that escape from it.
     """
-    if not path.is_file():
+    if not (path.is_file() or path.is_dir()):
         raise ReleaseError(f"{path}: no such file on the control machine")
     file_stat = path.stat()
     return _scan_archive(path, file_stat.st_mtime_ns, file_stat.st_size)
@@ -117,20 +131,26 @@ def read_archive_contents(path: Path) -> ArchiveContents:
 @lru_cache(maxsize=4)
 def _scan_archive(path: Path, _mtime_ns: int, _size: int) -> ArchiveContents:
     """Scan an archive. The result is cached, because scanning decompresses the whole file."""
-    versions: dict[int, str] = {}
-    minimum_php: dict[int, tuple[int, int]] = {}
-    members = _iter_members_recording_versions(path, versions, minimum_php)
+    found = _Findings()
+    members = _iter_inspected_members(path, found)
     listing = Listing(iter_with_progress(members, attrgetter("size"), path, _PROGRESS_TEMPLATE))
     excluded = frozenset(_find_macos_metadata(path, listing)) | _find_superseded_members(path, listing)
-    return ArchiveContents(
-        path, listing, excluded, all(f"{member.name}/".startswith("./") for member in listing), versions, minimum_php
-    )
+    is_dotted = all(f"{member.name}/".startswith("./") for member in listing)
+    return ArchiveContents(path, listing, excluded, is_dotted, **vars(found))
 
 
-def _iter_members_recording_versions(
-    path: Path, versions: dict[int, str], minimum_php: dict[int, tuple[int, int]]
-) -> Iterator[ArchiveMember]:
-    """Yield the archive's members, and record the application versions and PHP requirements that they declare."""
+@dataclass
+class _Findings:
+    """The fields of ``ArchiveContents`` that come from the members' contents."""
+
+    versions: dict[int, str] = field(default_factory=dict)
+    minimum_php: dict[int, tuple[int, int]] = field(default_factory=dict)
+    settings_files: dict[str, bytes] = field(default_factory=dict)
+    lfs_pointers: set[str] = field(default_factory=set)
+
+
+def _iter_inspected_members(path: Path, found: _Findings) -> Iterator[ArchiveMember]:
+    """Yield the archive's members, and record their versions, PHP requirements, settings and Git LFS pointers."""
     version_files = [
         (f"/{app.sign}", app.version.encode()) for app in APPS.values() if app.version and not app.variant_of
     ]
@@ -145,14 +165,20 @@ def _iter_members_recording_versions(
             with translate_archive_errors(path), content() as file:
                 while file.read(CHUNK_BYTES):
                     pass
-        for suffix, pattern in version_files:
-            if member.kind == "file" and f"/{member.name}".endswith(suffix):
-                with translate_archive_errors(path), content() as file:
-                    code = file.read(CHUNK_BYTES)
+        patterns = [pattern for suffix, pattern in version_files if f"/{member.name}".endswith(suffix)]
+        has_settings = member.name.rpartition("/")[2] in _SETTINGS_NAMES
+        if member.kind == "file" and (patterns or has_settings or member.size in _LFS_POINTER_SIZES):
+            with translate_archive_errors(path), content() as file:
+                code = file.read(CHUNK_BYTES)
+            for pattern in patterns:
                 if pattern and (match := re.search(pattern, code)):
-                    versions[index] = match[1].decode()
+                    found.versions[index] = match[1].decode()
                 if minimum := parse_minimum_php(code):
-                    minimum_php[index] = minimum
+                    found.minimum_php[index] = minimum
+            if has_settings:
+                found.settings_files[normalize_member_name(path, member.name)] = code
+            if code.startswith(LFS_POINTER):
+                found.lfs_pointers.add(normalize_member_name(path, member.name))
         yield member
 
 
@@ -270,7 +296,7 @@ def _is_normalized(archive_contents: ArchiveContents) -> bool:
     """
     try:
         tarfile.open(archive_contents.path).close()
-    except tarfile.TarError:
+    except (tarfile.TarError, IsADirectoryError):
         return False
     return read_magic_bytes(archive_contents.path) not in MAGIC_UNSUPPORTED_ON_NODES and all(
         path is not None
@@ -286,7 +312,7 @@ def _iter_output_entries(
 ) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
     """Yield the entries of the new archive, each with its content if it is a file."""
     entries = iter_with_progress(
-        iter_members(archive_contents.path), lambda entry: entry[0].size, archive_contents.path, _PROGRESS_TEMPLATE
+        archive_contents.iter_contents(), lambda entry: entry[0].size, archive_contents.path, _PROGRESS_TEMPLATE
     )
     for (member, content), names in zip(entries, iter_output_paths(archive_contents, omitted), strict=True):
         if member.kind != "file":

@@ -94,8 +94,13 @@ def require_single_candidate(source: object, candidates: Iterable[object], plura
     """Raise ReleaseError with a list if ``source`` has more than one candidate."""
     names = list(map(str, candidates))
     if len(names) > 1:
-        listed = ", ".join(names[:_MAX_LISTED]) + (", …" if len(names) > _MAX_LISTED else "")
-        raise ReleaseError(f"{source} has {len(names)} {plural} ({listed}): {remedy}")
+        raise ReleaseError(f"{source} has {len(names)} {plural} ({format_names(names)}): {remedy}")
+
+
+def format_names(items: Iterable[object]) -> str:
+    """Return the first few items for a message, or an empty string if there are none."""
+    names = list(map(str, items))
+    return ", ".join(names[:_MAX_LISTED]) + (", …" if len(names) > _MAX_LISTED else "")
 
 
 def describe_selection(source: object, names: Iterable[str], selected: str, destination: str) -> str:

@@ -9,6 +9,7 @@ from webha.formats.errors import ReleaseError
 from webha.formats.site_locator import Site, is_inside
 from webha_node.site.apps import PHP, WORDPRESS, App
 
+OLD_DRUPAL_SIGN = "modules/system/system.module"  # newer versions have it in core/
 OLD_DRUPAL_HINT = "which is not supported: migrate the site to a current Drupal first (drupal.org/upgrade)"
 RESTORE_FIRST_HINT = (
     "use the old site's folder and a dump from mysqldump. If the old site is gone, first restore this file with that "
@@ -48,7 +49,7 @@ def reject_updraft_part(source: Path, names: Iterable[str]) -> None:
 def _describe_layout(site: Site, names: Collection[str], app: App) -> str:
     """Return the rest of an error message if the site is too old, or has code outside ``site.root``. Else ""."""
     if site.app is not app:
-        is_old_drupal = join(site.docroot, "modules/system/system.module") in names
+        is_old_drupal = join(site.docroot, OLD_DRUPAL_SIGN) in names
         return f"is Drupal 7 or older, {OLD_DRUPAL_HINT}" if is_old_drupal else ""
     parent, folder = dirname(site.docroot), basename(site.docroot)
     if site.root != site.docroot or not folder:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from webha.apache.manifest import PHP_HANDLER_PACKAGES
+from webha.apache.quiet import OutboundBlock
 from webha.apache.site_files import build_site_part
 from webha.apache.staging import build_staging_part
 from webha.backup import manifest as backup
@@ -14,6 +15,7 @@ from webha.object_cache.manifest import SERVER_PACKAGES, build_cache_part
 from webha.settings.schema import Settings
 from webha.site import manifest as site
 from webha_node.system.sites import FIRST_SITE
+from webha_node.web.account import Account
 
 
 def list_steps(*, needs_site: bool) -> list[str]:
@@ -85,6 +87,7 @@ def list_site_parts(name: str) -> list[tuple[str, Component]]:
     own_parts = [
         ("apache", build_cache_part(name)),
         ("apache", build_staging_part(name)),
+        ("apache", OutboundBlock(Account(name)).part),
         ("apache", build_site_part(name)),
     ]
     return own_parts if name == FIRST_SITE else [*further_parts, *own_parts]

@@ -2,6 +2,7 @@
 
 from webha.alerts import manifest as alerts
 from webha.apache import manifest as apache
+from webha.apache.quiet import OutboundBlock
 from webha.backup import manifest as backup
 from webha.cluster import manifest as cluster
 from webha.fencing import manifest as fencing
@@ -18,6 +19,7 @@ from webha.proxy import manifest as proxy
 from webha.site import manifest as site
 from webha.vip import manifest as vip
 from webha_node.system.sites import FIRST_SITE
+from webha_node.web.account import APACHE_ACCOUNT
 
 TABLE: tuple[Step, ...] = (
     Step(task="guards"),
@@ -44,7 +46,11 @@ TABLE: tuple[Step, ...] = (
         task="apache",
         packages=apache.list_packages,
         ports=apache.list_ports,
-        parts=lambda debian: (apache.ACME_PART, apache.build_apache_manifest(debian)),
+        parts=lambda debian: (
+            apache.ACME_PART,
+            OutboundBlock(APACHE_ACCOUNT).part,
+            apache.build_apache_manifest(debian),
+        ),
         sublayers=(
             Layer(
                 name="proxy",

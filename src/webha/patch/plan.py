@@ -60,6 +60,8 @@ def select_sites(data: Settings, staging: object) -> list[Settings]:
     if site.staging_of:
         command = TaskHint("patch", site=site.staging_of, staging=site.name)
         raise ValueError(f"a staging site cannot reach the publishers: run {command}, which updates both sites")
+    if site.is_quiet:
+        raise ValueError(f"a quiet site cannot reach the publishers: remove site_quiet, and run {TaskHint('deploy')}")
     if staging is None:
         return [data]
     copies = {name: settings for name, settings in data.by_site.items() if settings.site.staging_of == site.name}

@@ -9,7 +9,8 @@ from pathlib import Path
 from webha.formats.errors import ReleaseError
 from webha.patch.packages import Package
 from webha.site.source import wp_content
-from webha.site.source.composer import PARTIAL_DIR, find_project_folder
+from webha.site.source.composer import find_project_folder
+from webha.site.source.leftovers import PARTIAL_DIR
 from webha_node.site.apps import WORDPRESS, detect_app_in_directory
 
 _COMPOSER_PACKAGES = re.compile(r'"(wpackagist-|wp-plugin/|wp-theme/|roots/wordpress|johnpbloch/wordpress)[^"]*"\s*:')

@@ -2,12 +2,15 @@
 
 import ast
 import builtins
+import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from symtable import symtable
 
 GROUP_DATA_DIR = "group_data"
 _UTF8_BOM = b"\xef\xbb\xbf"
+# A group in INI, a variable in any format, or the hosts in YAML.
+_ANSIBLE_INVENTORY = re.compile(r"^\[[\w:]+\]\s*$|\bansible_(host|user|port)[\"']?\s*[=:]|^ +hosts:\s*$", re.MULTILINE)
 _VALUE_TYPES = (ast.Constant, ast.List, ast.Tuple, ast.Dict, ast.JoinedStr)
 _CONSTANT_SPELLINGS = {
     **dict.fromkeys(("true", "yes"), "True"),
@@ -56,12 +59,25 @@ def describe_file_problem(path: Path) -> str:
             f"{path}, line {line}: its letter {letter!r} is not written in UTF-8: save the file as UTF-8, or run "
             f"iconv -f WINDOWS-1252 -t UTF-8 {path} > new.py && mv new.py {path}"
         )
+    if _ANSIBLE_INVENTORY.search(text) and (path.suffix != ".py" or not _is_python(text)):
+        return (
+            f"{path} looks like an Ansible inventory, but pyinfra-webha needs its own, in Python. To create a folder "
+            "with one, run webha init FOLDER --node NAME=ADDRESS, with --node for each machine"
+        )
     try:
         compile(text, str(path), "exec")
     except SyntaxError as error:
         return f"{path}, line {error.lineno}: {error.msg}"
     tree = ast.parse(text)
     return _describe_colon(path, tree) or _describe_unknown_name(path, tree)
+
+
+def _is_python(text: str) -> bool:
+    try:
+        ast.parse(text)
+    except SyntaxError:
+        return False
+    return True
 
 
 def _describe_colon(path: Path, tree: ast.Module) -> str:

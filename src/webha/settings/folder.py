@@ -53,6 +53,7 @@ MANUAL_PAGES = (
     "power-cuts.md",
     "uploads.md",
     "sites.md",
+    "moving-in.md",
     "updates.md",
     "web-server.md",
     "single-server.md",

@@ -51,6 +51,7 @@ class TaskOptions:
     database: Any = None
     files: Any = None
     private: Any = None
+    max_delete: Annotated[str | None, accept_text(r"[0-9]{1,9}", "a number of files")] = None
     to: Any = None
     run: Any = None
     point: Annotated[str | None, accept_text(r"[0-9a-f]{8,64}|latest", "the id of a restore point, or latest")] = None
@@ -65,6 +66,8 @@ class TaskOptions:
     before: bool = True
     empty_files: bool = False
     closed: bool = False
+    replace: bool = False
+    live: bool = False
     # Options for maintenance and node replacement: the node, the reason, whether to reboot machines, and whether to
     # only report the pending work.
     node: Annotated[str | None, accept_text()] = None
@@ -141,8 +144,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
 
     @property
     def has_update_checks(self) -> bool:
-        """True if the site asks its publishers for updates. A staging site cannot reach them."""
-        return self.update_checks and bool(self.site.app.program) and not self.staging_of
+        """True if the site asks its publishers for updates. A quiet site cannot reach them."""
+        return self.update_checks and bool(self.site.app.program) and not self.site.is_quiet
 
     @property
     def has_php_proxy(self) -> bool:
@@ -214,6 +217,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
             staging_of=self.staging_of,
             staging_allow=self.staging_allow,
+            is_quiet=self.site_quiet or self.staging_of is not None,
         )
 
     @property

@@ -191,6 +191,12 @@ class SiteSettings:
         Annotated[int, accept_number(1, 1440)] | None, Setting("drupal", Trait.PER_SITE, alias="site_cron_minutes")
     ] = None
 
+    # True: the site runs no cron, sends no mail and cannot connect to other servers. Set this before you import a copy
+    # of a live site, and remove it when the site goes live. See docs/moving-in.md.
+    site_quiet: Annotated[
+        bool, Setting("apache drupal", Trait.PER_SITE | Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)
+    ] = False
+
     # --- Several sites ------------------------------------------------------------------------------------------------
 
     # Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains

@@ -94,8 +94,8 @@ def _build_code_protection_command(root: str, shared: str) -> str:
 def find_interruption(site: SiteState) -> Problem | None:
     """Return the restore, copy or import that has not finished, if there is one."""
     if site.replacement:
-        line = site.replacement.command
-        return build_problem("site-interrupted", site.replacement.cause, line, f"to finish it, run {line}")
+        advice = f"to finish it, run {site.replacement.remedy}"
+        return build_problem("site-interrupted", site.replacement.cause, site.replacement.command, advice)
     if site.importing:
         command = TaskHint("import_site")
         advice = f"run {command} again, with the same files"

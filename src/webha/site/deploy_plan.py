@@ -27,6 +27,7 @@ from webha.site.source.archive import Release, find_application_root
 from webha.site.source.download import choose_release
 from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
+from webha.site.source.old_settings import read_old_settings
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
 from webha.site.source.wp_content import add_wordpress
@@ -62,6 +63,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
         to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local)
         _add_source_note(data.site)
         _add_language_note(data.site, named)
+        _add_settings_notes(data.site, named)
     if data.site.staging_of and state is not None and not has_code:
         summary.add_final_note(
             f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
@@ -145,6 +147,15 @@ def _add_source_note(site: ConfiguredSite) -> None:
         summary.add_final_note(site.message_prefix + note)
 
 
+def _add_settings_notes(site: ConfiguredSite, release: Release) -> None:
+    """Name the settings in the old server's wp-config.php that a first release does not bring."""
+    source = Path(release.archive).expanduser()
+    if site.source and not site.staging_of and source.is_file():
+        settings = context.call_or_abort(read_old_settings, source, site.app)
+        for note in settings.describe_losses() if settings else ():
+            summary.add_final_note(site.message_prefix + note)
+
+
 def _add_language_note(site: ConfiguredSite, release: Release) -> None:
     """Add a final note on how to get the translation, if the code of a new WordPress lacks it."""
     if site.app.family != "wordpress" or site.language in ("", "en_US") or release.package_version or release.is_url:
@@ -183,6 +194,7 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "twig_cache": add_label(TWIG_CACHE, site.account.label),
         "cache_socket": object_cache.get_socket_path(site.name) if data.object_cache else None,
         "is_staging": site.staging_of is not None,
+        "is_quiet": site.is_quiet,
         "temporary": f"{site.root}/{TEMPORARY_DIR}",
         "server_name": data.server_name,
         "certified": data.has_trusted_certificate,

@@ -17,6 +17,7 @@ from webha_node.site.layout import LOCAL_RELEASES_DIR
 from webha_node.site.local_releases import PROGRESS_FILE
 from webha_node.site.model import DESCRIPTION_FILE
 from webha_node.site.tools import DATABASE_PASSWORD_PATH, WP_CLI_DIR
+from webha_node.site.transfer.mirror import DIGEST_DIR
 from webha_node.site.updates.script import get_script_path
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
@@ -57,6 +58,7 @@ SCRIPTS = Component(
         str(DATABASE_PASSWORD_PATH),
         WP_CLI_DIR,
         str(processes.KEPT_DIR),
+        str(DIGEST_DIR),
         UPLOAD_DIR,
     ),
     units=(CRON_TIMER,),

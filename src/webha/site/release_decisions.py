@@ -1,6 +1,7 @@
 """Decisions about unpacking, activating, rolling back and pruning releases, and about imports."""
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from webha.ground.problem import Problem, build_problem, build_unknown
 from webha.ground.verdict import Action, Verdict, refuse
@@ -237,14 +238,23 @@ def decide_import(  # noqa: PLR0911 (one return per case)
     if kind == "database" and site.tables and not site.importing:
         return refuse(
             f"the database already has {site.tables} tables (a site, or an earlier import), and a dump needs an empty "
-            "one. Nothing was changed; drop the tables yourself or, for the first site, set site_database_name to "
-            "another name"
+            f"one. Nothing was changed. To replace the site's data, add {OptionHint('replace', True)}"
         )
     if kind == "database" and not site.privileges:
         return refuse(
             f"the site's account does not have all rights to its database, which a dump needs: run {TaskHint('drupal')}"
         )
     return Verdict(Action.BRING, f"the {kind} of elsewhere")
+
+
+def decide_replacement(volumes: Mapping[str, ReleaseState | None], site: SiteState | None) -> Verdict:
+    """Decide whether an import can replace the site's data: that needs all that a dump needs, except for emptiness."""
+    active = [volume for volume in volumes.values() if volume is not None and volume.holds]
+    if len(active) != 1:
+        return refuse(NO_ACTIVE_NODE_MESSAGE)
+    if active[0].unfinished:
+        return refuse(f"an update of the site was interrupted: first run {TaskHint('rollback')}")
+    return decide_import(active[0], site and replace(site, tables=site.tables and 0), "database", "")
 
 
 def select_releases_to_prune(volume: ReleaseState | None, keep: int) -> tuple[str, ...]:

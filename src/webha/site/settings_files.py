@@ -51,6 +51,7 @@ def render_app_scripts(
     *,
     account: Account = APACHE_ACCOUNT,
     update_check: CheckUpdates | None = None,
+    is_quiet: bool = False,
 ) -> list[File]:
     """Return the application's install, update and cron scripts, with the systemd units for cron.
 
@@ -83,6 +84,7 @@ def render_app_scripts(
         run_as=" ".join(account.switch_user) if account.label else None,
         account=account,
         sandbox=sandbox,
+        is_quiet=is_quiet,
         closed=get_local_marker(root),
         restoring=get_site_path(RESTORING_MARKER, root),
         replacing=f"{root}/{REPLACEMENT_MARKER}",
@@ -149,6 +151,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
         "replacing": f"{root}/{REPLACEMENT_MARKER}",
         "gates": gates,
         "is_staging": False,
+        "is_quiet": False,
         "site_label": account.label,
         "cache_socket": None,
         "overrides_salts": str(variables.get("hash_salt")).startswith(OVERRIDING_SALT_PREFIX),

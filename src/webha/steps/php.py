@@ -2,7 +2,7 @@
 
 from pyinfra.context import host
 
-from webha.apache import files, fpm, limits, manifest, php, site_services, staging
+from webha.apache import files, fpm, limits, manifest, php, quiet, site_services, staging
 from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
@@ -19,6 +19,7 @@ from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
 from webha_node.system.hints import TaskHint
+from webha_node.web.account import APACHE_ACCOUNT
 
 
 def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
@@ -45,6 +46,7 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
             name="Apache: PHP settings, health page, resource agent",
             files=[
                 *render_mail_files(mail),
+                *quiet.render_quiet_files(data.site),
                 web_php_ini,
                 cli_php_ini,
                 php.render_prepend_script(data, tier, sizes),
@@ -52,11 +54,34 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
             ],
         )
 
+        _block_outbound_connections()
+
     if not data.site_mail_user:
         machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
 
     if tier.is_fpm and not data.has_site_accounts:
         _run_debian_fpm(data, sizes, debian)
+
+
+def _block_outbound_connections() -> None:
+    """Add the operations that load the rules of staging and quiet sites, before their PHP runs."""
+    for settings in context.iterate_sites():
+        if settings.site.is_quiet:
+            step = settings.site.name_step("Apache")
+            machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
+
+
+def remove_unused_blocks(data: Settings) -> None:
+    """Add the operations that let the sites call out again which are no longer staging or quiet."""
+    for settings in context.iterate_sites():
+        site, step = settings.site, settings.site.name_step("Apache")
+        if site.further_name and not site.staging_of:
+            remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
+        if site.staging_of or not site.is_quiet:
+            remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
+
+    if data.has_site_accounts:
+        remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
 
 
 def remove_unused_files(data: Settings, tier: WebTier, debian: int) -> None:
@@ -126,6 +151,8 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
 
     machine.managed_files(name="Apache: each site's PHP-FPM and mail", files=site_files)
 
+    _block_outbound_connections()
+
     site_services.site_masters(name="Apache: each site's PHP-FPM runs")
 
     machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
@@ -150,13 +177,6 @@ def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
 
     reload_apache(name="Apache: no change is pending", health_port=data.health_port)
-
-    for settings in context.iterate_sites():
-        site, step = settings.site, f"Apache ({settings.site_name})"
-        if site.staging_of:
-            machine.unit(name=f"{step}: outbound block stays current", unit=site.get_path(staging.TIMER))
-        elif site.further_name:
-            remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
 
     if not data.site_mail_user:
         paths = [manifest.get_site_file(manifest.MAIL_PASSWORD_PATH, site.account) for site in data.sites]

@@ -89,6 +89,7 @@ def install_scripts(data: Settings) -> None:
             site.url,
             account=site.account,
             update_check=update_check,
+            is_quiet=site.is_quiet,
         ),
     )
 

@@ -137,6 +137,7 @@ KINDS = {
     "table-unsuitable": Kind("drupal", WARNING, "a table of the site {} has no primary key, or is not replicated"),
     "table-differs": Kind("drupal", ERROR),
     "site-files": Kind("drupal", NOTE),
+    "site-quiet": Kind("drupal", NOTE),
     "version-insecure": Kind("drupal", NOTE),
     "updates-available": Kind("drupal", NOTE),
     "updates-unknown": Kind("drupal", NOTE),

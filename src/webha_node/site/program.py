@@ -222,7 +222,14 @@ def repair_code(application: Application) -> None:
 
 
 def import_database_or_uploads(
-    application: Application, what: str, path: str, checksum: str, files: int | None = None, *, unpacked_bytes: int = 0
+    application: Application,
+    what: str,
+    path: str,
+    checksum: str,
+    files: int | None = None,
+    *,
+    unpacked_bytes: int = 0,
+    salts: dict[str, str] | None = None,
 ) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
@@ -230,7 +237,7 @@ def import_database_or_uploads(
     """
     try:
         if what == "database":
-            importer.import_database(application, application.site.database, Path(path), checksum)
+            importer.import_database(application, application.site.database, Path(path), checksum, salts=salts)
             reopen_imported_site(application)
             verify_imported_front_page(application)
         else:

@@ -1,1 +1,1 @@
-"""Copy one site of the cluster to another: its release, or also its database and uploads."""
+"""Replace a site's data by another site's or by imported data, and copy a release from one site to another."""

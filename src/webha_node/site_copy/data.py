@@ -54,7 +54,9 @@ def _replace_data(source: Site, target: Site, area: StagingArea, request: protoc
             application.wait_for_open_requests()
         importer.begin_import(target.database)
         plan.apply()
-        _forget_former_state(root, app)
+        forget_rollbacks(root)
+        importer.forget_imports(root, "files", "private")
+        writable.remove_cache_folders(root, app)
         writable.create_folders(root, request.new_release)
         layout.switch_release(root, request.new_release)
         web_server.follow_current_release(root)
@@ -73,12 +75,10 @@ def _replace_data(source: Site, target: Site, area: StagingArea, request: protoc
         raise ChangeError(f"the copy is complete, but {error}") from error
 
 
-def _forget_former_state(root: Path, app: apps.App) -> None:
-    """Remove the caches and the means of a rollback, which belong to the data that is being replaced."""
+def forget_rollbacks(root: Path) -> None:
+    """Remove the means of a rollback, which belong to the database that is being replaced."""
     for path in (*(root / layout.RELEASES_DIR).glob("*.sql.gz"), root / layout.RELEASES_DIR / journal.FILE_NAME):
         path.unlink(missing_ok=True)
-    importer.forget_imports(root, "files", "private")
-    writable.remove_cache_folders(root, app)
 
 
 def rewrite_style_sheets(folder: Path, hosts: list[str], new_host: str) -> None:

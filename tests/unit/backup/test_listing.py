@@ -26,7 +26,7 @@ def test_restore_points_are_listed_with_their_age_and_size():
     assert listing.describe_restore_point(POINT, "ha", NOW + 3 * 3600) == description
     tagged_point = replace(POINT, tags=(*POINT.tags, "size=12345678", "torn", "before-restore"))
     assert listing.describe_restore_point(tagged_point, "ha", NOW + 3 * 3600) == (
-        f"{description}, 12 MB (saved before a restore, database and files from different moments)"
+        f"{description}, 12 MB (saved before a restore or an import, database and files from different moments)"
     )
 
 

@@ -100,7 +100,7 @@ def test_every_webha_command_line_in_the_documentation_is_valid(translate: Trans
     for documented_line in sorted(task_lines):
         line = documented_line.replace("$CI_COMMIT_SHA", "0123abcd")
         name, *arguments = shlex.split(line)
-        if name == "pull" or cli.commands[name] in console.COMMANDS:  # these would log in to the examples' addresses
+        if name in ("pull", "check") or cli.commands[name] in console.COMMANDS:  # these would use the examples
             assert cli.commands[name].make_context(name, arguments).params
         else:
             assert line.endswith("--help") or translate(line)

@@ -19,9 +19,9 @@ from webha.site.source.download import choose_release
 from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site import first_release, layout, release_store
 from webha_node.site.apps import BEDROCK, PHP, WORDPRESS, App
-from webha_node.site.transfer import exporter
+from webha_node.site.transfer import exporter, local_settings
 
-from ..apache.real_server import needs_apache, run_apache
+from ..apache.real_server import run_apache
 from ..prepared import prepare
 from .archives import prefix_names, write_tar
 from .test_apps import RELEASE_SETTINGS
@@ -147,7 +147,7 @@ APPLICATION = """<?php
 foreach (['DB_NAME' => 'old', 'DATABASE_URL' => 'mysql://old', 'WP_ENV' => 'development', 'DB_PREFIX' => 'env_'] as $name => $value) {
     isset($_ENV[$name]) || putenv("$name=$value");
 }
-foreach (['DB_NAME', 'DB_PASSWORD', 'DATABASE_URL', 'WP_ENV', 'WP_SITEURL'] as $name) {
+foreach (['DB_NAME', 'DB_PASSWORD', 'DATABASE_URL', 'WP_ENV', 'WP_SITEURL', 'AUTH_KEY'] as $name) {
     define($name, getenv($name)) || exit(1);
 }
 $table_prefix = getenv('DB_PREFIX');
@@ -159,12 +159,7 @@ echo json_encode([DB_NAME, DB_PASSWORD, DATABASE_URL, WP_SITEURL, FS_METHOD, $_S
 WP_LOAD = "<?php define('ABSPATH', __DIR__ . '/'); require dirname(ABSPATH) . '/wp-config.php';"
 
 
-@pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
-@pytest.mark.parametrize(
-    ("local", "expected"),
-    [("", ["production", "env_"]), ("<?php putenv('WP_ENV=staging'); $table_prefix = 'own_';", ["staging", "own_"])],
-)
-def test_cluster_settings_take_precedence_over_bedrocks_env_file(tmp_path, local, expected):
+def run_bedrock(tmp_path, local, output=WP_SETTINGS):
     values = {"database": "site", "user": "u", "password": "it's $1", "hash_salt": "s", "trusted_hosts": []}
     values |= {"server_name": "example.org", "certified": False, "floating_ip_file": None}
     settings = settings_files.render_site_settings(BEDROCK, "/srv", values).raw.decode()
@@ -172,15 +167,31 @@ def test_cluster_settings_take_precedence_over_bedrocks_env_file(tmp_path, local
         "web/wp-config.php": settings.replace("mysqli_init()", "new class { function __call($name, $arguments) {} }"),
         "web/wp-config.local.php": local,
         "web/wp/wp-load.php": WP_LOAD,
-        "web/wp/wp-settings.php": WP_SETTINGS,
+        "web/wp/wp-settings.php": output,
         "config/application.php": APPLICATION,
     }
     write_files(tmp_path, PROJECT | files)
-    result = subprocess.run(["php", tmp_path / "web/wp/wp-load.php"], capture_output=True, text=True, check=True)
-    assert json.loads(result.stdout) == ["site", "it's $1", "", "http://example.org/wp", "direct", "off", *expected]
+    return subprocess.run(["php", tmp_path / "web/wp/wp-load.php"], capture_output=True, text=True, check=True).stdout
 
 
-@needs_apache
+@pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
+@pytest.mark.parametrize(
+    ("local", "expected"),
+    [("", ["production", "env_"]), ("<?php putenv('WP_ENV=staging'); $table_prefix = 'own_';", ["staging", "own_"])],
+)
+def test_cluster_settings_take_precedence_over_bedrocks_env_file(tmp_path, local, expected):
+    values = json.loads(run_bedrock(tmp_path, local))
+    assert values == ["site", "it's $1", "", "http://example.org/wp", "direct", "off", *expected]
+
+
+@pytest.mark.skipif(shutil.which("php") is None, reason="needs php-cli")
+def test_bedrock_defines_the_imported_salts_itself(tmp_path):
+    write_files(tmp_path, {f"{BEDROCK.shared}/wp-config.local.php": "<?php"})
+    local_settings.keep_salts(tmp_path, BEDROCK, {"AUTH_KEY": "old", "COOKIEHASH": "cookie"}, "")
+    local = (tmp_path / BEDROCK.shared / "wp-config.local.php").read_text()
+    assert run_bedrock(tmp_path, local, "<?php echo AUTH_KEY, ' ', COOKIEHASH;") == "old cookie"
+
+
 def test_apache_runs_only_wordpress_entry_points_in_a_bedrock_site():
     allowed = ("wp/wp-login.php", "wp/wp-admin/index.php", "wp/wp-admin/network/index.php", "app/uploads/a.jpg")
     denied = (

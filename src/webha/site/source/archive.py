@@ -14,7 +14,7 @@ from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.conversions import JsonSerializable
-from webha.site.source.installers import omit_installer
+from webha.site.source.leftovers import omit_excluded_paths, omit_installer
 from webha_node.site import apps
 from webha_node.site.apps import App
 
@@ -150,14 +150,22 @@ def find_application_root(path: Path, app: App = apps.DRUPAL) -> ArchiveContents
     because they are not part of a release.
     """
     contents = normalized_tar.read_archive_contents(path)
-    app_root = _locate_application(contents, app)
+    app_root = _select_code(contents, app)
     if escaping := [link for link in app_root.escaping_links if link[0] not in find_upload_links(app_root, app)]:
         name, target = escaping[0]
         raise ReleaseError(
             f"{path}: {name} is a link that leads out of the site, to {target}: put what it leads to in its place, "
             "or pack with tar -h"
         )
-    return omit_installer(app_root) if app is apps.WORDPRESS else app_root
+    return app_root
+
+
+@lru_cache(maxsize=4)
+def _select_code(contents: ArchiveContents, app: App) -> ArchiveContents:
+    """Return the archive's site without what belongs in no release. Links to uploads stay, so that they are named."""
+    root = _locate_application(contents, app)
+    root = omit_excluded_paths(root, app, kept=find_upload_links(root, app))
+    return omit_installer(root) if app is apps.WORDPRESS else root
 
 
 @lru_cache(maxsize=4)

@@ -2,8 +2,10 @@
 
 import io
 import os
+import re
 import tarfile
 from collections.abc import Iterator
+from functools import partial
 from operator import attrgetter
 from pathlib import Path
 
@@ -15,15 +17,17 @@ from webha.formats.normalized_tar import is_escaping_link
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.ground.atomic_file import write_atomically
 from webha.site.source.archive import ReleaseError
-from webha.site.source.digest_cache import DigestCache
-from webha_node.site.apps import DRUPAL, App, detect_app_in_directory, join_docroot_path
+from webha.site.source.leftovers import build_exclusions
+from webha_node.bricks.listing import open_file
+from webha_node.site.apps import DRUPAL, App, detect_app_in_directory
+from webha_node.trees.digest_cache import DigestCache
+from webha_node.trees.paths import Exclusions
 
 _PLACEHOLDER_PAGE = b"""<!DOCTYPE html>
 <title>It works</title>
 <p>Your own site goes here: name it as site_source, and run tasks/site.py.</p>
 """
-PARTIAL_DIR = ".webha-partial"  # an interrupted webha patch may leave it in the source
-EXCLUDED_DIRS = frozenset({".git", ".ddev", PARTIAL_DIR})  # directories that no site serves
+_PRIVATE_FILES = re.compile(r"(.*/)?sites/[^/]+/private")
 
 
 def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
@@ -33,11 +37,15 @@ def pack_project(folder: Path, cache: Path, app: App = DRUPAL) -> Path:
     built.
     """
     folder = find_project_folder(folder, app)
+    if "vendor" in app.beside and not (folder / "vendor").exists() and (folder / "../vendor/autoload.php").is_file():
+        raise ReleaseError(
+            f"{folder} is only the served part of a project: name the folder above it, which has vendor/"
+        )
     if "vendor" in app.beside and not (folder / "vendor" / "autoload.php").is_file():
         raise ReleaseError(
             f"{folder} has no vendor/autoload.php: run composer install --no-dev in it first, or in site_build"
         )
-    excluded = {os.path.relpath(path, folder) for path in _find_shared_paths(folder, app) | _find_build_tools(folder)}
+    excluded = build_exclusions(app, (detect_app_in_directory(folder, app) or (app, ""))[1])
     try:
         digests = DigestCache(folder, cache)
         members = list(_iter_project_members(folder, excluded, digests))
@@ -65,33 +73,6 @@ def find_project_folder(folder: Path, app: App) -> Path:
     return folder / sites[0].root
 
 
-def _find_build_tools(folder: Path) -> set[Path]:
-    """Return the node_modules that no page can load: the one outside the served directory, and that of Drupal's
-    core.
-    """
-    _, docroot = detect_app_in_directory(folder) or (None, "")
-    return {folder / docroot / "core/node_modules", *([folder / "node_modules"] if docroot else [])}
-
-
-def _find_shared_paths(folder: Path, app: App) -> set[Path]:
-    """Return the paths in a project that do not belong in a release.
-
-    For Drupal these are the uploads of each site. For other applications they are the paths that link to the shared
-    directory, except the owner's settings files, which the first release copies there.
-    """
-    if app is DRUPAL:
-        sites = list(folder.glob("**/sites/*"))
-        return {site / "files" for site in sites} | {
-            site / "private" for site in sites if (site / "private").is_symlink()
-        }
-    detected = detect_app_in_directory(folder, app)
-    return (
-        set()
-        if detected is None
-        else {folder / join_docroot_path(detected[1], link) for link in app.links if link not in app.own}
-    )
-
-
 def create_placeholder_archive(cache: Path) -> Path:
     """Create the archive of a placeholder site that explains how to deploy a real one."""
     path = cache / "start.tar"
@@ -103,13 +84,13 @@ def create_placeholder_archive(cache: Path) -> Path:
 
 
 def _iter_project_members(
-    folder: Path, excluded: set[str], digests: DigestCache, prefix: str = ""
+    folder: Path, excluded: Exclusions, digests: DigestCache, prefix: str = ""
 ) -> Iterator[ArchiveMember]:
     with os.scandir(folder / prefix) as children:
         entries = sorted(children, key=attrgetter("name"))
     for entry in entries:
         path = prefix + entry.name
-        if entry.name in EXCLUDED_DIRS or path in excluded:
+        if path in excluded or (entry.is_symlink() and _PRIVATE_FILES.fullmatch(path)):
             continue
         if entry.is_symlink():
             if not is_escaping_link(path, target := os.readlink(entry)):  # noqa: PTH115 (Path would normalize it)
@@ -123,5 +104,6 @@ def _iter_project_members(
             yield ArchiveMember(TOP_DIR + path, "folder")
             yield from _iter_project_members(folder, excluded, digests, f"{path}/")
         elif entry.is_file():
-            status, digest = entry.stat(), digests.get_digest(entry)
+            status = entry.stat()
+            digest = digests.get_digest(path, status, partial(open_file, entry.path))
             yield ArchiveMember(TOP_DIR + path, "file", status.st_size, bool(status.st_mode & 0o100), digest=digest)

@@ -10,6 +10,7 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
+from webha.formats.archive_reader import LFS_POINTER
 from webha.formats.errors import ReleaseError
 from webha.site.source.archive import GitOrigin
 
@@ -29,7 +30,6 @@ _CONFIG_OPTIONS = (
 # Without --update-shallow, git skips a shallow repository's branches and still succeeds (builtin/fetch.c).
 _FETCH = ("fetch", "--quiet", "--update-shallow", "--no-recurse-submodules")
 _FULL_NAME = re.compile(r"(?:refs/)?(?:(?:heads|origin|remotes/origin)/(.+)|tags/(.+))")
-_LFS_POINTER = b"version https://git-lfs.github.com/spec/"
 
 
 class Checkout:
@@ -109,9 +109,16 @@ class Checkout:
         self.run_git("init", "--quiet", *options)
 
     def _refuse_lfs_pointers(self) -> None:
-        for name in self.run_git("ls-files", "-z", ":(attr:filter=lfs)").split("\0"):
+        # Each submodule has its own attributes, which ls-files --recurse-submodules cannot match.
+        submodules = self.run_git("submodule", "--quiet", "foreach", "--recursive", 'printf "%s/\\0" "$displaypath"')
+        names = [
+            folder + name
+            for folder in submodules.split("\0")  # the last one is empty, and stands for the repository itself
+            for name in self.run_git("-C", folder, "ls-files", "-z", ":(attr:filter=lfs)").split("\0")
+        ]
+        for name in names:
             with suppress(OSError), (self.path / name).open("rb") as file:  # the build may have removed it
-                if file.read(len(_LFS_POINTER)) == _LFS_POINTER:
+                if file.read(len(LFS_POINTER)) == LFS_POINTER:
                     raise ReleaseError(
                         f"{name} is stored in Git LFS, and the checkout has only a pointer to it: "
                         "install git-lfs on this machine, and run git lfs install"

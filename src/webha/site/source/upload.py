@@ -10,6 +10,7 @@ from webha.run.summary import add_final_note
 from webha.site.source.archive import build_archive_metadata, find_application_root, find_upload_links, verify_archive
 from webha.site.source.difference import pack_difference
 from webha.site.source.download import download_release
+from webha.site.source.leftovers import describe_leftovers, describe_omitted_uploads
 from webha.site.source.php_check import require_compatible_php
 from webha.site.source.requested import RequestedRelease
 from webha_node.site.file_list import FileList
@@ -46,6 +47,11 @@ def prepare_upload(requested: RequestedRelease, base: str, base_files: FileList,
             f"{archive}: {', '.join(upload_links)} leads to uploads elsewhere, which no release has: import them by "
             f"{TaskHint('import_site', files='ARCHIVE')}"
         )
+    for note in (
+        *describe_omitted_uploads(contents, release.app),
+        *describe_leftovers(contents, release.app, base_files),
+    ):
+        add_final_note(note)
     if base_files:
         difference = pack_difference(contents, upload_links, base_files, CACHE_DIR / name)
         return Upload(difference.path, True, metadata, base, difference.unpacked_bytes, difference.unpacked_bytes)

@@ -10,7 +10,7 @@ from tempfile import mkdtemp
 from webha.formats.errors import ReleaseError
 from webha.ground.cache_dir import CACHE_DIR, remove_old_files
 from webha.settings.schema import Settings
-from webha.site.source.composer import EXCLUDED_DIRS
+from webha.site.source.leftovers import EXCLUDED_DIRS
 from webha.site.source.wordpress_org import download_package, unpack_package
 from webha_node.site.apps import WORDPRESS
 

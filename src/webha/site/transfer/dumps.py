@@ -11,11 +11,12 @@ import tarfile
 import threading
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from itertools import chain
 from pathlib import Path
+from shlex import quote
 from tempfile import NamedTemporaryFile
 from typing import IO
 
@@ -92,7 +93,7 @@ def _extract_dump(path: Path, target: IO[bytes]) -> str:
     """Copy the only dump of an archive into ``target``, and return its name in the archive."""
     contents = normalized_tar.read_archive_contents(path)
     dumps = locate_site_parts(contents.iter_names()).dumps
-    require_single_candidate(path, dumps, "dumps", "unpack the site's own, and give that as database")
+    require_single_candidate(path, dumps, "dumps", _advise_on_dumps(path, dumps))
     if not dumps:
         reject_updraft_part(path, contents.iter_names())
         raise ReleaseError(f"{path} is an archive without a .sql file: make a dump, {dump_types.DUMP_COMMAND}")
@@ -103,6 +104,21 @@ def _extract_dump(path: Path, target: IO[bytes]) -> str:
                 shutil.copyfileobj(open_content(), target)
     target.flush()
     return dumps[0]
+
+
+def _advise_on_dumps(archive: Path, dumps: Sequence[str]) -> str:
+    """Return the way out for an archive with several dumps. Duplicator Pro writes one for each table."""
+    schemas = [name for name in dumps if re.search(r"/db_dumps/schema\.sql(\.gz)?$", name)]
+    if len(schemas) != 1:
+        return (
+            "unpack the site's own, and give that as database. If each has one table, make a dump of the whole "
+            f"database, {dump_types.DUMP_COMMAND}"
+        )
+    return (
+        f"they are the tables of one database. Join them with unzip -j {quote(str(archive))} '*/db_dumps/*' -d tables "
+        "&& mv tables/schema.* tables/.schema && gzip -cdf tables/.schema tables/*.sql* > site.sql, and give site.sql "
+        "as database"
+    )
 
 
 def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:

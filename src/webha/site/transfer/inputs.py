@@ -1,5 +1,6 @@
 """Input files of a site import, which are checked on the control machine before they are sent."""
 
+import os
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -21,6 +22,10 @@ class ImportFile:
     tables: frozenset[str] = field(default=frozenset(), kw_only=True, repr=False)
 
 
+def expand_path(path: object) -> Path:
+    return Path(os.path.expanduser(str(path)))  # noqa: PTH111 (Path raises an error for an unknown user)
+
+
 def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:
     """Return the paths of the files to import, with None for unset ones. Raises ReleaseError if all are unset."""
     if not any(paths):
@@ -28,4 +33,4 @@ def parse_import_paths(*paths: str | None) -> tuple[Path | None, ...]:
             f"no dump or archive was given; say what to import: {OptionHint('database', 'DUMP')}, "
             f"{OptionHint('files', 'ARCHIVE')}, or both"
         )
-    return tuple(Path(str(path)).expanduser() if path else None for path in paths)
+    return tuple(expand_path(path) if path else None for path in paths)

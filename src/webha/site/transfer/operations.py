@@ -44,7 +44,9 @@ TRANSFER_TIMEOUT_SECONDS = 24 * 3600
 
 
 @operation()
-def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where: Site) -> Commands:
+def import_data(
+    what: str, path: ImportFile | None, nodes: Iterable[str], where: Site, salts: Mapping[str, str] | None = None
+) -> Commands:
     """Import a database dump or an archive of uploads into the site. Run this on one node only.
 
     If the same file was imported before, this only repairs uploads that are empty on the volume. An interrupted import
@@ -55,6 +57,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
     + path: the validated file to import, or None to do nothing
     + nodes: names of all nodes in the cluster
     + where: location of the site
+    + salts: with a dump of WordPress, the constants of its old server on which cookies and encrypted values depend
 
     Example::
 
@@ -76,7 +79,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
         needs_repair = not is_import_intact(uploads, where.root, APPS[site.app or "drupal"], private=what == "private")
     if not needs_repair and not needs_action(verdict):
         return
-    active_node = _find_active_node(volumes)
+    active_node = find_active_node(volumes)
     all_nodes, remote_path = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), f"{UPLOAD_DIR}/webha-import-{what}"
 
     request = protocol.ImportFile(
@@ -85,6 +88,7 @@ def import_data(what: str, path: ImportFile | None, nodes: Iterable[str], where:
         checksum=path.checksum,
         files=uploads.file_count if uploads else None,
         unpacked_bytes=uploads.unpacked_bytes if uploads else 0,
+        salts=salts or None,
     )
 
     def send_and_import() -> None:
@@ -132,7 +136,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
         )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    active_node = _find_active_node(volumes)
+    active_node = find_active_node(volumes)
     site = read_site_state(where)
     folder = Path(into or f"export-{name_of}-{time.strftime('%Y%m%d-%H%M%S')}").expanduser()
     if site is None or site.code != "complete" or not site.is_installed:
@@ -180,7 +184,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """
     if line is None:
         raise shell.RefusedError('no drush command was given; say what to run: --data run="status"')
-    active_node = _find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
+    active_node = find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def run_drush() -> None:
@@ -196,7 +200,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     yield from run_or_refuse(run_drush)
 
 
-def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
+def find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
     """Return the name of the node that has the virtual IP. Refuses unless exactly one node has it."""
     active_nodes = [name for name, volume in volumes.items() if volume is not None and volume.holds]
     if len(active_nodes) != 1:

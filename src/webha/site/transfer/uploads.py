@@ -1,21 +1,28 @@
-"""Validate an archive of uploads on the control machine, and locate the uploads directory in it."""
+"""Validate an archive or a folder of uploads on the control machine, and locate the uploads directory in it."""
 
 import re
 import unicodedata
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cached_property, lru_cache
+from hashlib import file_digest
 from pathlib import Path
+from posixpath import dirname
 
 from webha.formats import normalized_tar
 from webha.formats.archive_listing import print_selection
+from webha.formats.archive_reader import translate_archive_errors
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import describe_selection, locate_site_parts, require_single_candidate
 from webha.formats.unsupported_sites import reject_updraft_part
+from webha.ground.cache_dir import CACHE_DIR
 from webha.site.source.archive import ReleaseError, compute_file_checksum, compute_text_checksum
 from webha.site.transfer.inputs import ImportFile
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS
+from webha_node.site.transfer.mirror import FOLDER, Listing, compute_listing_digest
 from webha_node.system.hints import OptionHint
+from webha_node.trees.digest_cache import DigestCache
 
 UPLOAD_DIR_NAMES = ("files", "uploads")  # Drupal's and WordPress's
 _PACK_COMMAND = (
@@ -53,10 +60,15 @@ class UploadsArchive(ImportFile):
         """The number of bytes that the uploads occupy on the volume."""
         return normalized_tar.compute_unpacked_size(self.held)
 
+    @cached_property
+    def listing(self) -> Listing:
+        """The uploads with their checksums, as the nodes list theirs."""
+        return _list_with_checksums(self.held)
+
     @contextmanager
-    def prepare_for_transfer(self, cache: Path) -> Iterator[Path]:
+    def prepare_for_transfer(self, cache: Path, without: Iterable[str] = ()) -> Iterator[Path]:
         """Yield the path of an archive that the nodes can unpack, and delete it afterwards if it is a copy."""
-        path = normalized_tar.normalize_archive(self.held, cache, f"uploads-{self.checksum[-16:]}.tar")
+        path = normalized_tar.normalize_archive(self.held, cache, f"uploads-{self.checksum[-16:]}.tar", without)
         try:
             yield path
         finally:
@@ -64,11 +76,42 @@ class UploadsArchive(ImportFile):
                 path.unlink(missing_ok=True)
 
 
+@lru_cache(maxsize=2)
+def _list_with_checksums(contents: ArchiveContents) -> Listing:
+    """Read the files for their checksums. Of a folder's files, only those that have changed are read."""
+    listing: Listing = {}
+    digests = DigestCache(contents.path / contents.top, CACHE_DIR) if contents.path.is_dir() else None
+    members = zip(contents.iter_contents(), normalized_tar.iter_output_paths(contents, set()), strict=True)
+    with translate_archive_errors(contents.path):
+        for (member, open_content), names in members:
+            if member.kind == "folder" or not names:
+                value = FOLDER
+            elif digests:
+                value = digests.get_digest(member.name, (contents.path / member.name).stat(), open_content)
+            else:
+                value = file_digest(open_content(), "sha256").hexdigest()
+            for name in names:
+                listing[name], parent = value, dirname(name)
+                while parent and parent not in listing:  # an archive need not have members for its folders
+                    listing[parent], parent = FOLDER, dirname(parent)
+        if digests:
+            digests.save()
+    return listing
+
+
+@lru_cache(maxsize=2)
+def read_uploads_once(path: Path, *, private: bool = False) -> UploadsArchive:
+    """Return the same uploads for each node of a run, although a folder may change meanwhile."""
+    return read_uploads_archive(path, private=private)
+
+
 def read_uploads_archive(path: Path, *, private: bool = False) -> UploadsArchive:
-    """Find and validate the uploads, or Drupal's ``private`` files, in an archive.
+    """Find and validate the uploads, or Drupal's ``private`` files, in an archive or a folder.
 
     Raises ReleaseError unless exactly one such directory exists and contains only files and directories.
     """
+    if path.name == "wp-content" and (path / "uploads").is_dir():
+        path /= "uploads"
     archive = normalized_tar.read_archive_contents(path)
     contents = _select_private_files(archive) if private else _select_uploads(archive)
     destination = "becomes the site's private files" if private else "becomes the site's public uploads"
@@ -76,14 +119,24 @@ def read_uploads_archive(path: Path, *, private: bool = False) -> UploadsArchive
     links = [name for member, name in contents.members_with_paths if member.kind == "link" and name is not None]
     if links:
         problem = f"{links[0]} is a link" if links[0] else "the folder of uploads is a link, so it has no uploads"
-        raise ReleaseError(f"{path}: {problem}: {_DEREFERENCE_HINT}")
-    checksum = compute_file_checksum(path)
+        remedy = (
+            "copy the uploads with rsync -L, which copies what links lead to" if path.is_dir() else _DEREFERENCE_HINT
+        )
+        raise ReleaseError(f"{path}: {problem}: {remedy}")
+    checksum = (
+        f"sha256:{compute_listing_digest(_list_with_checksums(contents))}"
+        if path.is_dir()
+        else compute_file_checksum(path)
+    )
     # The nodes know an import by its checksum, and one archive may hold both kinds of files.
     return UploadsArchive(path, compute_text_checksum(f"private {checksum}") if private else checksum, contents)
 
 
 def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
     """Return the uploads of an archive that holds only those, or else of the site or backup that it holds."""
+    if archive.path.is_dir() and _is_uploads_folder(archive):  # then a site's copy in it is never chosen instead
+        _reject_site_files(archive)
+        return archive
     try:
         contents = _find_uploads_directory(archive)
         _reject_site_files(contents)
@@ -97,13 +150,26 @@ def _select_uploads(archive: ArchiveContents) -> ArchiveContents:
                     f"uploads: leave out {OptionHint('files', 'ARCHIVE')}, or {_PACK_HINT}"
                 ) from None
             raise
-        require_single_candidate(archive.path, folders, "folders of uploads", f"unpack it, and {_PACK_HINT}")
+        require_single_candidate(
+            archive.path, folders, "folders of uploads", "unpack it, and name the site's own folder"
+        )
         contents = archive.descend_into(folders[0])
         _reject_site_files(contents)
     return contents
 
 
+def _is_uploads_folder(contents: ArchiveContents) -> bool:
+    """Return True if the top has dated folders or Drupal's .htaccess for uploads, and is not the top of a site."""
+    top_level_names = {name.partition("/")[0] for name in contents.iter_names()}
+    if not top_level_names.isdisjoint({"wp-content", "sites", "composer.json"}) and "index.php" in top_level_names:
+        return False
+    has_htaccess = ".htaccess" in top_level_names and top_level_names.isdisjoint({"index.php", "composer.json"})
+    return has_htaccess or any(map(_DATED_PATH.match, contents.iter_names()))
+
+
 def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
+    if archive.path.is_dir() and archive.path.resolve().name == "private":
+        return archive
     enclosing = [folder for folder in archive.iter_enclosing_dirs() if folder.rpartition("/")[2] == "private"]
     folders = enclosing[:1] or locate_site_parts(archive.iter_names()).private
     hint = "pack that folder with: tar -czf private.tar.gz private"

@@ -9,13 +9,13 @@ import json
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from webha_node.site import apps, layout
 from webha_node.site.application import Application
 from webha_node.site.own_settings import has_managed_header
-from webha_node.site.transfer import table_prefix, upload_staging
+from webha_node.site.transfer import local_settings, table_prefix, upload_staging
 from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
 from webha_node.sql.dump import rewrite_dump
@@ -91,13 +91,19 @@ def begin_import(database_name: str) -> None:
 
 
 def import_database(
-    application: Application, database_name: str, path: Path, checksum: str, adapt: Callable[[], None] | None = None
+    application: Application,
+    database_name: str,
+    path: Path,
+    checksum: str,
+    adapt: Callable[[], None] | None = None,
+    *,
+    salts: Mapping[str, str] | None = None,
 ) -> None:
     """Import a plain or gzipped dump into the empty database, run pending updates, and print a summary.
 
     The client logs in with the site's own account. A foreign dump therefore cannot change anything outside that
     database, and its views, triggers and routines later run with that account's privileges. ``adapt`` may change the
-    data before the site's code works with it. Raises ChangeError.
+    data before the site's code works with it. ``salts`` are WordPress's on the old server. Raises ChangeError.
     """
     if _count_tables(database_name, INSTALL_MARKER_TABLE) > 0:
         raise ChangeRefusedError(
@@ -117,10 +123,9 @@ def import_database(
             *value_warnings,
             *import_checks.find_view_and_trigger_problems(database_name, login),
         ]
+        if detect_current_app(application.root).family == apps.WORDPRESS.name:
+            messages += _adopt_wordpress_settings(application.root, database_name, login, salts)
     _add_settings_include(application.root)
-    if (app := detect_current_app(application.root)).family == apps.WORDPRESS.name:
-        tables = database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
-        messages += table_prefix.adopt_prefix(application.root, app, tables)
     object_cache.empty_cache(application.root)
     if adapt:
         adapt()
@@ -136,6 +141,34 @@ def import_database(
     database.run_sql(f"USE `{database_name}`; DROP TABLE `{IMPORT_MARKER_TABLE}`")
     record_import(application.root, "database", checksum)
     print("\n".join(messages))
+
+
+def _adopt_wordpress_settings(
+    root: Path, database_name: str, login: Login, salts: Mapping[str, str] | None
+) -> list[str]:
+    """Make the site use the dump's table prefix and its old server's salts, and return messages."""
+    app, tables = detect_current_app(root), database.run_sql(f"SHOW TABLES FROM `{database_name}`").splitlines()
+    messages = table_prefix.adopt_prefix(root, app, tables)
+    if salts:
+        query = f"SELECT option_value FROM `{table_prefix.read_prefix(root, app)}options` WHERE option_name='siteurl'"
+        messages.append(local_settings.keep_salts(root, app, salts, login.run_sql(query, database_name).strip()))
+    return messages
+
+
+def get_uploads_dir(root: Path, *, private: bool) -> Path:
+    uploads_dir = root / detect_current_app(root).uploads
+    return uploads_dir.with_name(PRIVATE_DIR) if private else uploads_dir
+
+
+def prepare_uploads_dir(root: Path, *, private: bool) -> Path:
+    """Return the folder of the public or the private files. The latter is created, and its setting is printed."""
+    uploads_dir = get_uploads_dir(root, private=private)
+    if private:
+        uploads_dir.mkdir(mode=0o750, exist_ok=True)
+        # The first release may have brought some of them, owned by root.
+        subprocess.run(["chown", "-RP", f"{find_account(root).user}:", uploads_dir], check=True)
+        print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
+    return uploads_dir
 
 
 def import_uploads(
@@ -156,14 +189,8 @@ def import_uploads(
     is_repeated = checksum in read_import_checksums(root).values()
     if not is_repeated and not (uploads_dir.parent / upload_staging.get_staging_name(checksum)).is_dir():
         require_free_space({root: unpacked_bytes}, "the import")  # the archive may be on the disk of a brick
-    if private:
-        uploads_dir = uploads_dir.with_name(PRIVATE_DIR)
-        uploads_dir.mkdir(mode=0o750, exist_ok=True)
-        # The first release may have brought some of them, owned by root.
-        subprocess.run(["chown", "-RP", f"{owner}:", uploads_dir], check=True)
+    uploads_dir = prepare_uploads_dir(root, private=private)
     print(upload_staging.import_archive(archive, checksum, uploads_dir, owner, files, only_repairs=is_repeated))
-    if private:
-        print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
     record_import(root, "private" if private else "files", checksum)
 
 

@@ -1,16 +1,13 @@
 """WordPress's table prefix: find it among a database's tables, and make the site use it."""
 
 import re
-import shutil
 from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.site.apps import App
-from webha_node.system.files import rewrite_keeping_permissions
+from webha_node.site.transfer.local_settings import LOCAL_SETTINGS_FILE, append_lines
 from webha_node.system.refusal import ChangeError
-from webha_node.web.account import find_account
 
-LOCAL_SETTINGS_FILE = "wp-config.local.php"
 SETTINGS_FILES = (".env", ".env.local", LOCAL_SETTINGS_FILE)  # in the shared directory; a later one takes precedence
 _DEFAULT_PREFIX = "wp_"
 _ASSIGNMENT = re.compile(
@@ -29,7 +26,7 @@ def choose_prefix(prefixes: Collection[str], settings: str) -> str | None:
 
     Raises ChangeError if there are several ``prefixes``, and the settings name none of them.
     """
-    configured = (_DEFAULT_PREFIX, *_ASSIGNMENT.findall(re.sub(r"(?ms)^\s*/\*.*?\*/", "", settings)))[-1]
+    configured = _parse_prefix(settings)
     if not prefixes or configured in prefixes:
         return None
     if len(prefixes) > 1:
@@ -43,21 +40,26 @@ def choose_prefix(prefixes: Collection[str], settings: str) -> str | None:
 
 def adopt_prefix(root: Path, app: App, tables: Collection[str]) -> list[str]:
     """Make the site use the prefix of these tables, and return a message if that is a change. Raises ChangeError."""
-    paths = [root / app.shared / name for name in SETTINGS_FILES]
-    texts = [path.read_text(errors="surrogateescape") if path.exists() else "" for path in paths]
     prefixes = find_prefixes(tables)
-    prefix = choose_prefix(prefixes, "\n".join(texts))
+    prefix = choose_prefix(prefixes, _read_settings(root, app))
     if prefix is None:
         note = (
             f"the dump has the tables of several sites ({', '.join(prefixes)}); the site uses those of $table_prefix "
-            f"in {paths[-1]}, by default {_DEFAULT_PREFIX}"
+            f"in {root / app.shared / LOCAL_SETTINGS_FILE}, by default {_DEFAULT_PREFIX}"
         )
         return [note] if len(prefixes) > 1 else []
-    path, text = paths[-1], texts[-1].rstrip()
-    if not text:
-        path.touch()
-        path.chmod(0o640)
-        shutil.chown(path, group=find_account(root).user)
-    opening_tag = "<?php\n" if not text or text.endswith("?>") else "\n"
-    rewrite_keeping_permissions(path, f"{text}{opening_tag}$table_prefix = '{prefix}'; // of the imported dump\n")
+    path = append_lines(root, app, [f"$table_prefix = '{prefix}'; // of the imported dump"])
     return [f"the dump's table prefix {prefix} is now set in {path}"]
+
+
+def read_prefix(root: Path, app: App) -> str:
+    return _parse_prefix(_read_settings(root, app))
+
+
+def _read_settings(root: Path, app: App) -> str:
+    paths = (root / app.shared / name for name in SETTINGS_FILES)
+    return "\n".join(path.read_text(errors="surrogateescape") for path in paths if path.exists())
+
+
+def _parse_prefix(settings: str) -> str:
+    return str((_DEFAULT_PREFIX, *_ASSIGNMENT.findall(re.sub(r"(?ms)^\s*/\*.*?\*/", "", settings)))[-1])

@@ -2,9 +2,9 @@
 
 import os
 
-from webha.site.source import digest_cache
 from webha.site.source.composer import pack_project
 from webha_node.site.apps import PHP
+from webha_node.trees import digest_cache
 
 
 def test_project_file_is_read_again_after_an_edit_that_keeps_its_size_and_modification_time(tmp_path, monkeypatch):

@@ -201,6 +201,20 @@ def test_git_lfs_pointer_is_refused_instead_of_being_deployed(repository, checko
     assert (checkout.build(checkout.fetch(None, "echo image > logo.png")) / "logo.png").read_text() == "image\n"
 
 
+def test_git_lfs_pointer_in_a_submodule_is_refused(repository, checkout, tmp_path, monkeypatch):
+    (tmp_path / "gitconfig").write_text('[protocol "file"]\nallow = always\n')
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "gitconfig"))  # no git-lfs
+    monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
+    theme = Repository(tmp_path / "theme")
+    (theme.path / ".gitattributes").write_text("*.png filter=lfs -text\n")
+    (theme.path / "logo.png").write_text("version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n")
+    theme.commit("theme")
+    repository.git("submodule", "add", theme.path.as_uri(), "themes/my own")
+    repository.commit("first")
+    with pytest.raises(ReleaseError, match=r"^themes/my own/logo\.png is stored in Git LFS"):
+        checkout.build(checkout.fetch(None, None))
+
+
 def test_checked_out_files_depend_neither_on_an_earlier_checkout_nor_on_the_users_line_endings(
     repository, checkout, tmp_path, monkeypatch
 ):

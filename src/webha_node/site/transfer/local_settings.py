@@ -1,0 +1,47 @@
+"""Add an imported WordPress site's settings to the owner's wp-config.local.php."""
+
+import hashlib
+import re
+import shutil
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from webha_node.site.apps import BEDROCK, App
+from webha_node.system.files import rewrite_keeping_permissions
+from webha_node.web.account import find_account
+
+LOCAL_SETTINGS_FILE = "wp-config.local.php"
+_SALT_COMMENT = "// of the imported site"
+
+
+def append_lines(root: Path, app: App, lines: Iterable[str], replaced_ending: str = "") -> Path:
+    """Add lines of PHP to the file, in place of the lines with ``replaced_ending``, and return its path."""
+    path = root / app.shared / LOCAL_SETTINGS_FILE
+    text = path.read_text(errors="surrogateescape") if path.exists() else ""
+    if replaced_ending:
+        text = re.sub(rf"(?m)^.*{re.escape(replaced_ending)}\r?\n", "", text)
+    if not (text := text.rstrip()):
+        path.touch()
+        path.chmod(0o640)
+        shutil.chown(path, group=find_account(root).user)
+    opening_tag = "<?php\n" if not text or text.endswith("?>") else "\n"
+    rewrite_keeping_permissions(path, text + opening_tag + "".join(f"{line}\n" for line in lines))
+    return path
+
+
+def keep_salts(root: Path, app: App, salts: Mapping[str, str], site_url: str) -> str:
+    """Define the old server's salts and cookie names, unless the owner has defined others. Return a message."""
+    # WordPress names its cookies after its address (wp_cookie_constants in default-constants.php).
+    cookie_hash = hashlib.md5(site_url.rstrip("/").encode(errors="replace"), usedforsecurity=False).hexdigest()
+    # Bedrock refuses constants that exist already, so templates/wordpress/bedrock.part passes these on.
+    template = "$webha_salts['{0}'] ??= {1};" if app is BEDROCK else "defined('{0}') || define('{0}', {1});"
+    lines = [
+        f"{template.format(name, _quote_for_php(value))} {_SALT_COMMENT}"
+        for name, value in {"COOKIEHASH": cookie_hash, **salts}.items()
+    ]
+    return f"the old server's salts are kept in {append_lines(root, app, lines, _SALT_COMMENT)}"
+
+
+def _quote_for_php(value: str) -> str:
+    escaped = value.replace("\\", "\\\\").replace("'", "\\'")
+    return "'" + escaped.replace("\n", "' . \"\\n\" . '") + "'"
