@@ -44,13 +44,13 @@ class Point:
     id: str
     site: str
     timestamp: float
-    cause: str  # backup, copy or restore
+    cause: str  # backup, copy, import or restore
     content: Content | None
     update: Update | None
 
     @property
     def is_regular(self) -> bool:
-        return self.cause != "restore"
+        return self.cause not in ("restore", "import")
 
 
 @dataclass

@@ -19,11 +19,12 @@ COMMANDS = (
         "update-with-commands",
         "rollback",
         "import-site",
+        "import-again",
         "rotate",
     ),
 )
 LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair", "clean")  # these need real nodes
-INTERRUPTIBLE = ("restore", "restore-point", "restore-database", "copy", "update-with-commands")
+INTERRUPTIBLE = ("restore", "restore-point", "restore-database", "copy", "update-with-commands", "import-again")
 
 Pair = tuple[str, str]
 

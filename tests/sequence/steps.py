@@ -182,6 +182,28 @@ class Sequence:
         site.content.tables, site.content.files = site.export.tables, site.export.files | site.content.files
         site.export = None
 
+    def import_again(self, name: str, number: int) -> None:
+        """Replace the site's database, its uploads or both by the last export."""
+        site = self.sites[name]
+        if site.export is None:
+            self.export(name, number)
+            self.write(name, number)
+        parts = {"database": "database.sql.gz", "files": "files.tar.gz"}
+        parts.pop(("", "database", "files")[number % 3], None)
+        options = (word for part, file in parts.items() for word in (f"--{part}", f"export-{name}/{file}"))
+        arguments = ("import", "--site", name, "--replace", *options, *CONFIRM)
+        if name == LIVE:
+            self.run(name, *arguments, codes=(REFUSED,))
+        if "files" in parts and not site.export.files:  # an empty folder is taken for a mistake
+            return
+        result = self.run(name, *arguments, *(("--live",) if name == LIVE else ()), saves="import")
+        self._remember_undo(name, result, "all", "")
+        if "database" in parts:
+            site.content.tables, site.update, site.dumps = deepcopy(site.export.tables), None, {}
+        if "files" in parts:
+            site.content.files = dict(site.export.files)
+        site.export = None
+
     def run(self, name: str, *arguments: str, codes: tuple[int, ...] = (0,), saves: str = "") -> Result:
         """Run a command for the site ``name``, and check its exit code and the restore points that it made."""
         is_interrupted = bool(self._step.fault) and codes == (0,)
@@ -190,7 +212,11 @@ class Sequence:
         result = self.driver.run(*arguments)
         assert result.code in codes, f"{' '.join(arguments)} exited with {result.code}:\n{result.output}"
         assert "Traceback" not in result.output, result.output
-        causes = [saves, *(["restore"] if is_interrupted else [])] if saves and result.code == 0 else []
+        causes = (
+            [saves, *(["restore"] if is_interrupted and saves != "import" else [])]
+            if saves and result.code == 0
+            else []
+        )
         self._check_points(name, causes)
         return result
 

@@ -6,7 +6,7 @@ import shutil
 import time
 from argparse import ArgumentParser
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -17,6 +17,8 @@ from webha.backup import restore_plan
 from webha.ground.verdict import Action, Verdict
 from webha.settings.schema import Settings
 from webha.site import copy_decisions, release_decisions
+from webha.site.transfer import differences
+from webha.site.transfer.uploads import read_uploads_archive
 from webha_node import protocol
 from webha_node.backup import consistency, point_in_time, record, repository, restore
 from webha_node.site.apps import WORDPRESS
@@ -49,7 +51,9 @@ class Command:
         parser.add_argument("sites", nargs="*")
         for name in (*_RESTORE_OPTIONS, *_OTHER_OPTIONS):
             parser.add_argument(f"--{name}")
-        self._options = parser.parse_args(arguments)
+        for name in ("replace", "live"):
+            parser.add_argument(f"--{name}", action="store_true")
+        self._arguments, self._options = arguments, parser.parse_args(arguments)
         origin, target = self._options.sites or (LIVE, self._options.site or LIVE)
         self._sites, self._folder = sites, folder
         self._origin, self._site = sites[origin], sites[target]
@@ -132,6 +136,9 @@ class Command:
         Path(self._send(protocol.ExportSite())[-1]).rename(target)
 
     def _run_import(self) -> None:
+        if self._options.replace:
+            self._replace_data()
+            return
         volume, state = read_releases(self._site), read_site_state(self._site)
         requests = []
         for kind in ("files", "database"):
@@ -141,6 +148,29 @@ class Command:
                 requests.append(protocol.ImportFile(kind, _upload(path), checksum))
         for request in requests:
             self._send(request)
+
+    def _replace_data(self) -> None:
+        """Do what webha.site.transfer.replacing does."""
+        _needs_action(
+            release_decisions.decide_replacement({NAME: read_releases(self._site)}, read_site_state(self._site))
+        )
+        options = {"confirm": self._options.confirm, "live": self._options.live, "site_quiet": self._site.name != LIVE}
+        if refusal := differences.describe_missing_consent(Settings({"backup_target": "/", **options}), has_data=True):
+            raise CommandError(REFUSED, refusal)
+        parts = " ".join(part for part in ("database", "files") if getattr(self._options, part))
+        point = self._send(protocol.CloseForImport(parts, shlex.join(("webha", *self._arguments)), has_data=True))[-1]
+        self._set_undo("restore", point=point)
+        changes, dump = [], ""
+        if self._options.files:
+            source = read_uploads_archive(self._folder / self._options.files)
+            listing = json.loads(call_program(self._site, protocol.ListUploads(["files"])))["files"]
+            difference = differences.compare_uploads(source.listing, listing)
+            with source.prepare_for_transfer(self._folder, source.listing.keys() - difference.sent_paths) as archive:
+                changes.append(asdict(differences.build_change("files", source, difference, _upload(archive))))
+        if self._options.database:
+            dump = _upload(self._folder / self._options.database)
+        self._send(protocol.ReplaceData(changes, dump, compute_sha256(Path(dump)) if dump else "", {}, has_tables=True))
+        self._send(protocol.ServeCurrentRelease())
 
     def _choose_point(self, request: protocol.Restore) -> str:
         until = point_in_time.parse_timestamp(request.until) if request.until else None

@@ -20,7 +20,7 @@ from tests.sequence.repository import Repository
 from webha.ground.problem import list_messages
 from webha.site.release_decisions import find_release_problems
 from webha_node import protocol
-from webha_node.site import layout
+from webha_node.site import layout, writable
 from webha_node.site.application import Application
 from webha_node.site.apps import WORDPRESS
 from webha_node.sql import database
@@ -33,6 +33,7 @@ from .commands import Command, add_release
 KILL_POINTS = {
     "restore": ((database, "drop_all_objects"), (database, "load_dump")),
     "copy": ((database, "drop_all_objects"), (layout, "switch_release"), (database, "load_dump")),
+    "import": ((writable, "remove_cache_folders"), (writable, "create_folders")),
     "update": ((Application, "run_command"), (layout, "switch_release"), (Application, "dump_database")),
 }
 _EXIT_KILLED = 137
