@@ -11,6 +11,7 @@ from pyinfra.api.exceptions import ConnectError
 from pyinfra.api.host import Host
 from pyinfra.connectors.ssh import SSHConnector
 
+from webha.run.connection import get_ssh_transport
 from webha.run.current import get_run
 
 _EXAMINATION_SECONDS = 1
@@ -28,6 +29,8 @@ def connect_and_record_error(connect: Callable[[SSHConnector], None], connector:
         advice = advise_on_error(
             host.name, str(error), host.data.get("ssh_port"), host.data.get("ssh_known_hosts_file")
         )
+        if "EOF error" in str(error) and get_ssh_transport(connector) is None:  # at the prompt, before any connection
+            advice = f"the key for {host.name} needs a passphrase; run this on a terminal, or add the key to ssh-agent"
         get_run().get_part(_AdviceByNode)[host.name] = advice
         raise
 
@@ -46,7 +49,7 @@ def advise_on_error(node: str, error: str, port: object = None, known_hosts: str
     ):
         return f"sshd on {node} does not finish a login; check that node's load, memory and disk on its console"
     if "Authentication error" in error:
-        return f"{node} has refused the key; check the user and the key in inventory.py"
+        return f"{node} has refused the key; check the user and the key in inventory.py, and that the account has not expired"
     return ""
 
 
@@ -58,8 +61,8 @@ def examine_sessions(hosts: Iterable[Host]) -> None:
         if client is None or not host.connected:
             return
         with gevent.Timeout(_EXAMINATION_SECONDS, False), suppress(SSHException, OSError, EOFError):
-            _, _, errors = client.exec_command("LC_ALL=C sudo -n true" if host.data.get("_sudo") else "true")
-            if advice := advise_on_session(host.name, errors.read().decode(errors="replace")):
+            _, output, errors = client.exec_command("LC_ALL=C sudo -n true" if host.data.get("_sudo") else "true")
+            if advice := advise_on_session(host.name, (output.read() + errors.read()).decode(errors="replace")):
                 get_run().get_part(_AdviceByNode)[host.name] = advice
 
     gevent.joinall([gevent.spawn(examine, host) for host in hosts])
@@ -69,6 +72,8 @@ def advise_on_session(node: str, errors: str) -> str:
     """Return the advice for what sshd or sudo has printed in place of running a command, or an empty string."""
     if "password has expired" in errors:
         return f"the SSH user's password on {node} has expired; log in with ssh to change it"
+    if "account is currently not available" in errors:
+        return f"the SSH user on {node} has no login shell; give it one with usermod -s /bin/bash"
     if "a password is required" in errors:
         return f"sudo on {node} asks for a password; give the SSH user NOPASSWD in /etc/sudoers.d"
     return ""

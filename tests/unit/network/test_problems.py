@@ -68,6 +68,7 @@ def test_starved_node_is_told_from_a_wrong_inventory():
             "key of web1 is unknown",
         ),
         (advise_on_session, "WARNING: Your password has expired.\nPassword change required", "has expired"),
+        (advise_on_session, "This account is currently not available.\n", "no login shell"),
         (advise_on_session, "sudo: a password is required\n", "NOPASSWD"),
     ],
 )
