@@ -9,7 +9,13 @@ from webha.cli import exit_codes, options
 from webha.ground.text import escape_text
 from webha.settings.schema import Settings
 
-_SETTINGS = {"app": "APP", "site_ref": "REF", "site_folder": "FOLDER", "site_build": "COMMAND"}
+_SETTINGS = {
+    "app": "APP",
+    "site_ref": "REF",
+    "site_folder": "FOLDER",
+    "site_build": "COMMAND",
+    "wordpress_archive": "FILE",
+}
 _PATH = click.Path(path_type=Path)
 
 

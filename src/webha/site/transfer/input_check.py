@@ -58,6 +58,8 @@ class InputCheck:
             self._check_uploads(files or (source if parts.uploads else None), "uploads")
         if private or (parts.private and self._app is DRUPAL):
             with self._record_refusal():
+                if self._app not in (None, DRUPAL):
+                    raise ReleaseError("only Drupal has private files: leave out --private")
                 self._check_uploads(private or source, "private files")
         if self._data_bytes and not self.refusals:
             gigabytes = math.ceil(_COPIES * self._data_bytes / 1e9) + _SYSTEM_GB
@@ -87,7 +89,11 @@ class InputCheck:
         app = self._app = self._app or next(iter(apps), DRUPAL)
         self.notes += filter(None, [own_code.describe_unused_input(self._data.site)])
         if source.is_dir():
-            source = Path(own_code.pack_site(source, Settings({"app": app.name}), "").archive)
+            source = Path(
+                own_code.pack_site(
+                    source, Settings({"app": app.name, "wordpress_archive": self._data.wordpress_archive}), ""
+                ).archive
+            )
         code = find_application_root(source, app)
         self.needs.append(f'the setting app = "{app.name}"')
         size, version = normalized_tar.compute_unpacked_size(code), read_archive_version(source, app)

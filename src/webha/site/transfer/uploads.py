@@ -172,6 +172,9 @@ def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
         return archive
     enclosing = [folder for folder in archive.iter_enclosing_dirs() if folder.rpartition("/")[2] == "private"]
     folders = enclosing[:1] or locate_site_parts(archive.iter_names()).private
+    if archive.path.is_dir() and not folders:
+        _reject_site_files(archive)
+        return archive
     hint = "pack that folder with: tar -czf private.tar.gz private"
     require_single_candidate(archive.path, folders, "folders named private", hint)
     if not folders:

@@ -85,6 +85,10 @@ def test_folder_with_a_link_or_with_a_sites_code_is_not_taken_for_uploads(tmp_pa
         uploads.read_uploads_archive(write_folder(tmp_path / "code", SITE))
 
 
+def test_folder_of_private_files_may_have_any_name(tmp_path):
+    assert uploads.read_uploads_archive(write_folder(tmp_path / "priv", FILES), private=True).file_count == len(FILES)
+
+
 def test_subfolder_of_the_uploads_is_never_taken_for_the_uploads(tmp_path):
     drupal = dict.fromkeys((".htaccess", "logo.png", "uploads/a.pdf", "files/b.pdf"), "x")
     assert uploads.read_uploads_archive(write_folder(tmp_path / "drupal", drupal)).file_count == len(drupal)
