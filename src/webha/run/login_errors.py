@@ -49,7 +49,7 @@ def advise_on_error(node: str, error: str, port: object = None, known_hosts: str
     ):
         return f"sshd on {node} does not finish a login; check that node's load, memory and disk on its console"
     if "Authentication error" in error:
-        return f"{node} has refused the key; check the user and the key in inventory.py, and that the account has not expired"
+        return f"{node} has refused the key; check the user and the key in inventory.py, and the account's expiry"
     return ""
 
 
