@@ -47,5 +47,6 @@ def test_webha_drush_exits_with_code_3_if_the_site_has_no_drush() -> None:
 def test_webha_backup_exits_with_code_1_when_the_ssh_key_is_rejected(tmp_path: Path) -> None:
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / "key"], check=True)
     exit_code, last_line = run_webha("backup", "-y", WEBHA_SSH_KEY=str(tmp_path / "key"))
-    expected = "Failed: cannot log in to nodoha, nodoha2, nodoha3: nodoha has refused the key"
-    assert (exit_code, last_line.startswith(expected)) == (1, True), last_line
+    assert (exit_code, last_line.startswith("Failed: cannot log in to nodoha, nodoha2, nodoha3.")) == (1, True), (
+        last_line
+    )

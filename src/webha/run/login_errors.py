@@ -14,6 +14,7 @@ from pyinfra.connectors.ssh import SSHConnector
 from webha.run.connection import get_ssh_transport
 from webha.run.current import get_run
 
+KEY_REFUSED = "has refused the key"
 _EXAMINATION_SECONDS = 1
 
 
@@ -49,7 +50,7 @@ def advise_on_error(node: str, error: str, port: object = None, known_hosts: str
     ):
         return f"sshd on {node} does not finish a login; check that node's load, memory and disk on its console"
     if "Authentication error" in error:
-        return f"{node} has refused the key; check the user and the key in inventory.py, and the account's expiry"
+        return f"{node} {KEY_REFUSED}; check the user and the key in inventory.py, and the account's expiry"
     return ""
 
 

@@ -45,7 +45,9 @@ def has_reached_a_node(state: State) -> bool:
 
 def describe_failed_logins(state: State) -> str:
     names = ", ".join(sorted(host.name for host in state.failed_hosts))
-    if advice := login_errors.get_advice(sorted(host.name for host in state.failed_hosts)):
+    advice = login_errors.get_advice(sorted(host.name for host in state.failed_hosts))
+    # For a refused key, the general advice is right, and shorter than one sentence for each node.
+    if not all(login_errors.KEY_REFUSED in text for text in advice.values()):
         return f"cannot log in to {names}: {'; '.join(advice.values())}"
     return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
 
