@@ -11,8 +11,9 @@ import tempfile
 import time
 from base64 import b64encode
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from secrets import randbelow
 from unittest.mock import patch
 
 import pytest
@@ -102,6 +103,14 @@ AddHandler application/x-httpd-php .php
 """
 
 
+def _listen_on_free_port() -> socket.socket:
+    """Listen below the kernel's range for source ports, so that no connection takes the port before Apache does."""
+    for _ in range(100):
+        with suppress(OSError):
+            return socket.create_server(("127.0.0.1", 10_000 + randbelow(20_000)))
+    raise AssertionError("no port of 127.0.0.1 is free")
+
+
 class Server:
     """Apache on free ports of 127.0.0.1. Every path of a node is below ``folder``."""
 
@@ -111,7 +120,7 @@ class Server:
         self.fpm: subprocess.Popen[bytes] | None = None
         with ExitStack() as stack:
             self.ports = {
-                name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+                name: stack.enter_context(_listen_on_free_port()).getsockname()[1]
                 for name in ("http", "https", "health", "active", "unused")
             }
         self.semaphores = 0x50000000 + (self.ports["http"] << 8)  # servers that run side by side must not share them
