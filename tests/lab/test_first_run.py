@@ -83,8 +83,9 @@ def assert_full_disk_leaves_no_partial_release(release: Path) -> None:
     )
     try:
         output = expect_refusal("tasks/drupal.py", "--data", f"drupal_archive={release}", **DEFAULTS_ENVIRONMENT)
-        # A timer may create the web root's link there at any moment.
-        leftovers = on("nodoha", f"ls -A {LOCAL_RELEASES_DIR} | grep -vxE '[.]lock|[.]?www' || true")
+        # A timer may create the web root's link and its brick root there at any moment.
+        timer_files = "[.]lock|[.]brick-roots|[.]?www(-brick)?"
+        leftovers = on("nodoha", f"ls -A {LOCAL_RELEASES_DIR} | grep -vxE '{timer_files}' || true")
     finally:
         on("nodoha", f"umount {LOCAL_RELEASES_DIR}")
     assert f"release could not be unpacked in {LOCAL_RELEASES_DIR}: No space left on device" in output
