@@ -281,11 +281,29 @@ wsrep_provider_options = {}
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
 # The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
-# Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler.
+# Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler. Your own list
+# replaces the default one. To add a PHP extension, use php_extensions.
 apache_packages = [
     "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
     "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
 ]  # fmt: skip
+
+# The PHP extensions to install in addition to the default ones, such as ["soap", "bcmath"]. See docs/php.md.
+php_extensions = []
+
+# The PHP version of the site's pages, cron and tools, such as "8.5". None: use Debian's version. Any other version
+# needs php_repository, and further_sites, which can be {}. See docs/php.md.
+php_version = None
+
+# The URL of an apt repository with further PHP versions, such as "https://packages.sury.org/php". Debian's own
+# packages take precedence over the repository's.
+php_repository = None
+
+# The PHP repository's signing key, as a file on the control machine.
+php_repository_key = None
+
+# The fingerprint of that key, as published by the repository's owner.
+php_repository_fingerprint = None
 
 # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
 apache_modules = ["rewrite", "headers", "expires", "status"]

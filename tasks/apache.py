@@ -18,7 +18,7 @@ from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
 from webha.run import context, summary
 from webha.site import preflight, upload_links, writable_folders
-from webha.steps import https, object_cache, php, php_handler, proxy
+from webha.steps import https, object_cache, php, php_handler, php_version, proxy
 
 if context.is_cluster_node():
     nodes = deployment.start_step("apache")
@@ -44,6 +44,8 @@ if context.is_cluster_node():
         name="Apache: packages",
         names=get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
     )
+
+    php_version.install_php_packages("Apache", data)
 
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
 
@@ -85,6 +87,7 @@ if context.is_cluster_node():
 
     if data.has_site_accounts:
         php.finish_site_services(data, sizes, debian)
+        php_version.switch_versions(nodes, debian)
 
     php.remove_unused_blocks(data)
 

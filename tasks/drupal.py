@@ -48,6 +48,7 @@ if context.is_cluster_node():
             wanted=first_release.to_unpack,
             where=site,
             first=True,
+            php_version=site.php_version,
             _if=context.is_first_node,
         )
 

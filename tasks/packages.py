@@ -12,6 +12,7 @@ from webha.machine import operations as machine
 from webha.machine import packages
 from webha.machine.repository import repository
 from webha.run import context
+from webha.steps.php_version import install_php_packages
 
 if context.is_cluster_node():
     deployment.start_step("packages")  # stops on invalid settings, an unreachable node, or a lock held by another run
@@ -26,3 +27,5 @@ if context.is_cluster_node():
     handler = read_web_tier(data).get_handler_to_install(host.name)
 
     machine.packages(name="Packages: all steps' packages", names=list_deploy_packages(data, handler))
+
+    install_php_packages("Packages", data)

@@ -47,7 +47,9 @@ if context.is_cluster_node():
                 check_paths=update_commands.list_check_paths(data),
             )
 
-            operations.unpack_release(name=f"{step}: release unpacked", wanted=release, where=site)
+            operations.unpack_release(
+                name=f"{step}: release unpacked", wanted=release, where=site, php_version=site.php_version
+            )
 
             if update_commands.needs_wp_cli(commands):
                 site_update.supply_wp_cli(step, data, names, site, release.name)

@@ -8,6 +8,7 @@ Options:
     --data revert=NAME,NAME    confirm going back to settings that another folder has replaced
 """
 
+from webha.apache.tier import require_deployed_php
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
@@ -26,6 +27,7 @@ if context.is_cluster_node():
     site = data.site
 
     preflight.require_same_application(data)
+    require_deployed_php(data)
 
     machine.managed_files(
         name=f"{step}: programs on the nodes",
@@ -36,7 +38,9 @@ if context.is_cluster_node():
         desired_release = plan_update(data)
         commands = update_commands.read_update_commands(data)
 
-        operations.unpack_release(name=f"{step}: release unpacked", wanted=desired_release, where=site)
+        operations.unpack_release(
+            name=f"{step}: release unpacked", wanted=desired_release, where=site, php_version=site.php_version
+        )
 
         if update_commands.needs_wp_cli(commands):
             site_update.supply_wp_cli(step, data, names, site, desired_release.name)

@@ -10,7 +10,7 @@ See docs/operations.md.
 """
 
 from webha.apache import php
-from webha.apache.tier import read_web_tier
+from webha.apache.tier import read_web_tier, require_debian_php
 from webha.backup import operations as backup
 from webha.deployment import run as deployment
 from webha.galera.facts import GALERA_CONF_PATH
@@ -43,6 +43,7 @@ if context.is_cluster_node():
         target_codename = context.call_or_abort(release_checks.parse_target_release, data.release, data.reboot)
         target_version = release_checks.VERSION_BY_CODENAME[target_codename]
         location = data.site
+        require_debian_php(data)
 
         sizes = read_sizes(data, GALERA_CONF_PATH)
 

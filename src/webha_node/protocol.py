@@ -401,6 +401,14 @@ class DrainAddress(UpkeepRequest, verb="drain"):
     """Move the virtual IP away from this node between two requests. The node stays in service."""
 
 
+class SwitchPhp(UpkeepRequest, verb="php"):
+    """Give a site another PHP version on this node, unless one of its pages then fails."""
+
+    site: str
+    version: str  # empty for Debian's
+    check_paths: Sequence[str] = ()
+
+
 class ReturnToService(UpkeepRequest, verb="back"):
     """Return this node to service once it has caught up."""
 

@@ -57,7 +57,7 @@ def test_quiet_site_serves_pages_but_runs_no_cron_and_reaches_no_server(recipien
     assert "mail discarded: renewal" in on("nodoha", "journalctl -t webha-quiet")
     run_cron = "systemctl start webha-cron; systemctl show -P ConditionResult webha-cron"
     assert on(nodes.find_active_node(), run_cron) == "no"
-    assert "the site is quiet" in converge("tasks/status.py", *QUIET).text
+    assert "the site is quiet" in nodes.pyinfra("tasks/status.py", *QUIET).text
     assert converge("deploy.py", *QUIET).converged
 
 

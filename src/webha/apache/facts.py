@@ -10,7 +10,7 @@ from webha.ground.manifest import UNIT_DIR
 from webha.proxy.manifest import CONFIG_PATH as PROXY_CONFIG_PATH
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
-from webha_node.web import object_cache
+from webha_node.web import fpm, object_cache
 from webha_node.web.account import Account
 
 APACHE_PID_FILE = "/run/apache2/apache2.pid"
@@ -32,6 +32,12 @@ _LIST_SITES_SCRIPT = (
     f"! getent passwd {Account(FIRST_SITE).user} >/dev/null || echo {FIRST_SITE}; "
     f"[ ! -d {CONFIG_DIR} ] || ls {CONFIG_DIR}"
 )
+# Prints "SITE:CHOSEN:RUNNING". Either version may be empty.
+_PHP_VERSIONS_SCRIPT = f"""for site in $(ls {CONFIG_DIR} 2>/dev/null); do
+  program=$(readlink "/proc/$(cat "{add_label(fpm.SITE_PID_FILE, "$site")}" 2>/dev/null)/exe") || :
+  running=$(echo "$program" | sed -n 's,^/usr/sbin/php-fpm\\([0-9.]*\\).*,\\1,p')
+  echo "$site:$(cat "{Account("$site").php_version_file}" 2>/dev/null):$running"
+done"""
 
 
 class WebConfiguration(Probe[WebNode]):
@@ -57,11 +63,13 @@ class WebConfiguration(Probe[WebNode]):
                 "sites": _LIST_SITES_SCRIPT,
                 "caches": f"ls {UNIT_DIR} 2>/dev/null | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
                 "proxy": f"[ ! -e {PROXY_CONFIG_PATH} ] || echo installed",
+                "php": _PHP_VERSIONS_SCRIPT,
             }
         )
 
     def answer(self, answers: probe.Answers) -> WebNode:
         choices = dict(line.split(" ", 1) for line in answers["choices"].lines)
+        versions = [line.split(":") for line in answers["php"].lines] if "php" in answers else []
         return WebNode(
             # Releases up to 0.3.0 did not record a handler.
             handler=choices.get("php_handler", MOD_PHP if answers["deployed"].ok else None),
@@ -73,6 +81,8 @@ class WebConfiguration(Probe[WebNode]):
             sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
             cached_sites=tuple(answers["caches"].lines) if "caches" in answers else (),
             has_php_proxy="proxy" in answers and bool(answers["proxy"].lines),
+            chosen_php={site: chosen for site, chosen, _ in versions if chosen},
+            running_php={site: running for site, _, running in versions if running},
         )
 
 

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from webha.apache import manifest
+from webha.apache import manifest, php_packages
 from webha.apache.facts import APACHE_PID_FILE
 from webha.apache.site_php import build_site_php
 from webha.apache.state import RESOURCE_AGENT_PATH
@@ -11,6 +11,7 @@ from webha.machine.operations import File
 from webha.run.context import call_or_abort
 from webha.secrets import keys, status_page
 from webha.settings.schema import Settings
+from webha_node.web.account import APACHE_BIN_DIR
 
 
 def load_site_certificate(data: Settings) -> str | None:
@@ -54,6 +55,8 @@ def list_unused_files(data: Settings, debian: int, *, is_fpm: bool) -> tuple[str
     return (
         *((manifest.get_php_ini_path(debian),) if is_fpm else manifest.list_fpm_files(debian)),
         *((manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH) if data.has_site_accounts else ()),
+        *((f"{APACHE_BIN_DIR}/php",) if data.has_site_accounts else ()),
+        *(() if data.php_repository else php_packages.REPOSITORY_FILES),
         *((manifest.SITE_CERTIFICATE_PATH,) if data.https == "off" else ()),
         *(() if data.status_page else (manifest.STATUS_HTPASSWD_PATH,)),
         *(() if data.active_url_port else (manifest.ACTIVE_PAGE_PATH,)),

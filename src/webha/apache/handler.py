@@ -5,7 +5,7 @@ If a setting is unset, the cluster keeps what it already runs.
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from webha.ground.conversions import JsonSerializable
 from webha.settings.schema import Settings
@@ -30,6 +30,8 @@ class WebNode(JsonSerializable):
     sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
     cached_sites: tuple[str, ...] = ()  # the sites that have an object cache
     has_php_proxy: bool = False
+    chosen_php: Mapping[str, str] = field(default_factory=dict)  # by site, the version that its PHP-FPM starts with
+    running_php: Mapping[str, str] = field(default_factory=dict)  # by site, the version of its running PHP-FPM
 
 
 @dataclass(frozen=True)

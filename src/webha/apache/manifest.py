@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from webha.apache import php_packages
 from webha.apache.facts import RELOAD_MARKER, SERVER_CONF, SWITCH_MARKER
 from webha.apache.state import APACHE_UNIT, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
@@ -13,7 +14,7 @@ from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.acme.report import REPORT_PATH
 from webha_node.monitor.watch.checks import OVERLOAD_MARKER
 from webha_node.site import writable
-from webha_node.web.account import Account
+from webha_node.web.account import APACHE_BIN_DIR, Account
 
 ACME_UNIT = "webha-acme.service"
 ACME_PART = Component(
@@ -30,8 +31,7 @@ TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND_SCRIPT_PATH = f"{PROGRAM_DIR}/prepend.php"
 SENDMAIL_PATH = f"{PROGRAM_DIR}/sendmail"
 MAIL_PASSWORD_PATH = "/etc/php/webha-mail-password"
-SITE_PID_FILE = "/run/php/webha.pid"  # labelled with a site's name, like the socket
-STAGING_HTPASSWD_PATH = "/etc/apache2/webha-staging.htpasswd"  # labelled too
+STAGING_HTPASSWD_PATH = "/etc/apache2/webha-staging.htpasswd"  # labelled with a site's name
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
 # /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {
@@ -84,6 +84,8 @@ def build_apache_manifest(debian: int) -> Component:
             f"/etc/apache2/conf-enabled/{SERVER_CONF}.conf",
             f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
             *list_fpm_files(debian),
+            *php_packages.REPOSITORY_FILES,
+            str(APACHE_BIN_DIR),
             PREPEND_SCRIPT_PATH,
             str(writable.CONFIG_PATH),
             SENDMAIL_PATH,

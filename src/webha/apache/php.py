@@ -9,6 +9,7 @@ from webha.apache.handler import WebTier
 from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
 from webha.machine.site_limits import count_requests_per_process
@@ -88,6 +89,12 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         shared=f"{get_document_root(data.site.root)}/{data.site.app.shared}",
     )
     return File(php.prepend_script, text)
+
+
+def render_php_command(account: Account) -> File:
+    """Return the script that the site's cron and tools run as ``php``."""
+    text = render.render("apache/php.sh.j2", account=account, versions=PHP_VERSIONS)
+    return File(f"{account.bin_dir}/php", text, mode="755")
 
 
 def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:

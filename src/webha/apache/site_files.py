@@ -10,6 +10,7 @@ from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.ports import STORAGE_PORTS
 from webha.machine.logs import build_tmpfiles_command
 from webha.machine.operations import File
@@ -55,8 +56,12 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         gates=[add_label(path, label) for path in _GATES],
     )
     session_cleanup = render.render(
-        "apache/site-sessions.conf.j2", vip=site.vip, run_as=" ".join(site.account.switch_user)
+        "apache/site-sessions.conf.j2",
+        vip=site.vip,
+        bin_dir=site.account.bin_dir,
+        run_as=" ".join(site.account.switch_user),
     )
+    launcher = render.render("apache/site-fpm.sh.j2", account=site.account, versions=PHP_VERSIONS)
     return [
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, tier, sizes),
@@ -67,7 +72,8 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         ),
         *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
-        File(f"{folder}/{LAUNCHER_FILE}", render.render("apache/site-fpm.sh.j2", folder=folder), mode="755"),
+        File(f"{folder}/{LAUNCHER_FILE}", launcher, mode="755"),
+        php.render_php_command(site.account),
         File(tmpfiles, directories),
         File(add_label(_SESSION_CLEANUP, label), session_cleanup),
         File(f"{UNIT_DIR}/{site.account.slice}", render.render("apache/site.slice.j2", site=site, limits=limits)),

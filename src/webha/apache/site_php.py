@@ -57,7 +57,7 @@ class SitePhp:
 
     @property
     def pid_file(self) -> str:
-        return add_label(manifest.SITE_PID_FILE, self.account.label)
+        return add_label(fpm.SITE_PID_FILE, self.account.label)
 
     @property
     def runtime_dir(self) -> str:

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from pyinfra.context import host
 
 from webha.apache.facts import Webroot
-from webha.apache.manifest import SITE_PID_FILE
 from webha.apache.site_files import LAUNCHER_FILE
 from webha.ground import probe, shell
 from webha.ground.conversions import JsonSerializable
@@ -34,7 +33,7 @@ _FIND_OUTDATED_FUNCTION = load_script(
     CONFIG_DIR=CONFIG_DIR,
     UNIT_DIR=UNIT_DIR,
     UNIT=_UNIT,
-    PID_FILE=add_label(SITE_PID_FILE, "NAME"),
+    PID_FILE=add_label(fpm.SITE_PID_FILE, "NAME"),
     LOCAL_DIR=LOCAL_RELEASES_DIR,
 )
 

@@ -8,6 +8,7 @@ from webha.apache.handler import WebTier, choose_web_tier
 from webha.apache.site_services import SiteServices
 from webha.apache.state import read_owner_rules
 from webha.apache.upgrade_notes import describe_upgrade
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.problem import DEPLOY_HINT
 from webha.run import context, survey
 from webha.run.refusal import refuse_run
@@ -62,3 +63,30 @@ def require_site_services(data: Settings) -> None:
             problems.append(f"{name}: the site {site} has no object cache yet: {advice}")
     if problems:
         refuse_run(*problems)
+    require_deployed_php(data)
+
+
+def require_deployed_php(data: Settings) -> None:
+    """Stop a run that deploys code if the site's php_version, against which the code is checked, is not in effect."""
+    if data.php_version is None:
+        return
+    default = PHP_VERSIONS[context.get_debian_release()]
+    for name, node in survey.query_all_nodes(WebConfiguration()).items():
+        deployed = node.chosen_php.get(data.site_name, default) if node and node.handler else data.php_version
+        if deployed != data.php_version:
+            refuse_run(
+                f"{name}: the site {data.site_name} has PHP {deployed}, but its php_version is {data.php_version}: "
+                f"run {DEPLOY_HINT} first, or set php_version back"
+            )
+
+
+def require_debian_php(data: Settings) -> None:
+    """Stop an upgrade of Debian if a site has a PHP version of its own, whose packages may not survive it."""
+    nodes = [node for node in survey.query_all_nodes(WebConfiguration()).values() if node is not None]
+    is_chosen = any(site.php_version for site in data.sites) or any(node.chosen_php for node in nodes)
+    if is_chosen or data.php_repository:
+        refuse_run(
+            "Debian cannot be upgraded while a site has a php_version, or php_repository is set: remove those settings "
+            f"and run {DEPLOY_HINT} first. If a site does not run on Debian's PHP, restore it onto new machines "
+            "(docs/php.md)"
+        )

@@ -14,8 +14,8 @@ _SITES_CHECK_SCRIPT = f"{APPLY_SHELL_FUNCTION}\n{load_script('apache/check_sites
 
 # If PHP cannot parse a value, it only warns and continues with another one, such as a memory_limit of 0.
 _PHP_CHECK_SCRIPT = """
-command -v php >/dev/null || exit 0
-warned=$(php -n -c "$1" -d display_errors=1 -d display_startup_errors=1 -r '' 2>&1) || :
+command -v "php$2" >/dev/null || exit 0
+warned=$("php$2" -n -c "$1" -d display_errors=1 -d display_startup_errors=1 -r '' 2>&1) || :
 [ -z "$warned" ] || { printf '%s\\n' "$warned" | grep .; exit 1; }
 """
 
@@ -34,9 +34,9 @@ def build_sites_validator(to_enable: str, to_disable: str, health_port: int) -> 
     return ConfigValidator("Apache", "sites", _SITES_CHECK_SCRIPT, (to_enable, to_disable, str(health_port)))
 
 
-def build_php_validator(debian: int) -> ConfigValidator:
-    """Return the validator for the managed PHP settings on this Debian release."""
-    return ConfigValidator("PHP", get_php_ini_path(debian), _PHP_CHECK_SCRIPT)
+def build_php_validator(debian: int, version: str | None = None) -> ConfigValidator:
+    """Return the validator for the managed PHP settings, with the PHP ``version`` or else Debian's."""
+    return ConfigValidator("PHP", get_php_ini_path(debian), _PHP_CHECK_SCRIPT, (version or PHP_VERSIONS[debian],))
 
 
 def build_fpm_validator(debian: int) -> ConfigValidator:

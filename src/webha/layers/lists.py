@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from webha.apache.manifest import PHP_HANDLER_PACKAGES
+from webha.apache.php_packages import list_removable_packages
 from webha.apache.quiet import OutboundBlock
 from webha.apache.site_files import build_site_part
 from webha.apache.staging import build_staging_part
@@ -33,6 +34,7 @@ def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dic
     packages["apache"] = tuple(name for name in packages["apache"] if name not in unused - {*data.apache_packages})
     if php_handler is None:  # the Apache step installs the one for its Debian release
         packages["apache"] += tuple(SERVER_PACKAGES.values()) * bool(data.cached_sites)
+        packages["apache"] += list_removable_packages(data)
     return packages
 
 

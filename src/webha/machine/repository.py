@@ -13,7 +13,7 @@ from webha.machine.operations import Commands, File, build_write_command
 from webha.run.fact_cache import operation, read_or_refuse
 
 
-def _describe_key_problem(file: bytes, fingerprint: str | None) -> str:
+def _describe_key_problem(file: bytes, fingerprint: str | None, setting: str) -> str:
     """Return why the key file does not match ``fingerprint``, or an empty string if it matches."""
     try:
         actual = sorted(set(openpgp.read_fingerprints(file)))
@@ -22,18 +22,22 @@ def _describe_key_problem(file: bytes, fingerprint: str | None) -> str:
     if fingerprint is None:
         return (
             f"its fingerprint is {', '.join(actual)}: compare it with the one that the repository's owner publishes, "
-            "then set mariadb_repository_fingerprint to it"
+            f"then set {setting} to it"
         )
     expected = fingerprint.replace(" ", "").upper()
-    return (
-        ""
-        if actual == [expected]
-        else f"it holds {', '.join(actual)}, but mariadb_repository_fingerprint is {expected}"
-    )
+    return "" if actual == [expected] else f"it holds {', '.join(actual)}, but {setting} is {expected}"
 
 
 @operation()
-def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: str | None) -> Commands:
+def repository(
+    slug: str,
+    uri: str,
+    suite: str,
+    key: str | None,
+    fingerprint: str | None,
+    *,
+    setting: str = "mariadb_repository_fingerprint",
+) -> Commands:
     """Ensure that an apt repository is configured, with its own signing key in /etc/apt/keyrings.
 
     The how-to uses apt-key, which no longer exists. The package lists are updated if the source or the key changed. The
@@ -45,6 +49,7 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
     + suite: Debian codename to use
     + key: path of the signing key on the control machine, binary or ASCII-armoured
     + fingerprint: expected fingerprint of the key, with or without spaces
+    + setting: the name of the fingerprint in messages
 
     Example::
 
@@ -76,7 +81,7 @@ def repository(slug: str, uri: str, suite: str, key: str | None, fingerprint: st
     outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]
     installed_digest = states[keyring.path].sha256
     if installed_digest != sha256(keyring.raw).hexdigest() and (
-        problem := _describe_key_problem(keyring.raw, fingerprint)
+        problem := _describe_key_problem(keyring.raw, fingerprint, setting)
     ):
         raise shell.RefusedError(f"{key}: {problem}")
     if not outdated:

@@ -29,7 +29,7 @@ _MANAGED_INSTALL_PATTERN = re.compile(
 # with this project's header.
 IS_MANAGED_PATH_SCRIPT = (
     "ours() { case $1 in "
-    "/usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/run/webha-php@*|/etc/webha/sites/*|/var/lib/webha/site@*|/var/lib/webha/backup/*@*|/run/webha-acme|/run/webha-proxy|/var/lib/webha/acme|/var/lib/webha/gluster-*|/etc/webha/fencing|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/cleaned|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) "  # noqa: E501 (one shell pattern)
+    "/usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/run/webha-php@*|/etc/webha/sites/*|/var/lib/webha/site@*|/var/lib/webha/backup/*@*|/run/webha-acme|/run/webha-proxy|/var/lib/webha/acme|/var/lib/webha/gluster-*|/etc/webha/fencing|/etc/apt/keyrings/webha-*|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/cleaned|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) "  # noqa: E501 (one shell pattern)
     '[ -e "$1" ];; '
     '*) [ -f "$1" ] && head -n 5 "$1" | grep -qaF \'{header}\';; esac; }'
 ).replace("{header}", MANAGED_HEADER)

@@ -55,6 +55,7 @@ class ConfiguredSite(Site):
     uid: int  # of the account, if it is the site's own
     staging_of: str | None
     staging_allow: Sequence[str]
+    php_version: str | None = None  # None for Debian's
     is_quiet: bool = False  # it runs no cron and reaches no other server, as a staging site or with site_quiet
 
     def get_secret_name(self, name: str) -> str:

@@ -217,6 +217,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
             staging_of=self.staging_of,
             staging_allow=self.staging_allow,
+            php_version=self.php_version,
             is_quiet=self.site_quiet or self.staging_of is not None,
         )
 

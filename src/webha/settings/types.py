@@ -266,6 +266,10 @@ PackageSource = Annotated[
     str | None, allow_none(accept_text(r"[a-z]+:/[!-~]+", "an address as apt takes it"), empty=True)
 ]
 Packages = Annotated[Sequence[str], accept_list(_PACKAGE_NAME_VALIDATOR, min_length=1)]
+PhpExtension = Annotated[
+    str, accept_text(r"(?!php[\d.]*-)[A-Za-z][A-Za-z0-9_-]*", 'an extension\'s own name, such as "soap"')
+]
+PhpVersion = Annotated[str, accept_text(r"8\.[1-9]\d?|9\.\d", 'a version from 8.1 on, in quotes, such as "8.5"')]
 PhpSettings = Annotated[
     Mapping[str, str | float | None],
     accept_mapping(accept_either(_PHP_VALUE_VALIDATOR, Validator("None", lambda value: value is None))),

@@ -60,7 +60,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
     elif not has_code:  # only an update follows a branch
         named = context.call_or_abort(_build_git_release, data, is_local, None)
     if named is not None and state is not None and not has_code:
-        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local)
+        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local, data.php_version)
         _add_source_note(data.site)
         _add_language_note(data.site, named)
         _add_settings_notes(data.site, named)
@@ -83,14 +83,16 @@ def plan_update(data: Settings) -> RequestedRelease:
         release = context.call_or_abort(_build_git_release, data, is_local, volume)
     else:
         release = _choose_release(data, None)
-    return context.call_or_abort(_resolve_compatible_release, release, is_local)
+    return context.call_or_abort(_resolve_compatible_release, release, is_local, data.php_version)
 
 
-def _resolve_compatible_release(release: Release, is_local: bool) -> RequestedRelease:
+def _resolve_compatible_release(release: Release, is_local: bool, php_version: str | None) -> RequestedRelease:
     """Resolve a release, and check a local archive against the node's PHP. A URL is checked after its download."""
     requested = resolve_release(release, is_local)
     if not (release.is_url or release.origin or release.package_version):
-        require_compatible_php(Path(release.archive).expanduser(), release.app, context.get_debian_release())
+        require_compatible_php(
+            Path(release.archive).expanduser(), release.app, context.get_debian_release(), php_version
+        )
     return requested
 
 
@@ -112,7 +114,7 @@ def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | No
     if volume and resolve_release(release, is_local).name in volume.placed:
         return release
     release = own_code.build_commit(checkout, origin, data, read_running_version(site))
-    require_compatible_php(Path(release.archive), site.app, context.get_debian_release())
+    require_compatible_php(Path(release.archive), site.app, context.get_debian_release(), site.php_version)
     return release
 
 

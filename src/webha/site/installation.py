@@ -276,7 +276,9 @@ def site(
     yield from map(build_write_if_absent_command, missing)
     if verdict.action == Action.INSTALL and install:
         yield build_write_command(closed_settings)
-        yield shell.build_script(_INSTALL_SCRIPT, database, installer, *account.run_as, stdin=configuration)
+        yield shell.build_script(
+            _INSTALL_SCRIPT, database, installer, str(account.bin_dir), *account.run_as, stdin=configuration
+        )
         yield build_write_command(settings)
     elif is_foreign and values is None:
         host.noop(verdict.reason)

@@ -66,7 +66,9 @@ RELEASE_CHANGE_TIMEOUT_SECONDS = 24 * 3600  # dumps and updates of a large datab
 
 
 @operation()
-def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = False) -> Commands:
+def unpack_release(
+    wanted: RequestedRelease | None, where: Site, first: bool = False, php_version: str | None = None
+) -> Commands:
     """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
     A release for the nodes' local disks is unpacked on this node's disk and stored on the volume for the other nodes.
@@ -81,6 +83,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
     + wanted: the release to unpack, or None if the volume already had one when the run began
     + where: location of the site
     + first: whether this is the volume's first release; if so, does nothing when a site already exists
+    + php_version: the site's PHP version, which the release must support; None for Debian's
 
     Example::
 
@@ -122,7 +125,7 @@ def unpack_release(wanted: RequestedRelease | None, where: Site, first: bool = F
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
     try:
         upload = prepare_upload(
-            wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian
+            wanted, base, _fetch_file_list(where.root, base, all_nodes) if all_nodes else {}, debian, php_version
         )
     except ReleaseError as error:
         raise shell.RefusedError(str(error)) from error

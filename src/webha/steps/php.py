@@ -18,6 +18,7 @@ from webha.run import context, summary, survey
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
+from webha.steps import php_version
 from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
@@ -49,6 +50,7 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
                 *quiet.render_quiet_files(data.site),
                 web_php_ini,
                 cli_php_ini,
+                php.render_php_command(APACHE_ACCOUNT),
                 php.render_prepend_script(data, tier, sizes),
                 *files.render_failover_files(data),
             ],
@@ -146,12 +148,14 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
         validation.validate_config(
             name=f"Apache ({settings.site_name}): PHP accepts its settings",
             file=php.render_site_php_settings(settings)[0],
-            trial=build_php_validator(debian),
+            trial=build_php_validator(debian, settings.php_version),
         )
 
     machine.managed_files(name="Apache: each site's PHP-FPM and mail", files=site_files)
 
     _block_outbound_connections()
+
+    php_version.set_starting_versions(debian)
 
     site_services.site_masters(name="Apache: each site's PHP-FPM runs")
 

@@ -204,13 +204,8 @@ class Application:
         if not app.program:
             return _NO_UPDATES
         request = {"root": str(served_dir), "host": self.site.vip, "action": action}
-        command = (
-            *find_account(self.root).run_as,
-            "php",
-            "-d",
-            "memory_limit=512M",
-            get_site_path(app.program, self.root),
-        )
+        account = find_account(self.root)
+        command = (*account.run_as, *account.build_php_command(), get_site_path(app.program, self.root))
         process = run_site_code(command, UPDATE_TIMEOUT_SECONDS, json.dumps(request))
         try:
             result = json.loads(process.stdout.splitlines()[-1])

@@ -39,9 +39,7 @@ def build_drush_command(
     uri = () if any(argument.startswith("--uri") for argument in arguments) else (f"--uri=http://{host}",)
     return (
         *account.run_owner_command,
-        "php",
-        "-d",
-        "memory_limit=512M",
+        *account.build_php_command(),
         str(drush_path),
         f"--root={root}",
         *uri,

@@ -1,4 +1,4 @@
-"""Compare the site's important pages before and after a change of its release."""
+"""Compare the site's important pages before and after a change of its release or its PHP version."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -13,21 +13,36 @@ ATTEMPTS, PAUSE_SECONDS = 3, 1.0  # one failed request may have another cause
 
 
 class PageCheck:
-    """The pages among ``paths`` that work before the change, and the database's schema at that time."""
+    """The pages among ``paths`` that work before the change, and the database's schema at that time.
 
-    def __init__(self, application: Application, paths: Sequence[str], report: Callable[[str], None]) -> None:
+    If the code is unchanged, nothing has emptied the application's caches, so each request gets a new query string.
+    """
+
+    def __init__(
+        self,
+        application: Application,
+        paths: Sequence[str],
+        report: Callable[[str], None],
+        *,
+        is_code_unchanged: bool = False,
+    ) -> None:
+        self._bypasses_caches = is_code_unchanged
         self._application = application
         self._first_answers: dict[str, Page] = {}
         broken = self._find_failures(paths)
         self._paths = [path for path in paths if path not in broken]
         if broken:
             report(f"{NOTE_PREFIX}not checked, because it failed before the update: {', '.join(broken.values())}")
-        self._schema = application.read_schema() if paths else None
+        self._schema = application.read_schema() if paths and not is_code_unchanged else None
 
     def require_working_pages(self, is_closed: bool) -> None:
         """Raise ChangeError if a page no longer works. A closed site may answer with its maintenance page."""
         if failures := self._find_failures(self._paths, is_closed):
             raise ChangeError(f"a page that worked before fails with the new code: {', '.join(failures.values())}")
+
+    def list_failures(self) -> list[str]:
+        """Return a description of each page that no longer works."""
+        return list(self._find_failures(self._paths).values())
 
     def list_changed_tables(self) -> list[str]:
         if self._schema is None:
@@ -44,7 +59,8 @@ class PageCheck:
         failures = {}
         for path in paths:
             for _ in range(ATTEMPTS):
-                page = self._application.fetch_page(path)
+                query = f"{'&' if '?' in path else '?'}webha-check={time.time_ns()}" if self._bypasses_caches else ""
+                page = self._application.fetch_page(f"{path}{query}")
                 if is_closed and page.status == HTTPStatus.SERVICE_UNAVAILABLE:
                     break
                 failure = self._describe_failure(path, page)

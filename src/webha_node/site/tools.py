@@ -38,7 +38,10 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
     (program, *arguments), release_dir = words, layout.get_code_dir(Path(site.root), release)
     app, served_dir = layout.detect_app_and_served_dir(release_dir)
     account = find_account(site.root)
-    environment = {name: value for name, value in os.environ.items() if name in ("PATH", "TERM")}
+    environment = {
+        "PATH": account.build_search_path(),
+        **({"TERM": os.environ["TERM"]} if "TERM" in os.environ else {}),
+    }
     environment |= {"HOME": pwd.getpwnam(account.user).pw_dir, "USER": account.user, "LANG": "C.UTF-8"}
     argv = (*account.run_owner_command, *words)
     if program == "drush":
@@ -51,9 +54,7 @@ def build_command(site: Site, release: str | None, words: Sequence[str], url: st
             raise ChangeRefusedError(f"wp-cli is neither in the site's code nor on this node: run {TaskHint('site')}")
         argv = (
             *account.run_owner_command,
-            "php",
-            "-d",
-            "memory_limit=512M",
+            *account.build_php_command(),
             script,
             f"--path={served_dir / app.core_dir}",
             *arguments,

@@ -9,14 +9,17 @@ ETC = Path("/etc")
 
 
 def enable_newest_php() -> None:
-    """Enable the newest PHP version and remove this project's settings for the older ones.
+    """Enable the newest PHP version that has this project's settings, and remove the settings of the older ones.
 
-    Debian's packages leave the old version enabled.
+    Debian's packages leave the old version enabled. A still newer version is the owner's, or was tried for a site.
     """
     versions = sorted(
         (path.name for path in (ETC / "php").glob("*") if re.fullmatch(r"\d+\.\d+", path.name)),
         key=lambda version: [int(part) for part in version.split(".")],
     )
+    managed = [version for version in versions if any((ETC / "php" / version).glob("*/conf.d/90-webha.ini"))]
+    if managed:
+        versions = versions[: versions.index(managed[-1]) + 1]
     if not versions:
         return
     *older, newest = versions

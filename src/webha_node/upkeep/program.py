@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 
 from webha_node import protocol
 from webha_node.system.refusal import RefusedError, exit_with_error
-from webha_node.upkeep import debian, drain, evict, health, node_standby, rolling_update
+from webha_node.upkeep import debian, drain, evict, health, node_standby, php_switch, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
@@ -36,6 +36,7 @@ ACTIONS: dict[type[protocol.Request], Callable[..., str]] = {
     protocol.CheckCluster: report_cluster_problems,
     protocol.UpgradeRelease: debian.upgrade_node_release,
     protocol.MoveAddressAway: evict.move_address_away,
+    protocol.SwitchPhp: php_switch.switch_php,
     protocol.PlanUpdates: rolling_update.report_update_plan,
     protocol.ReadmitNode: evict.readmit_node,
     protocol.FinishReboot: rolling_update.finish_reboot,

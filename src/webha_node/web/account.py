@@ -1,5 +1,6 @@
 """The Unix account under which a site's code runs: Apache's own, or one per site if there are several."""
 
+import os
 import pwd
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,6 +15,7 @@ SITE_USER_PREFIX = "webha-"
 SITES_SLICE = "webha_sites.slice"
 # A site's outermost folders belong to Apache's user and the site's group, so nobody else can enter them.
 FENCE_MODE = 0o550
+APACHE_BIN_DIR = Path("/usr/local/lib/webha/bin")
 
 
 @dataclass(frozen=True)
@@ -31,6 +33,24 @@ class Account:
     def config_dir(self) -> Path:
         """The directory with the configuration of a site that has an account of its own."""
         return sites.CONFIG_DIR / self.label
+
+    @property
+    def bin_dir(self) -> Path:
+        """The directory whose ``php`` runs the site's PHP version. It comes first in the PATH of the site's code."""
+        return self.config_dir / "bin" if self.label else APACHE_BIN_DIR
+
+    @property
+    def php_version_file(self) -> Path:
+        """The file that names the PHP version of a site with its own account. Without it, the site has Debian's."""
+        return self.config_dir / "php-version"
+
+    def build_search_path(self) -> str:
+        """Return the PATH for a command of the site that this process starts."""
+        return f"{self.bin_dir}:{os.environ.get('PATH', os.defpath)}"
+
+    def build_php_command(self) -> tuple[str, ...]:
+        """Return the words that run the site's PHP on this node, to follow those of a launcher."""
+        return "env", f"PATH={self.build_search_path()}", "php", "-d", "memory_limit=512M"
 
     @property
     def slice(self) -> str:

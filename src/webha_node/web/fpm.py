@@ -17,6 +17,7 @@ from webha_node.web.processes import read_parent_pid
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
+SITE_PID_FILE = "/run/php/webha.pid"  # labelled too
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
 _TIMEOUT_SECONDS = 20.0

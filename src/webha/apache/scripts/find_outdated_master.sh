@@ -15,7 +15,7 @@ find_due_action() {
     [ ! -e "$UNIT_DIR/multi-user.target.wants/$service" ] || [ -n "$(find "$UNIT_DIR/$service" -newer "$pid_path")" ]; then
     echo restart
   elif [ "$(stat -c %a "$code" 2>/dev/null)" != 550 ] || [ -n "$(find "$CONFIG_DIR/$1" /etc/php/*/fpm/conf.d /etc/php/*/fpm/php.ini \
-    /etc/php/*/mods-available ! -type d ! -name '*.json' -newer "$pid_path" 2>/dev/null)" ]; then
+    /etc/php/*/mods-available ! -type d ! -name '*.json' ! -name php-version -newer "$pid_path" 2>/dev/null)" ]; then
     echo reload
   fi
 }

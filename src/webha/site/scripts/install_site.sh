@@ -1,6 +1,6 @@
 #!/bin/sh
-# Install the site into the database $1 with the PHP script $2, which gets this script's standard input. The
-# other arguments are the launcher of the site's code. Needs the function run_sql.
+# Install the site into the database $1 with the PHP script $2, which gets this script's standard input. $3 is the
+# directory with the site's PHP, and the other arguments are the launcher of the site's code. Needs the function run_sql.
 #
 # The script runs under a lock and uses a marker table. It therefore waits for the installer of a killed run and does
 # not repeat a finished installation. It empties a database only if this installer left it partly filled.
@@ -8,8 +8,8 @@
 # $IMPORTING: the marker table of an import
 # $REFUSAL: the message for an interrupted import
 # $COMMENT: the comment of a managed database
-database=$1 installer=$2
-shift 2
+database=$1 installer=$2 PATH=$3:$PATH
+shift 3
 configuration=$(cat)
 exec 9>/run/webha-install.lock
 chmod 600 /run/webha-install.lock

@@ -33,12 +33,14 @@ class Upload:
         return self.path.stat().st_size
 
 
-def prepare_upload(requested: RequestedRelease, base: str, base_files: FileList, debian: int) -> Upload:
+def prepare_upload(
+    requested: RequestedRelease, base: str, base_files: FileList, debian: int, php_version: str | None = None
+) -> Upload:
     """Return the release's difference from ``base``, or all of it without ``base_files``. Raises ReleaseError."""
     release, name = requested.release, f"{requested.name}.tar"
     archive = download_release(release)
     metadata = build_archive_metadata(archive, verify_archive(archive, release.checksum, release.app), release.app)
-    require_compatible_php(archive, release.app, debian)
+    require_compatible_php(archive, release.app, debian, php_version)
     if release.origin:
         metadata |= {"commit": release.origin.commit, "repository": release.origin.repository}
     contents = find_application_root(archive, release.app)

@@ -113,6 +113,10 @@ class InputCheck:
         self._check_php(source, app)
 
     def _check_php(self, archive: Path, app: App) -> None:
+        if chosen := self._data.php_version:
+            require_compatible_php(archive, app, max(PHP_VERSIONS), chosen)
+            self.needs.append(f"PHP {chosen} (php_version)")
+            return
         suitable: list[str] = []
         for debian, php in sorted(PHP_VERSIONS.items(), reverse=True):
             try:

@@ -28,7 +28,8 @@ def run_script(application: Application, seconds: float, **request: object) -> d
     script = get_site_path(get_script_path(app), root)
     if not Path(script).exists():
         raise ChangeError(f"{script} is missing: run {TaskHint('deploy')}")
-    command = (*find_account(root).run_as, "php", "-d", "memory_limit=512M", script)
+    account = find_account(root)
+    command = (*account.run_as, *account.build_php_command(), script)
     text = json.dumps({"root": str(served_dir), "host": application.site.vip, **request})
     process = run_site_code(command, seconds, text)
     try:
