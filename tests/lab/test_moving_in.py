@@ -50,7 +50,7 @@ def read_site() -> list[str]:
 
 
 def test_quiet_site_serves_pages_but_runs_no_cron_and_reaches_no_server(recipients: AlertRecipients) -> None:
-    on("nodoha", "mkdir -p /srv/share/moving-in")
+    on("nodoha", "rm -rf /srv/share/moving-in; mkdir /srv/share/moving-in")
     converge("deploy.py", *QUIET)
     assert set(nodes.everywhere(CALL_OUT).values()) == {"blocked"}
     assert not recipients.got("mail")

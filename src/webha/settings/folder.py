@@ -55,6 +55,7 @@ MANUAL_PAGES = (
     "sites.md",
     "moving-in.md",
     "updates.md",
+    "php.md",
     "web-server.md",
     "single-server.md",
     "operations.md",

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from webha.apache import manifest, php_packages, php_switch
+from webha.apache import manifest, php_packages
 from webha.apache.facts import WebConfiguration
 from webha.ground.inventory import Node
 from webha.ground.php_versions import PHP_VERSIONS
@@ -12,6 +12,7 @@ from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
 from webha.site.update_commands import list_check_paths
+from webha.upkeep import php_switch
 
 
 def install_php_packages(step: str, data: Settings) -> None:
