@@ -33,3 +33,11 @@ def test_debian_upgrade_switches_php_fpm_to_the_newest_php_version(tmp_path, com
     assert commands[1] == "systemctl -q disable --now php8.2-fpm.service"
     assert commands[-2:] == ["a2enmod -q mpm_event", "systemctl -q enable php8.4-fpm.service"]
     assert {path.parts[-4] for path in tmp_path.rglob("*webha.*")} == {"8.4"}
+
+
+def test_debian_upgrade_ignores_a_newer_php_that_has_no_managed_settings(tmp_path, commands):
+    create_php_files(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
+    (tmp_path / "php/8.5/cli/conf.d").mkdir(parents=True)
+    php.enable_newest_php()
+    assert commands[-1] == "systemctl -q enable php8.4-fpm.service"
+    assert (tmp_path / "php/8.4/fpm/pool.d/webha.conf").exists()
