@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
+from tests.drupal_feeds import format_missing_project
 from webha.secrets import certificates
 
 PORT = 8443
@@ -56,29 +57,18 @@ def write_zip(path: Path, files: Mapping[str, str | bytes]) -> Path:
     return path
 
 
-def format_drupal_feed(name: str, branches: str, *versions: str) -> str:
-    """Return a project's list of releases, newest first. A version that ends in ! is insecure."""
-    insecure = "<terms><term><name>Release type</name><value>Insecure</value></term></terms>"
-    releases = "".join(
-        f"<release><version>{version.rstrip('!')}</version><status>published</status>"
-        f"{insecure * version.endswith('!')}</release>"
-        for version in versions
-    )
-    return (
-        f"<project><short_name>{name}</short_name><supported_branches>{branches}</supported_branches>"
-        f"<project_status>published</project_status><releases>{releases}</releases></project>"
-    )
-
-
 class Handler(SimpleHTTPRequestHandler):
     def do_GET(self) -> None:
         url = urlsplit(self.path)
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         answer = self._answer_api(url.path.split("/")[1:3], dict(parse_qsl(f"{url.query}&{form}")))
-        if answer is None:
+        if url.path.endswith("/current") and not Path(self.translate_path(url.path)).exists():
+            body = format_missing_project(url.path.split("/")[-2]).encode()
+        elif answer is None:
             super().do_GET()
             return
-        body = json.dumps(answer).encode()
+        else:
+            body = json.dumps(answer).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -7,9 +7,11 @@ from shlex import join, quote
 from webha.ground.manifest import build_program_command
 from webha.ground.problem import Problem, build_problem, build_unknown
 from webha.settings.configured_site import ConfiguredSite
+from webha.site.source.feed import MIN_PHP_BY_DRUPAL
 from webha.status.state import SiteStatus
 from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import BEDROCK, WORDPRESS
+from webha_node.site.updates.drupal_feed import get_major
 from webha_node.site.updates.report import MAX_AGE_SECONDS, REPORT_FILE, Notice
 from webha_node.system.hints import TaskHint
 
@@ -43,8 +45,23 @@ def find_update_notes(statuses: Iterable[SiteStatus], site: ConfiguredSite) -> I
         yield build_unknown(f"whether there are updates ({report.unknown})", recheck, "updates-unknown")
     for code, heading, is_insecure in (("version-insecure", "INSECURE", True), ("updates-available", "updates", False)):
         if notices := [notice for notice in report.notices if notice.is_insecure == is_insecure]:
-            versions = [f"{notice.name} {notice.version} → {notice.latest or 'no fixed version'}" for notice in notices]
-            yield _build_note(code, f"{heading}: {', '.join(versions)}", site, notices)
+            yield _build_note(code, f"{heading}: {', '.join(map(_describe_notice, notices))}", site, notices)
+
+
+def _describe_notice(notice: Notice) -> str:
+    remark = " (unsupported)" if notice.is_unsupported else ""
+    text = f"{notice.name} {notice.version}{remark} → {notice.latest or 'no fixed version'}"
+    if (
+        notice.name == "drupal"
+        and _is_major_update(notice)
+        and (php := MIN_PHP_BY_DRUPAL.get(get_major(notice.latest)))
+    ):
+        return f"{text} (needs PHP {php[0]}.{php[1]})"
+    return f"{text} (needs Drupal {notice.required_core})" if notice.required_core else text
+
+
+def _is_major_update(notice: Notice) -> bool:
+    return get_major(notice.latest) > get_major(notice.version)
 
 
 def _build_note(code: str, text: str, site: ConfiguredSite, notices: Sequence[Notice]) -> Problem:
@@ -59,4 +76,5 @@ def _build_note(code: str, text: str, site: ConfiguredSite, notices: Sequence[No
     packages = [f"{'*' if site.app is BEDROCK else 'drupal'}/{notice.name}" for notice in notices]
     packages = ["drupal/core-*" if package == "drupal/drupal" else package for package in packages]
     command = f"composer update -W {join(packages)}"
-    return build_problem(code, text, command, f"run {command} in site_source, then {update}")
+    first = "allow the new major version in composer.json, " if any(map(_is_major_update, notices)) else ""
+    return build_problem(code, text, command, f"{first}run {command} in site_source, then {update}")

@@ -38,7 +38,7 @@ def check_for_updates(application: Application, feed: str = "") -> None:
     if unknown and (previous := report.read_report(root)) and (not notices or previous.release == release):
         checked = {notice.name for notice in notices}
         notices += [notice for notice in previous.notices if notice.is_insecure and notice.name not in checked]
-    relevant = tuple(notice for notice in notices if notice.latest or notice.is_insecure)
+    relevant = tuple(notice for notice in notices if notice.latest or notice.is_insecure or notice.is_unsupported)
     (root / layout.RELEASES_DIR).mkdir(mode=0o755, exist_ok=True)
     text = json.dumps(asdict(UpdateReport(time.time(), release, relevant, clean_text(unknown))))
     write_atomically(root / report.REPORT_FILE, text)
@@ -80,7 +80,7 @@ def check_drupal_projects(versions: Mapping[str, str], feed: str) -> tuple[list[
         jobs |= {name: pool.submit(fetch_feed, name) for name in versions if name not in jobs}
     for name, job in jobs.items():
         try:
-            notices.append(drupal_feed.evaluate_feed(name, versions[name], job.result()))
+            notices.append(drupal_feed.evaluate_feed(name, versions[name], job.result(), versions["drupal"]))
         except (OSError, HTTPException, ValueError) as error:
             unknown.append(f"{name}: {error}")
     return notices, "; ".join(unknown)

@@ -19,6 +19,8 @@ class Notice:
     version: str
     latest: str = ""  # the version to update to, if there is one
     is_insecure: bool = False
+    is_unsupported: bool = False  # its branch gets no more fixes
+    required_core: str = ""  # the versions of Drupal that ``latest`` needs, if the site runs another one
 
 
 @dataclass(frozen=True)

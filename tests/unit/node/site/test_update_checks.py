@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.publishers import format_drupal_feed
+from tests.drupal_feeds import format_drupal_feed
 from tests.unit.publisher import write_files
 from tests.unit.stubs import ROOT
 from webha.settings.schema import Settings
@@ -18,7 +18,7 @@ from webha_node.site.updates.report import Notice, UpdateReport, read_report
 
 @pytest.mark.parametrize(
     ("version", "latest", "is_insecure"),
-    [("2.1.0", "", False), ("2.0.2", "2.1.0", False), ("2.0.1", "2.1.0", True), ("8.x-1.4", "3.0.0", False)],
+    [("2.1.0", "", False), ("2.0.2", "2.1.0", False), ("2.0.1", "2.1.0", True)],
 )
 def test_drupal_project_is_offered_the_newest_stable_release_of_its_major_version(version, latest, is_insecure):
     feed = format_drupal_feed("token", "2.0.,2.1.,3.0.", "3.0.0", "2.1.1-rc1", "2.1.0", "2.0.2", "2.0.1!", "8.x-1.4")
@@ -72,8 +72,3 @@ def test_note_names_the_versions_and_the_command(settings, command):
     (note,) = find_notes(UpdateReport(time.time(), "running", (Notice("token", "1.0", "1.1", True),)), **settings)
     assert "INSECURE: token 1.0 → 1.1" in str(note)
     assert command in str(note)
-
-
-def test_unsupported_branch_without_a_stable_successor_is_not_taken_for_up_to_date():
-    with pytest.raises(ValueError, match="no longer supported"):
-        evaluate_feed("token", "1.0.0", format_drupal_feed("token", "2.0.", "2.0.0-beta1", "1.0.0").encode())
