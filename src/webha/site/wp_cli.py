@@ -1,7 +1,6 @@
 """wp-cli for a site that has none of its own. It is fetched on the control machine, and sent to a node on first use."""
 
 import shutil
-import urllib.request
 from http.client import HTTPException
 from pathlib import Path
 from shlex import quote
@@ -12,6 +11,7 @@ from webha.ground.cache_dir import CACHE_DIR
 from webha.site.source.archive import compute_file_checksum
 from webha_node.site.layout import CURRENT_LINK
 from webha_node.site.tools import WP_CLI_BUNDLE, WP_CLI_DIR
+from webha_node.system.https import open_download
 
 
 def get_node_path(checksum: str) -> str:
@@ -43,7 +43,7 @@ def fetch_phar(source: str, checksum: str) -> Path:
     if not path.exists():
         try:
             with write_atomically(path) as temporary_path:
-                with urllib.request.urlopen(source, timeout=20) as response, temporary_path.open("wb") as file:  # noqa: S310 (http or https)
+                with open_download(source, timeout=20) as response, temporary_path.open("wb") as file:
                     shutil.copyfileobj(response, file)
                 _verify(temporary_path, source, checksum)
         except (OSError, HTTPException) as error:

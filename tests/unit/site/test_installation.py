@@ -94,7 +94,7 @@ def test_site_archive_is_downloaded_once_and_cached_only_if_its_checksum_matches
         fetches.append(url)
         return io.BytesIO(content)
 
-    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    monkeypatch.setattr(download, "open_download", urlopen)
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path / "cache")
     good = Release("https://d.org/drupal.tar.gz", "sha256:" + hashlib.sha256(content).hexdigest())
     assert download.download_release(good).read_bytes() == content
@@ -109,7 +109,7 @@ def test_unreachable_download_server_gives_an_error_that_suggests_a_manual_downl
     def urlopen(*_arguments, **_kwargs):
         raise OSError("Network is unreachable")
 
-    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    monkeypatch.setattr(download, "open_download", urlopen)
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path / "cache")
     with pytest.raises(ReleaseError, match="download it and set drupal_archive"):
         download.download_release(Release("https://d.org/d.tar.gz", "sha256:00"))

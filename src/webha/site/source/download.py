@@ -4,7 +4,6 @@ A release is downloaded to the control machine once, and is cached only if it pa
 """
 
 import shutil
-import urllib.request
 from datetime import UTC, datetime
 from functools import cache
 from http.client import HTTPException
@@ -22,6 +21,7 @@ from webha.site.source.archive import (
     build_configured_release,
     verify_archive,
 )
+from webha_node.system.https import open_download
 
 FEED_TIMEOUT_SECONDS = 10
 _MAX_FEED_BYTES = 32 << 20  # the feed was 0.7 MB in 2026
@@ -109,7 +109,7 @@ def _fetch_feed(url: str) -> tuple[feed.Feed | None, str]:
     """
     for _ in range(2):
         try:
-            with urllib.request.urlopen(url, timeout=FEED_TIMEOUT_SECONDS) as response:  # noqa: S310 (the setting accepts only https)
+            with open_download(url, timeout=FEED_TIMEOUT_SECONDS) as response:
                 return feed.parse_feed(response.read(_MAX_FEED_BYTES)), ""
         except (OSError, HTTPException, ReleaseError) as error:
             reason = f"{feed.FEED_HOST} could not be asked ({getattr(error, 'reason', error)})"
@@ -124,11 +124,12 @@ def download_release(release: Release) -> Path:
     if not path.exists():
         try:
             with write_atomically(path) as temporary_path:
-                with urllib.request.urlopen(release.archive, timeout=60) as response, temporary_path.open("wb") as file:  # noqa: S310 (Release.is_url allows only http and https)
+                with open_download(release.archive, timeout=60) as response, temporary_path.open("wb") as file:
                     shutil.copyfileobj(response, file)
                 verify_archive(temporary_path, release.checksum, release.app)
         except OSError as error:
             raise ReleaseError(
-                f"{release.archive} cannot be fetched ({error}): download it and set drupal_archive to the file"
+                f"{release.archive} cannot be fetched ({getattr(error, 'reason', error)}): "
+                "download it and set drupal_archive to the file"
             ) from error
     return path

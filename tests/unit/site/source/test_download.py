@@ -83,7 +83,7 @@ def stub_feed_response(monkeypatch: pytest.MonkeyPatch, answer: bytes | Exceptio
             raise answer
         return io.BytesIO(answer)
 
-    monkeypatch.setattr(download.urllib.request, "urlopen", urlopen)
+    monkeypatch.setattr(download, "open_download", urlopen)
     download._fetch_feed.cache_clear()
 
 
