@@ -59,6 +59,9 @@ if context.is_cluster_node():
     # §2.1.2: install MariaDB and Galera. The installation starts no server, so §2.1.3 has none to stop.
     machine.packages(name="Galera: packages", names=get_packages_by_layer(data)["galera"])
 
+    if data.mariadb_repository:
+        galera.cluster_scripts(name="Galera: cluster scripts")
+
     if node_keys:
         machine.managed_files(name="Galera: TLS key and trusted authorities", files=build_galera_key_files(node_keys))
 

@@ -26,6 +26,7 @@ from webha.reset import operations
 from webha.reset.facts import ErasableLayers
 from webha.reset.teardown import Teardown
 from webha.run import context, deploy_lock, summary, survey
+from webha_node.upkeep.packages import GALERA_SCRIPTS_PACKAGE
 
 context.validate_settings()
 data = context.get_settings()
@@ -48,6 +49,7 @@ if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
     packages_by_layer = lists.get_packages_by_layer(data)
+    packages_by_layer["galera"] += (GALERA_SCRIPTS_PACKAGE,)  # a deploy installs it if MariaDB needs it
 
     survey.run_preflight_check(
         partial(

@@ -28,12 +28,14 @@ from webha.galera.facts import (
 from webha.ground import shell
 from webha.ground.problem import list_messages
 from webha.ground.scripts import load_script
-from webha.machine.operations import Commands, File, managed_files
+from webha.machine.facts import Files, Packages
+from webha.machine.operations import Commands, File, managed_files, packages
 from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import get_fact_from_hosts, needs_action
 from webha.vip.facts import VipDevices
 from webha_node.system.hints import TaskHint
+from webha_node.upkeep.packages import GALERA_SCRIPT, GALERA_SCRIPTS_PACKAGE
 
 _DIAGNOSTICS_COMMAND = (
     f"{SQL_COMMAND} \"SHOW GLOBAL STATUS LIKE 'wsrep_%st%'\" 2>&1 | grep -E "
@@ -73,6 +75,25 @@ def _build_set_provider_option_command(option: str, value: str) -> str:
         f"{SQL_COMMAND} 'SET GLOBAL wsrep_provider_{variable}={plain_value}' 2>/dev/null || "
         f"{SQL_COMMAND} \"SET GLOBAL wsrep_provider_options='{option}={value}'\""
     )
+
+
+@operation()
+def cluster_scripts() -> Commands:
+    """Install the package mariadb-server-galera if the installed MariaDB lacks Galera's scripts, as 12.3 does.
+
+    The version that the repository offers does not count, because the package would upgrade a running older server.
+
+    Example::
+
+        cluster_scripts()
+    """
+    failure = "cannot read which parts of MariaDB are installed: run 'dpkg --audit' there"
+    installed = read_or_refuse(Packages, failure, names=("mariadb-server",)).installed
+    script = read_or_refuse(Files, failure, paths=(str(GALERA_SCRIPT),))[str(GALERA_SCRIPT)]
+    if "mariadb-server" in installed and not script.exists:
+        yield from packages._inner(names=GALERA_SCRIPTS_PACKAGE)
+    else:
+        host.noop(f"{GALERA_SCRIPTS_PACKAGE} is not needed, or is installed")
 
 
 @operation()

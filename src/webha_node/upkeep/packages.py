@@ -19,6 +19,10 @@ SPARE_DISK_BYTES = 500 << 20  # must stay free on top of the space that apt says
 POLICY_RC_D = Path("/usr/sbin/policy-rc.d")
 POLICY_MARKER = "webha: services stay down while their packages install"
 DATABASE_PACKAGE_PATTERN = re.compile(r"(mariadb-(server|plugin|backup)|galera-)")
+# Since MariaDB 12.3, Galera's scripts have a package of their own, which mariadb-server does not depend on
+# (MDEV-30953).
+GALERA_SCRIPT = Path("/usr/bin/galera_new_cluster")
+GALERA_SCRIPTS_PACKAGE = "mariadb-server-galera"
 _KERNEL_PATTERN = re.compile(r"linux-(image|headers|kbuild)-\d")
 _APT_GET = (
     *("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=600", "-o", "Acquire::Retries=3"),
@@ -94,6 +98,8 @@ def install_upgrades() -> None:
     with _block_service_actions():
         _finish_interrupted_run("--no-remove")
         _run_apt(*_APT_GET, *UPGRADE_ARGS, seconds=7200)
+        if not GALERA_SCRIPT.exists() and is_installed("mariadb-server"):
+            _run_apt(*_APT_GET, "install", GALERA_SCRIPTS_PACKAGE, seconds=1800)
     if names := list_unfinished_packages():
         raise UpkeepError(f"apt has ended, but {', '.join(names)} are not fully installed: see 'dpkg --audit'")
 

@@ -44,13 +44,13 @@ def root(tmp_path, monkeypatch):
     return tmp_path
 
 
-def publish_package(root: Path, name: str, depends: str = "") -> Path:
+def publish_package(root: Path, name: str, depends: str = "", version: str = "1") -> Path:
     """Build an empty package and add it to the repository."""
-    control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n"
+    control = f"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: none\nDescription: none\n"
     control += f"Depends: {depends}\n" if depends else ""
-    (root / name / "DEBIAN").mkdir(mode=0o755, parents=True)
+    (root / name / "DEBIAN").mkdir(mode=0o755, parents=True, exist_ok=True)
     (root / name / "DEBIAN/control").write_text(control)
-    deb = root / f"repo/{name}.deb"
+    deb = root / f"repo/{name}_{version}.deb"
     subprocess.run(["dpkg-deb", "--build", root / name, deb], check=True, capture_output=True)
     digest = subprocess.run(["sha256sum", deb], check=True, capture_output=True, text=True).stdout.split()[0]
     with (root / "repo/Packages").open("a") as index:
@@ -68,6 +68,22 @@ def test_unpacked_but_unconfigured_package_is_listed_as_pending_and_configured_b
     packages.install_upgrades()
     assert packages.list_pending_upgrades() == []
     assert not packages.has_unfinished_install()
+
+
+@pytest.mark.parametrize("is_split", [False, True])
+def test_upgrade_to_mariadb_12_3_installs_the_package_with_galeras_scripts(root, monkeypatch, is_split):
+    monkeypatch.setattr(packages, "GALERA_SCRIPT", root / "galera_new_cluster", raising=False)
+    publish_package(root, "mariadb-server", version="11.4")
+    packages.refresh_lists()
+    packages.install_package("mariadb-server")
+    publish_package(root, "mariadb-server", version="12.3" if is_split else "11.8")
+    if is_split:
+        publish_package(root, "mariadb-server-galera", "mariadb-server")
+    else:
+        (root / "galera_new_cluster").touch()
+    packages.refresh_lists()
+    packages.install_upgrades()
+    assert packages.is_installed("mariadb-server-galera") == is_split
 
 
 def test_apt_list_refresh_finds_a_package_published_just_after_the_previous_refresh(root):
