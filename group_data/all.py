@@ -226,7 +226,7 @@ metrics_sources = []
 
 # --- §2.1 Galera --------------------------------------------------------------------------------------------------
 
-# The Debian packages for MariaDB and Galera.
+# The Debian packages for MariaDB and Galera. With MariaDB 12.3 or later, the deploy adds mariadb-server-galera.
 galera_packages = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]
 
 # The URL of a MariaDB apt repository, such as "https://deb.mariadb.org/11.8/debian". None: use Debian's packages.
@@ -652,7 +652,8 @@ site_keep = 2
 # setting back to True to close the installer.
 drupal_install = True
 
-# Drupal's installation profile.
+# Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
+# and Basic page from Drupal's own recipes. If that fails, Drupal's log has the reason.
 drupal_profile = "standard"
 
 # The language of a new site, such as "es" for Drupal or "es_ES" for WordPress. None: English.

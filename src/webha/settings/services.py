@@ -17,7 +17,7 @@ class ServiceSettings:
     # fmt: off
     # --- §2.1 Galera --------------------------------------------------------------------------------------------------
 
-    # The Debian packages for MariaDB and Galera.
+    # The Debian packages for MariaDB and Galera. With MariaDB 12.3 or later, the deploy adds mariadb-server-galera.
     galera_packages: Annotated[
         types.Packages, Setting("galera packages")
     ] = ["mariadb-server", "galera-4", "mariadb-backup", "rsync", "socat"]

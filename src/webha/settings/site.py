@@ -152,7 +152,8 @@ class SiteSettings:
     # setting back to True to close the installer.
     drupal_install: Annotated[bool, Setting("drupal apache watch vip", Trait.PER_SITE, alias="site_install")] = True
 
-    # Drupal's installation profile.
+    # Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
+    # and Basic page from Drupal's own recipes. If that fails, Drupal's log has the reason.
     drupal_profile: Annotated[types.ProfileName, Setting("drupal", Trait.PER_SITE)] = "standard"
 
     # The language of a new site, such as "es" for Drupal or "es_ES" for WordPress. None: English.
