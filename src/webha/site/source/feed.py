@@ -11,7 +11,7 @@ from datetime import date
 from typing import NamedTuple
 from xml.etree import ElementTree as ET
 
-from webha.ground.php_versions import PHP_BY_DEBIAN
+from webha.ground.php_versions import PHP_VERSIONS, parse_php_version
 from webha.settings.schema import Settings
 from webha.site.source.archive import Release, ReleaseError
 from webha_node.site.apps import DRUPAL, App
@@ -88,6 +88,7 @@ class ReleaseSettings:
     # newest. None if there is no default.
     default: Sequence[str] | None
     app: App = DRUPAL
+    php_version: str | None = None  # None for Debian's
 
 
 def read_release_settings(data: Settings, debian: int) -> ReleaseSettings:
@@ -104,6 +105,7 @@ def read_release_settings(data: Settings, debian: int) -> ReleaseSettings:
         data.site.release.insecure,
         data.site.release.fallbacks[str(debian)] if data.site.release.fallbacks else None,
         app,
+        data.php_version,
     )
 
 
@@ -138,21 +140,24 @@ def _parse_release_element(release: ET.Element) -> PublishedRelease | None:
     return PublishedRelease(number, url, valid_md5, ("Release type", "Insecure") in terms)
 
 
-def _is_php_compatible(number: Version, debian: int) -> bool:
-    return number.major in MIN_PHP_BY_DRUPAL and MIN_PHP_BY_DRUPAL[number.major] <= PHP_BY_DEBIAN[debian]
+def _is_php_compatible(number: Version, debian: int, php_version: str | None) -> bool:
+    available = parse_php_version(php_version or PHP_VERSIONS[debian])
+    return number.major in MIN_PHP_BY_DRUPAL and MIN_PHP_BY_DRUPAL[number.major] <= available
 
 
 def _pick_highest_version(releases: Sequence[PublishedRelease]) -> PublishedRelease | None:
     return max(releases, key=lambda release: release.version, default=None)
 
 
-def find_newest_supported_release(feed: Feed, debian: int) -> PublishedRelease | None:
-    """Return the newest supported, secure release that runs on this Debian's PHP, or None."""
+def find_newest_supported_release(feed: Feed, debian: int, php_version: str | None = None) -> PublishedRelease | None:
+    """Return the newest supported, secure release that runs on ``php_version`` or this Debian's PHP, or None."""
     return _pick_highest_version(
         [
             release
             for release in feed.releases
-            if _is_php_compatible(release.version, debian) and feed.is_supported(release) and not release.insecure
+            if _is_php_compatible(release.version, debian, php_version)
+            and feed.is_supported(release)
+            and not release.insecure
         ]
     )
 
@@ -217,26 +222,32 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
     Raises ReleaseError for a version that is not in the feed, does not run on this PHP, or is insecure while
     ``request.insecure`` is false.
     """
-    best = find_newest_supported_release(feed, debian)
+    best = find_newest_supported_release(feed, debian, request.php_version)
+    php = f"PHP {request.php_version}" if request.php_version else f"the PHP of Debian {debian}"
+    remedy = "php_version" if request.php_version else "Debian"
     if request.version is None:
-        compatible = [release for release in feed.releases if _is_php_compatible(release.version, debian)]
+        compatible = [
+            release for release in feed.releases if _is_php_compatible(release.version, debian, request.php_version)
+        ]
         candidate = best or _pick_highest_version(
             [release for release in compatible if not release.insecure or request.insecure]
         )
         if candidate is None:
             raise ReleaseError(
-                f"{FEED_HOST} lists no secure Drupal release that runs on the PHP of Debian {debian}: use a newer "
-                "Debian, or name one by drupal_version, with drupal_insecure = True"
+                f"{FEED_HOST} lists no secure Drupal release that runs on {php}: use a newer {remedy}, "
+                "or name one by drupal_version, with drupal_insecure = True"
             )
-        return _build_release(candidate, request), [] if best else [_describe_end_of_support(candidate.version, debian)]
+        end_of_support = (
+            f"no release that runs on {php} is supported any more: "
+            f"Drupal {candidate.version} gets no security fixes. Move to a newer {remedy}"
+        )
+        return _build_release(candidate, request), [] if best else [end_of_support]
     published = next((release for release in feed.releases if str(release.version) == request.version), None)
     suggestion = f"; {best.version} is the newest that is supported here" if best else ""
     if published is None:
         raise ReleaseError(f"{FEED_HOST} has no Drupal {request.version} (drupal_version){suggestion}")
-    if not _is_php_compatible(published.version, debian):
-        raise ReleaseError(
-            f"Drupal {request.version} (drupal_version) does not run on the PHP of Debian {debian}{suggestion}"
-        )
+    if not _is_php_compatible(published.version, debian, request.php_version):
+        raise ReleaseError(f"Drupal {request.version} (drupal_version) does not run on {php}{suggestion}")
     if published.insecure and not request.insecure:
         raise ReleaseError(
             f"drupal.org calls Drupal {request.version} (drupal_version) insecure{suggestion}: set that one, "
@@ -253,13 +264,6 @@ def _build_release(published: PublishedRelease, request: ReleaseSettings) -> Rel
     if checksum is None:
         raise ReleaseError(f"{FEED_HOST} names no checksum of Drupal {published.version}: set drupal_checksum")
     return Release(published.url, checksum)
-
-
-def _describe_end_of_support(number: Version, debian: int) -> str:
-    return (
-        f"no release that runs on the PHP of Debian {debian} is supported any more: "
-        f"Drupal {number} gets no security fixes. Move to a newer Debian"
-    )
 
 
 def _parse_version_from_filename(archive: str) -> str | None:

@@ -197,3 +197,11 @@ def test_automatic_choice_never_picks_a_drupal_that_is_insecure_or_too_new_for_p
         release, notes = feed.choose_from_feed(release_feed, build_settings(), debian)
         assert release.checksum
         assert bool(notes) == (best is None)
+
+
+def test_newest_drupal_is_chosen_for_the_sites_php_version_rather_than_debians():
+    def choose(debian, php_version):
+        settings = feed.ReleaseSettings(None, None, None, insecure=False, default=DEFAULT, php_version=php_version)
+        return feed.choose_from_feed(parse_edited_feed(), settings, debian)[0].archive.rpartition("/")[2]
+
+    assert (choose(12, "8.4"), choose(13, "8.2")) == ("drupal-11.4.7.tar.gz", "drupal-10.6.17.tar.gz")
