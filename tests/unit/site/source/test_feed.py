@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from webha.ground.php_versions import PHP_BY_DEBIAN
 from webha.site.source import feed
 from webha.site.source.archive import Release, ReleaseError
 
@@ -183,7 +184,7 @@ def test_automatic_choice_never_picks_a_drupal_that_is_insecure_or_too_new_for_p
     compatible = [
         release
         for release in release_feed.releases
-        if feed.MIN_PHP_BY_DRUPAL.get(release.version.major, (9, 9)) <= feed.PHP_BY_DEBIAN[debian]
+        if feed.MIN_PHP_BY_DRUPAL.get(release.version.major, (9, 9)) <= PHP_BY_DEBIAN[debian]
     ]
     eligible = [
         release.version for release in compatible if release_feed.is_supported(release) and not release.insecure

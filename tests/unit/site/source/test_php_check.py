@@ -60,7 +60,7 @@ def test_project_built_for_a_newer_php_is_refused_with_the_composer_command(desc
 
 def test_no_debian_release_is_suggested_if_none_has_the_required_php(describe_refusal):
     refusal = describe_refusal(build_wordpress("8.10"), apps.WORDPRESS, 13)
-    assert refusal.endswith("use a WordPress release that runs on PHP 8.4")
+    assert refusal.endswith("use a WordPress release that runs on PHP 8.4, or set php_version (docs/php.md)")
 
 
 @pytest.mark.parametrize(
