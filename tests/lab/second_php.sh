@@ -17,6 +17,10 @@ cd "$1/pool"
 set -- libicu72 libzip4
 for suffix in cli common curl fpm gd intl mbstring mysql opcache readline soap xml zip; do set -- "$@" "php8.2-$suffix"; done
 run_apt download "$@"
+# Debian 13's php-common breaks older versions. Repositories with several versions have their own, without that field.
+(cd "$work" && apt-get -q download php-common >&2 && dpkg-deb -R php-common_*.deb common)
+sed -i '/^Breaks:/d; /^Version:/s/$/+1/' "$work/common/DEBIAN/control"
+dpkg-deb -b "$work/common" . >&2
 cd ..
 apt-ftparchive packages pool > "dists/trixie/main/binary-$(dpkg --print-architecture)/Packages"
 export GNUPGHOME="$work"
