@@ -1,11 +1,10 @@
 """A stand-in for wordpress.org, drupal.org and a seller of plugins: ``python -m tests.publishers ADDRESS FOLDER``.
 
-It serves the folder over HTTPS, with the paths of downloads.wordpress.org and updates.drupal.org. WordPress's API
-offers the newest zip file of each name. The answers have the fields that wp-includes/update.php reads.
+It serves the folder over HTTPS, with the paths of downloads.wordpress.org and updates.drupal.org, and answers
+WordPress's API from it (wordpress_api.py). A file PATH.busy holds the number of requests for PATH that get status 429.
 """
 
 import json
-import re
 import ssl
 import sys
 import zipfile
@@ -14,9 +13,9 @@ from datetime import UTC, datetime
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
+from tests.wordpress_api import WordPressApi
 from webha.secrets import certificates
 
 PORT = 8443
@@ -43,8 +42,8 @@ if (is_admin()) add_action('admin_init', fn () => current_user_can('update_plugi
 """
 
 
-def build_plugin(name: str, version: str, code: str = "") -> dict[str, str]:
-    header = f"/*\n * Plugin Name: {name}\n * Author: Example\n * Version: {version}\n */"
+def build_plugin(name: str, version: str, code: str = "", header: str = "") -> dict[str, str]:
+    header = f"/*\n * Plugin Name: {name}\n * Author: Example\n * Version: {version}\n{header} */"
     return {f"{name}/{name}.php": f"<?php\n{header}\n{code}"}
 
 
@@ -74,57 +73,27 @@ class Handler(SimpleHTTPRequestHandler):
     def do_GET(self) -> None:
         url = urlsplit(self.path)
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        answer = self._answer_api(url.path.split("/")[1:3], dict(parse_qsl(f"{url.query}&{form}")))
+        busy = Path(self.translate_path(f"{url.path.rstrip('/')}.busy"))
+        if busy.exists() and (count := int(busy.read_text())):
+            busy.write_text(str(count - 1))
+            self._send(429, "Too Many Requests", {"Retry-After": "0"})
+            return
+        api = WordPressApi(Path(self.directory), f"https://{self.headers['Host']}", self.headers.get("User-Agent", ""))
+        answer = api.answer(url.path.split("/")[1:3], dict(parse_qsl(f"{url.query}&{form}")))
         if answer is None:
             super().do_GET()
-            return
-        body = json.dumps(answer).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
+        else:
+            self._send(404 if "error" in answer else 200, json.dumps(answer), {"Content-Type": "application/json"})
 
     def do_POST(self) -> None:
         self.do_GET()
 
-    def _answer_api(self, route: list[str], fields: dict[str, str]) -> Any:
-        match route:
-            case ["core", "version-check"]:
-                offer = self._find_newest("release/wordpress-") or {"version": fields["version"], "package": ""}
-                offer |= {"response": "latest" if offer["version"] == fields["version"] else "upgrade"}
-                offer |= {"locale": "en_US", "current": offer["version"], "php_version": "7.4", "mysql_version": "5.5"}
-                return {"offers": [offer | {"packages": {"full": offer["package"]}}], "translations": []}
-            case ["core", "stable-check"]:
-                return {"1.0": "insecure"} | {path.name: "insecure" for path in Path(self.directory).glob("insecure/*")}
-            case [kinds, "update-check"]:
-                offers = {}
-                for key, installed in (json.loads(fields[kinds])[kinds] or {}).items():
-                    offer = self._find_newest(f"{kinds[:-1]}/{key.partition('/')[0]}.")
-                    if offer and offer["version"] != installed["Version"]:
-                        offers[key] = offer | {kinds[:-1]: key, "slug": key.partition("/")[0]}
-                return {kinds: offers, "translations": [], "no_update": []}
-            case [kinds, "info"]:
-                return self._find_newest(f"{kinds[:-1]}/{fields['request[slug]']}.") or {"error": "Not found."}
-            case ["translations", kinds]:
-                project = "core" if kinds == "core" else f"{kinds[:-1]}/{fields['slug']}"
-                paths = Path(self.directory).glob(f"translation/{project}/{fields['version']}/*.zip")
-                return {"translations": [self._describe_translation(path) for path in paths]}
-        return None
-
-    def _find_newest(self, prefix: str) -> dict[str, Any]:
-        paths = list(Path(self.directory).glob(f"{prefix}*.zip"))
-        if not paths:
-            return {}
-        newest = max(paths, key=lambda path: list(map(int, re.findall(r"\d+", path.name))))
-        return self._describe(newest, newest.stem.removeprefix(prefix.partition("/")[2]))
-
-    def _describe_translation(self, path: Path) -> dict[str, Any]:
-        names = dict.fromkeys(("language", "english_name", "native_name"), path.stem)
-        return self._describe(path, path.parent.name) | names | {"iso": [path.stem[:2]]}
-
-    def _describe(self, path: Path, version: str) -> dict[str, Any]:
-        url = f"https://{self.headers['Host']}/{path.relative_to(self.directory)}"
-        return {"version": version, "new_version": version, "package": url, "download_link": url}
+    def _send(self, status: int, body: str, headers: Mapping[str, str]) -> None:
+        self.send_response(status)
+        for name, value in {**headers, "Content-Length": str(len(body))}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body.encode())
 
 
 def create_server(address: str, port: int, folder: Path) -> ThreadingHTTPServer:
