@@ -33,7 +33,7 @@ def publisher(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Publi
 @pytest.fixture
 def private_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, module in list(sys.modules.items()):
-        if name.startswith("webha.") and getattr(module, "CACHE_DIR", None) == CACHE_DIR:
+        if name.startswith("webha.") and vars(module).get("CACHE_DIR") == CACHE_DIR:
             monkeypatch.setattr(module, "CACHE_DIR", tmp_path / "cache")
 
 
