@@ -75,6 +75,11 @@ def get_failed_operation() -> tuple[str, list[str]]:
     return _recorder.operation, _recorder.lines
 
 
+def forget_operation() -> None:
+    """Keep a later error from being attributed to the last operation, which has succeeded."""
+    _recorder.operation, _recorder.lines = "", []
+
+
 def is_about_host_count(message: str) -> bool:
     """Return True if ``message`` is pyinfra's own error, which only says that hosts have failed."""
     return _HOST_COUNT_MESSAGE_PATTERN.fullmatch(message) is not None

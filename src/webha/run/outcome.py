@@ -17,7 +17,7 @@ from pyinfra.api.host import Host
 from pyinfra.api.state import State, StateOperationHostData, StateStage
 from pyinfra.context import ctx_host
 
-from webha.run import changes, login_errors, pyinfra_patches, summary
+from webha.run import changes, failure, login_errors, pyinfra_patches, summary
 from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
 
@@ -67,6 +67,18 @@ def execute_and_verify(execute: Callable[..., None], state: State, **options: An
         raise RunRefusedError(
             "nothing was changed, because the conditions (_if) of the pyinfra operations skipped all of them"
         )
+
+
+def fail_after_run(message: str) -> None:
+    """Let the run apply its operations, and then end with ``message`` and exit code 1."""
+
+    def execute_and_fail(execute: Callable[..., None], state: State, **options: Any) -> None:
+        execute(state, **options)
+        state.set_stage(StateStage.Disconnect)  # so that the cluster's record counts the operations as applied
+        failure.forget_operation()
+        raise PyinfraError(message)
+
+    pyinfra_patches.EXECUTE.wrap(execute_and_fail)
 
 
 def _is_enabled(host: Host, operation: StateOperationHostData) -> bool:

@@ -67,6 +67,14 @@ def test_webha_deploy_exits_with_3_and_changes_nothing_if_the_user_does_not_conf
     assert not has_changed(control)
 
 
+@pytest.mark.parametrize("change", ["", CHANGE], ids=["no change", "a change"])
+def test_run_that_goes_on_after_a_failure_applies_the_rest_and_exits_with_1(control: Control, change: str) -> None:
+    body = f"{change}\nfrom webha.run.outcome import fail_after_run\nfail_after_run('one update failed')\n"
+    exit_code, output = run_deploy(control, body, "--yes")
+    assert (exit_code, output.splitlines()[-1]) == (1, "Failed: one update failed")
+    assert (has_changed(control), control.locks()) == (bool(change), [])
+
+
 def test_webha_deploy_dry_run_lists_planned_changes_without_applying_them(control: Control) -> None:
     assert run_deploy(control, CHANGE, "--dry") == (0, f"to change   A change ({ALL_NODES})\n")
     assert not has_changed(control)
