@@ -11,6 +11,8 @@ Options:
     --data add_plugin=NAME,NAME      add these plugins from wordpress.org
     --data add_theme=NAME,NAME       add these themes from wordpress.org
     --data add_language=NAME,NAME    add these languages, such as es_ES
+    --data same_branch=True          keep the core on its installed branch, such as 7.0
+    --data keep_going=True           if an update cannot be downloaded, apply the others and exit with 1
     --data staging=NAME              update and check this staging site first
 """
 

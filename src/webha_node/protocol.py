@@ -233,7 +233,7 @@ class CheckUpdates(SiteRequest, verb="check-updates"):
 class DownloadUpdates(SiteRequest, verb="download-updates"):
     """Have WordPress download its updates, and print the directory with the result."""
 
-    selection: Mapping[str, Sequence[str]]  # see templates/wordpress/publishers.php.j2
+    selection: Mapping[str, object]  # see templates/wordpress/publishers.php.j2
     with_code: bool = False  # also pack the running release
 
 

@@ -38,6 +38,11 @@ class Package:
         return f"{self.name} {self.version}" + (f" in {self.language}" if self.language else "")
 
     @property
+    def project(self) -> str:
+        """What the package is a version or a translation of, such as plugin/akismet."""
+        return f"{self.kind}/{self.name}"
+
+    @property
     def folder_name(self) -> str:
         return f"{self.kind}@{self.name}@{self.language}"
 
@@ -45,7 +50,7 @@ class Package:
     def url_paths(self) -> list[str]:
         """The paths at which downloads.wordpress.org may have the package."""
         if self.language:
-            project = "core" if self.kind == "core" else f"{self.kind}/{self.name}"
+            project = "core" if self.kind == "core" else self.project
             return [f"translation/{project}/{self.version}/{self.language}.zip"]
         if self.kind == "core":
             return [f"release/wordpress-{self.version}.zip"]

@@ -3,7 +3,6 @@
 import json
 import re
 import tarfile
-from collections.abc import Sequence
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
@@ -15,12 +14,14 @@ from pyinfra.context import inventory, state
 from webha.formats.errors import ReleaseError
 from webha.ground import shell
 from webha.ground.cache_dir import CACHE_DIR
-from webha.patch.packages import Package, unpack_from_node
+from webha.patch.packages import unpack_from_node
 from webha.patch.pending import PendingPatch
-from webha.patch.selection import Selection, review_package
+from webha.patch.review import Review
+from webha.patch.selection import Selection
 from webha.patch.sources import FolderSource, GitSource, NewSource, build_composer_refusal
 from webha.patch.tree import SourceTree
 from webha.run import fact_cache, survey
+from webha.run.outcome import fail_after_run
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner
 from webha.run.summary import add_final_note
 from webha.settings.schema import Settings
@@ -36,8 +37,9 @@ from webha_node.protocol import DownloadUpdates
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.file_list import read_list
 from webha_node.site.updates import downloads
-from webha_node.site.updates.script import clean_text
 from webha_node.system.hints import OptionHint, TaskHint
+
+_GENERAL_OPTIONS = ("accept", "same_branch")
 
 
 @dataclass(frozen=True)
@@ -127,46 +129,28 @@ def _download_updates(node: str, source: FolderSource, patch: PendingPatch, sele
     data, needs_code = source.data, isinstance(source, NewSource)
     logger.info("%s", f"{node} is asking the publishers for updates.")
     folder = _fetch_from_node(node, data.site.root, DownloadUpdates(vars(selection), needs_code))
-    result = json.loads((folder / downloads.RESULT_FILE).read_text())
-    try:
-        packages, notes = [Package(**entry) for entry in result["packages"]], list(map(clean_text, result["notes"]))
-    except (KeyError, TypeError) as error:
-        raise ReleaseError("the node has returned an invalid list of updates: check the site's plugins") from error
-    for note in notes or ([] if packages else ["There is nothing to update."]):
+    review = Review.parse(json.loads((folder / downloads.RESULT_FILE).read_text()), selection)
+    if review.packages:
+        unpack_from_node(folder / downloads.PACKAGES_FILE, patch.folder)
+        if needs_code:
+            unpack_from_node(folder / downloads.CODE_FILE, source.folder, is_release=True)
+        source.require_deployed(read_list(folder / downloads.LIST_FILE))
+        complete = wp_content.add_wordpress(source.folder, data, source.running_version)
+        has_fixed_core = complete != source.folder and bool(data.wordpress_archive)
+        docroot = SourceTree.locate(complete).content.parent
+        review.accept_packages(patch.folder, docroot, data.wordpress_downloads, has_fixed_core)
+    patch.packages += review.accepted
+    _report_review(review)
+
+
+def _report_review(review: Review) -> None:
+    for line in review.accepted.values():
+        logger.info("    %s", line)
+    notes = [*review.notes, *review.failures]
+    for note in notes or ([] if review.packages else ["There is nothing to update."]):
         add_final_note(note)
-    if not packages:
-        return
-    unpack_from_node(folder / downloads.PACKAGES_FILE, patch.folder)
-    if needs_code:
-        unpack_from_node(folder / downloads.CODE_FILE, source.folder, is_release=True)
-    source.require_deployed(read_list(folder / downloads.LIST_FILE))
-    _accept_packages(packages, source, patch, selection)
-
-
-def _accept_packages(
-    packages: Sequence[Package], source: FolderSource, patch: PendingPatch, selection: Selection
-) -> None:
-    data = source.data
-    complete = wp_content.add_wordpress(source.folder, data, source.running_version)
-    docroot, left_out = SourceTree.locate(complete).content.parent, set()
-    if (
-        complete != source.folder
-        and data.wordpress_archive
-        and Package("core", "wordpress", packages[0].version) in packages
-    ):
-        add_final_note(f"wordpress {packages[0].version} is left out: name its zip file in wordpress_archive")
-        left_out.add("wordpress")
-    for number, package in enumerate(packages):
-        if package.name in left_out:
-            continue
-        folder = (patch.folder / str(number)).rename(patch.folder / package.folder_name)
-        is_accepted, line = review_package(package, folder, docroot, selection, data.wordpress_downloads)
-        if is_accepted:
-            logger.info("    %s", line)
-            patch.packages.append(package)
-        else:
-            add_final_note(line)
-            left_out.add(package.name)
+    if review.failures:
+        fail_after_run(f"{len(review.failures)} of the updates could not be applied, for the reasons above")
 
 
 def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
@@ -181,7 +165,7 @@ def _fetch_from_node(node: str, root: str, request: DownloadUpdates) -> Path:
         try:
             remote = runner.call_program(node, request).strip()
         except CommandError as error:
-            has_options = any(names for option, names in request.selection.items() if option != "accept")
+            has_options = any(value for option, value in request.selection.items() if option not in _GENERAL_OPTIONS)
             advice = "" if has_options else f". {OptionHint('skip', 'NAME')} leaves an update out"
             raise ReleaseError(f"{str(error).rstrip('.')}. Nothing was changed{advice}") from error
         except PyinfraError as error:

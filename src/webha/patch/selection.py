@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
+from typing import Any
 
 from webha.formats.errors import ReleaseError
 from webha.patch.packages import NAME_PATTERN, Package, describe_doubt, is_newer, is_same_project, read_title_and_author
@@ -14,7 +15,7 @@ from webha_node.system.hints import OptionHint
 
 @dataclass(frozen=True)
 class Selection:
-    """The names in each of the options of tasks/patch.py."""
+    """The options of tasks/patch.py."""
 
     only: tuple[str, ...] = ()
     skip: tuple[str, ...] = ()
@@ -22,27 +23,50 @@ class Selection:
     add_plugin: tuple[str, ...] = ()
     add_theme: tuple[str, ...] = ()
     add_language: tuple[str, ...] = ()
+    same_branch: bool = False
+    keep_going: bool = False
 
     @classmethod
     def parse(cls, options: Mapping[str, object]) -> "Selection":
         """Read the command line's options. Raises ReleaseError."""
-        lists = {}
+        values: dict[str, Any] = {}
         for key in options.keys() & {entry.name for entry in fields(cls)}:
-            lists[key] = tuple(dict.fromkeys(name.strip() for name in str(options[key]).split(",")))
-            if not all(NAME_PATTERN.fullmatch(name) and not name.endswith(".zip") for name in lists[key]):
+            if getattr(cls, key) is False:
+                if not isinstance(options[key], bool):
+                    raise ReleaseError(f"{key} must be True or False, not {options[key]!r}")
+                values[key] = options[key]
+                continue
+            values[key] = tuple(dict.fromkeys(name.strip() for name in str(options[key]).split(",")))
+            if not all(NAME_PATTERN.fullmatch(name) and not name.endswith(".zip") for name in values[key]):
                 raise ReleaseError(
                     f"{OptionHint(key, str(options[key]))} is not a list of names such as woocommerce or es_ES. "
                     "To add a zip file, unpack it in site_source (docs/updates.md)"
                 )
-        return cls(**lists)
+        return cls(**values)
 
-    def allows(self, package: Package, is_installed: bool) -> bool:
-        """Return True if the user has asked for this package."""
+    @property
+    def is_limited(self) -> bool:
+        return bool(self.only or self.add_plugin or self.add_theme or self.add_language)
+
+    def adds(self, package: Package) -> bool:
+        """Return True if one of the add_ options names this package or its language."""
         added = {"plugin": self.add_plugin, "theme": self.add_theme}.get(package.kind, ())
-        if package.name in added or package.language in self.add_language:
+        return package.name in added or package.language in self.add_language
+
+    def allows(self, package: Package, installed_version: str | None) -> bool:
+        """Return True if the user has asked for this package."""
+        if self.adds(package):
             return True
-        is_limited = self.only or self.add_plugin or self.add_theme or self.add_language
-        return is_installed and package.name not in self.skip and (package.name in self.only or not is_limited)
+        if installed_version is None or package.name in self.skip:
+            return False
+        is_core = package.kind == "core" and not package.language
+        if is_core and self.same_branch and _get_branch(package.version) != _get_branch(installed_version):
+            return False
+        return package.name in self.only or not self.is_limited
+
+
+def _get_branch(version: str) -> list[str]:
+    return re.split(r"[.-]", version)[:2]
 
 
 def read_version(package: Package, folder: Path) -> str | None:
@@ -63,7 +87,7 @@ def review_package(
     """
     installed = docroot if package.kind == "core" else docroot / f"wp-content/{package.kind}s/{package.name}"
     current = read_version(package, installed)
-    if not selection.allows(package, current is not None):
+    if not selection.allows(package, current):
         raise ReleaseError(f"the node has returned {package}, which is not in site_source or was not asked for")
     line = str(package)
     if not package.language:

@@ -50,7 +50,9 @@ def find_update_notes(statuses: Iterable[SiteStatus], site: ConfiguredSite) -> I
 def _build_note(code: str, text: str, site: ConfiguredSite, notices: Sequence[Notice]) -> Problem:
     update = TaskHint("site")
     if site.app is WORDPRESS:
-        return build_problem(code, text, TaskHint("patch"))
+        patch = TaskHint("patch")
+        has_fixes = all(notice.latest for notice in notices)
+        return build_problem(code, text, patch, None if has_fixes else f"remove what has no fix, and run {patch}")
     if site.source is None:
         is_pinned = site.release.archive or site.release.version
         return build_problem(

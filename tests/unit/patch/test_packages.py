@@ -8,6 +8,7 @@ from tests.publishers import build_plugin, write_zip
 from tests.unit.publisher import build_wordpress, write_files
 from webha.formats.errors import ReleaseError
 from webha.patch.packages import Package, is_newer, unpack_from_node
+from webha.patch.review import Review
 from webha.patch.selection import Selection, review_package
 
 PUBLISHED = build_plugin("forms", "1.10")
@@ -52,6 +53,7 @@ def test_unverified_package_needs_to_be_accepted_by_name(review, files, reason):
         (PUBLISHED, {"add_plugin": "other"}, "was not asked for"),
         (PUBLISHED, {"server": "http://127.0.0.1:1"}, "without HTTPS"),
         (PUBLISHED, {"add_plugin": "forms.zip"}, "To add a zip file"),
+        (PUBLISHED, {"keep_going": "maybe"}, "must be True or False"),
     ],
 )
 def test_unrequested_or_unverifiable_package_stops_the_run(review, files, options, error):
@@ -90,6 +92,24 @@ def test_core_and_translations_replace_only_their_own_paths(tmp_path):
     assert set(Package("core", "wordpress", "7.1").map_paths(core)) == expected
     with pytest.raises(ReleaseError, match="not part of it"):
         Package("plugin", "forms", "1", "es_ES").map_paths(write_files(tmp_path / "es", {"other-es_ES.l10n.php": ""}))
+
+
+def test_verification_repeats_a_request_that_gets_status_429(review, publisher):
+    (publisher.folder / "plugin/forms.1.10.zip.busy").write_text("2")
+    assert review(PUBLISHED)[0]
+
+
+def test_same_branch_is_enforced_against_the_node():
+    selection = Selection(same_branch=True)
+    versions = ("7.0.5", "7.1", "70.0")
+    assert [selection.allows(Package("core", "wordpress", version), "7.0") for version in versions] == [1, 0, 0]
+
+
+def test_node_with_an_earlier_version_is_refused_only_for_the_options_that_it_lacks():
+    result = {"packages": [{"kind": "plugin", "name": "forms", "version": "2", "language": ""}], "notes": []}
+    assert Review.parse(result, Selection()).packages == [Package("plugin", "forms", "2")]
+    with pytest.raises(ReleaseError, match=r"earlier version, which lacks .*same_branch"):
+        Review.parse(result, Selection(same_branch=True))
 
 
 def test_versions_are_ordered_by_their_numbers():

@@ -32,7 +32,7 @@ def check_for_updates(application: Application, feed: str = "") -> None:
         if "projects" in result:
             notices, unknown = check_drupal_projects(_read_versions(result["projects"]), feed)
         else:
-            notices, unknown = _read_notices(result.get("updates")), ""
+            notices, unknown = _read_notices(result.get("updates")), str(result.get("unknown", ""))
     except ChangeError as error:
         notices, unknown = [], str(error)
     if unknown and (previous := report.read_report(root)) and (not notices or previous.release == release):

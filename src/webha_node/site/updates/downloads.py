@@ -23,7 +23,7 @@ _NEEDED_BYTES = 600_000_000  # for the core and several large plugins, packed an
 _TIMEOUT_SECONDS = 3600
 
 
-def download_updates(application: Application, selection: Mapping[str, Sequence[str]], with_code: bool = False) -> None:
+def download_updates(application: Application, selection: Mapping[str, object], with_code: bool = False) -> None:
     """Print the folder that has the updates, their description, and the list of the running release's files."""
     for leftover in SCRATCH_DIR.glob(f"{FOLDER_PREFIX}*"):  # of a run that was killed
         if leftover.lstat().st_uid == os.geteuid() and time.time() - leftover.lstat().st_mtime > 2 * _TIMEOUT_SECONDS:
@@ -45,7 +45,7 @@ def download_updates(application: Application, selection: Mapping[str, Sequence[
     print(folder)
 
 
-def _collect_packages(application: Application, folder: Path, selection: Mapping[str, Sequence[str]]) -> None:
+def _collect_packages(application: Application, folder: Path, selection: Mapping[str, object]) -> None:
     account, work = find_account(application.root), folder / "work"
     folder.chmod(0o711)
     work.mkdir(mode=0o700)
