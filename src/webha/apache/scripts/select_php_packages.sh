@@ -12,7 +12,7 @@ is_available() {
 list_missing() {
   for suffix in $REQUIRED; do is_available "$suffix" || printf ' %s' "php$VERSION-$suffix"; done
 }
-[ -z "$(list_missing)" ] || timeout -k 10 300 apt-get -q update >&2 || :
+[ -z "$(list_missing)" ] || timeout -k 10 300 apt-get -qq update >&2 || :
 missing=$(list_missing)
 case $missing in
   '') ;;
