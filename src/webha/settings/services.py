@@ -92,7 +92,9 @@ class ServiceSettings:
 
     # The PHP version of the site's pages, cron and tools, such as "8.5". None: use Debian's version. Any other version
     # needs php_repository, and further_sites, which can be {}. See docs/php.md.
-    php_version: Annotated[types.PhpVersion | None, Setting("apache packages", Trait.SHARED | Trait.INHERITED)] = None
+    php_version: Annotated[
+        types.PhpVersion | None, Setting("apache packages drupal", Trait.SHARED | Trait.INHERITED)
+    ] = None
 
     # The URL of an apt repository with further PHP versions, such as "https://packages.sury.org/php". Debian's own
     # packages take precedence over the repository's.

@@ -60,6 +60,8 @@ _CONTEXTS: list[tuple[str, dict[str, Any]]] = [
     ("drupal_version", {"drupal_checksum": f"sha256:{'1' * 64}"}),
     ("backup_host_key", {"backup_target": "sftp://a@b.example.org//points", "backup_host_key": _HOST_KEY}),
     ("mariadb_repository.*", _REPOSITORY),
+    ("php_repository.*", {key.replace("mariadb", "php"): value for key, value in _REPOSITORY.items()}),
+    ("php_version", {"further_sites": FURTHER_SITES}),
     ("https_certificate|https_key", {"https": "files", "https_certificate": "first.pem", "https_key": "first.key"}),
 ]
 # A setting gets the first of these that it allows, unless _NEW_VALUES has one for it.
@@ -76,6 +78,7 @@ _NEW_VALUES: dict[str, Any] = {
     "failovers": {"balanced": Settings.failovers["fast"]},
     "vip_netmask": 23,
     "php_workers": 3,
+    "php_version": "8.5",
     "drupal_feed": "https://127.0.0.1:1/",
     **dict.fromkeys(("site_source", "drupal_archive"), "site.tar"),
     "fencing": {},

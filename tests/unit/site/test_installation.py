@@ -144,7 +144,7 @@ def install_site(site_state, file=ABSENT, install=True, confirm=None):
 def test_site_is_installed_with_temporary_settings_and_no_password_on_the_command_line():
     outcome = install_site(build_site_state())
     assert len(outcome.texts) == 3
-    assert "webha drupal /lib/install.php setpriv --reuid=www-data " in outcome.texts[1]
+    assert "webha drupal /lib/install.php /usr/local/lib/webha/bin setpriv --reuid=www-data " in outcome.texts[1]
     assert json.loads(outcome.stdin.split("\n")[1]) == {"password": PASSWORD}
     assert outcome.stdin.split("\n")[0] != outcome.stdin.split("\n")[2]
     assert PASSWORD not in outcome.text
