@@ -70,6 +70,7 @@ NO_WEB_TIER = {
     "sites": "",
     "caches": "",
     "proxy": "",
+    "php": "",
 }
 DEPLOYED_WEB_TIER = NO_WEB_TIER | {
     "deployed": "",

@@ -59,9 +59,8 @@ def test_corosync_validation_checks_the_candidate_file_instead_of_the_installed_
 
 @pytest.mark.parametrize(("warning", "code"), [("", 0), ('echo; echo "Warning: Invalid memory_limit"', 1)])
 def test_php_validation_rejects_a_setting_that_causes_a_warning_despite_exit_status_zero(tmp_path, warning, code):
-    process = run_validator(
-        build_php_validator(13), b"memory_limit = 256 MB", tmp_path, php=f'[ "$2 $4" = "-c -d" ] || exit 9\n{warning}'
-    )
+    programs = {"php8.4": f'[ "$2 $4" = "-c -d" ] || exit 9\n{warning}'}
+    process = run_validator(build_php_validator(13), b"memory_limit = 256 MB", tmp_path, **programs)
     assert process.returncode == code
     assert not code or process.stderr.splitlines()[1:] == ["Warning: Invalid memory_limit"]
 
