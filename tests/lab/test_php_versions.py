@@ -10,7 +10,7 @@ from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import DOCROOT, VIP, everywhere, find_active_node, lab, on
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils]
+pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 REPOSITORY, HOST = "/srv/share/second-php", "shop.example.org"
 DEFAULT, OTHER = "8.4", "8.2"
 VERSION = "PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION"

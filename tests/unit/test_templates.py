@@ -34,7 +34,7 @@ def rendered():
         ("backups", "backup/", {"backup_target": "/srv/backup"}),
         ("metrics", "metrics/", {"metrics": True}),
         ("apache", "apache/sendmail", {"site_mail_relay": "mail.example.org"}),
-        ("apache", "apache/php-repo", {"php_repository": "https://example.org/php", "php_repository_key": "key.asc"}),
+        ("apache", "apache/php-repo", {"php_repository": "https://example.org/php", "php_repository_key": __file__}),
         ("apache", "apache/active", {"vip": None, "web_sources": ["10.0.0.2"]}),
         (
             "apache",

@@ -263,7 +263,8 @@ FirewallRule = Annotated[
 ]
 Options = Annotated[Mapping[str, str], accept_mapping(_OPTION_VALUE_VALIDATOR)]
 PackageSource = Annotated[
-    str | None, allow_none(accept_text(r"[a-z]+:/[!-~]+", "an address as apt takes it"), empty=True)
+    str | None,
+    allow_none(accept_text(r"[a-z]+:/[!-~]+", "a repository's URL, such as https://example.org/debian"), empty=True),
 ]
 Packages = Annotated[Sequence[str], accept_list(_PACKAGE_NAME_VALIDATOR, min_length=1)]
 PhpExtension = Annotated[

@@ -1,6 +1,7 @@
 """Install the sites' PHP versions and extensions, and move each site to its version."""
 
 from collections.abc import Sequence
+from pathlib import Path
 
 from webha.apache import manifest, php_packages
 from webha.apache.facts import WebConfiguration
@@ -27,7 +28,18 @@ def install_php_packages(step: str, data: Settings) -> None:
     for warning in php_packages.find_package_list_warnings(data):
         summary.add_final_note(warning)
 
+    other_versions = sorted({site.php_version or default for site in data.sites} - {default})
+    if other_versions and not data.php_repository:
+        summary.add_final_note(
+            f"PHP {other_versions[0]} is not Debian's, and php_repository is None: unless you have added a repository "
+            "to the nodes yourself, that PHP gets no security updates (docs/php.md)"
+        )
+
     if data.php_repository:
+        if not Path(str(data.php_repository_key)).expanduser().is_file():
+            refuse_run(
+                f"php_repository_key: there is no file {data.php_repository_key}: download the signing key to it"
+            )
         pin = php_packages.render_repository_pin(data.php_repository)
         machine.managed_files(name=f"{step}: Debian's PHP takes precedence", files=[pin])
 

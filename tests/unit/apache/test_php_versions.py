@@ -109,3 +109,8 @@ def test_sites_php_is_the_pages_version_although_another_is_the_default(tmp_path
         script = script.replace(folder, f"{tmp_path}/")
     assert subprocess.check_output(["sh", "-c", script, "php", "a b"], text=True) == f"{expected} a b\n"
     assert account.build_php_command()[1] == f"PATH={account.bin_dir}:{os.environ['PATH']}"
+
+
+def test_missing_key_file_is_refused_before_any_change():
+    with pytest.raises(PyinfraError, match=r"(?s)nothing was changed.*there is no file missing\.pgp"):
+        prepare("deploy.py", php_repository="https://example.org/php", php_repository_key="missing.pgp")

@@ -21,8 +21,8 @@ case $missing in
       "repository that has it for this Debian release (docs/php.md)" >&2
     exit 1;;
   *)
-    echo "refused: apt has no$missing on this node: check the names in php_extensions. object_cache needs" \
-      "the extension redis (docs/php.md)" >&2
+    echo "refused: apt has no$missing on this node: a name in php_extensions is wrong, or the repository lacks" \
+      "that extension for PHP $VERSION (docs/php.md)" >&2
     exit 1;;
 esac
 set --
