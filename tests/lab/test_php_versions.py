@@ -45,7 +45,9 @@ def list_running_versions(site: str) -> set[str]:
 
 
 @pytest.fixture(scope="module")
-def shop(tmp_path_factory: pytest.TempPathFactory) -> Shop:
+def shop(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Shop:
+    if pytestconfig.getoption("--suite") != "trixie":
+        pytest.skip("the second PHP is Debian 12's own")
     folder = tmp_path_factory.mktemp("php")
     script = Path(__file__).with_name("second_php.sh").read_text()
     fingerprint = on("nodoha", f"sh -c {shlex.quote(script)} sh {REPOSITORY}").split()[-1]

@@ -69,7 +69,9 @@ def describe_file_problem(path: Path) -> str:
     except SyntaxError as error:
         return f"{path}, line {error.lineno}: {error.msg}"
     tree = ast.parse(text)
-    return _describe_colon(path, tree) or _describe_unknown_name(path, tree)
+    return (
+        _describe_colon(path, tree) or _describe_addition_to_default(path, tree) or _describe_unknown_name(path, tree)
+    )
 
 
 def _is_python(text: str) -> bool:
@@ -85,6 +87,21 @@ def _describe_colon(path: Path, tree: ast.Module) -> str:
     for node in tree.body:
         if isinstance(node, ast.AnnAssign) and node.value is None and isinstance(node.annotation, _VALUE_TYPES):
             return f"{path}, line {node.lineno}: a colon sets nothing in Python: write {ast.unparse(node.target)} = …"
+    return ""
+
+
+def _describe_addition_to_default(path: Path, tree: ast.Module) -> str:
+    """Return a hint if the file has ``name += …`` without setting the name first, else an empty string."""
+    earlier = ""
+    for node in tree.body:
+        if isinstance(node, ast.AugAssign) and isinstance(node.target, ast.Name):
+            name = node.target.id
+            if not re.search(rf"\b{name}\b|import \*|\b(exec|globals|locals|vars)\(", earlier):
+                return (
+                    f"{path}, line {node.lineno}: {name} is not set earlier in this file, and its default is unknown "
+                    f"here: write the whole value, as {name} = …"
+                )
+        earlier += f"{ast.unparse(node)}\n"
     return ""
 
 

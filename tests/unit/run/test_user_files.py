@@ -69,3 +69,11 @@ def test_inventory_or_group_data_file_that_is_not_utf8_stops_the_run_without_a_t
 def test_yaml_or_json_syntax_in_a_settings_file_gets_a_hint_about_the_python_form(tmp_path, text, hint):
     (tmp_path / "all.py").write_text(text)
     assert describe_file_problem(tmp_path / "all.py").rpartition(": ")[2] == hint
+
+
+def test_addition_to_a_default_is_explained_but_one_to_the_files_own_value_is_accepted(tmp_path):
+    path = tmp_path / "all.py"
+    path.write_text('apache_packages += ["php-soap"]\n')
+    assert "line 1: apache_packages is not set earlier in this file" in describe_file_problem(path)
+    path.write_text('apache_packages = []\napache_packages += ["php-soap"]\n')
+    assert describe_file_problem(path) == ""
