@@ -39,7 +39,8 @@ _WARNINGS = {
 
 
 def find_uploads(app: App, docroot: str) -> Exclusions:
-    return Exclusions("sites/*/files" if app is DRUPAL else f"/{join(docroot, app.uploads_url)}")
+    """Return the site's own uploads. Drupal's core has folders of the same name among its test fixtures."""
+    return Exclusions(f"/{join(docroot, 'sites/*/files' if app is DRUPAL else app.uploads_url)}")
 
 
 def build_exclusions(app: App, docroot: str) -> Exclusions:

@@ -148,3 +148,9 @@ def test_php_gets_the_newest_imported_salts_unless_the_owner_has_defined_others(
     )
     output = subprocess.run(["php", "-r", script], cwd=path, capture_output=True, text=True, check=True).stdout
     assert output == f"{awkward}|own|1"
+
+
+def test_fixtures_in_drupals_core_are_not_reported_as_uploads():
+    uploads = leftovers.find_uploads(DRUPAL, "web")
+    assert "web/sites/default/files/logo.png" in uploads
+    assert "web/core/modules/contact/tests/files/sites/default/files/cube.jpeg" not in uploads
