@@ -14,6 +14,7 @@ _SETTINGS = {
     "site_ref": "REF",
     "site_folder": "FOLDER",
     "site_build": "COMMAND",
+    "php_version": "VERSION",
     "wordpress_archive": "FILE",
 }
 _PATH = click.Path(path_type=Path)

@@ -121,3 +121,10 @@ def test_ansible_inventory_is_recognized_and_the_message_names_webha_init(tmp_pa
 def test_python_inventory_may_have_ansibles_variables(tmp_path):
     (tmp_path / "inventory.py").write_text('nodes = [("web1", {"ansible_host": "192.0.2.11"})]\n')
     assert not describe_file_problem(tmp_path / "inventory.py")
+
+
+def test_code_that_needs_a_newer_php_is_accepted_with_that_version(tmp_path):
+    version = "<?php $wp_version = '6.8'; $required_php_version = '8.5';"
+    write_folder(tmp_path / "site", SITE | {"wp-includes/version.php": version})
+    assert run_check(tmp_path, "site")[0] == 3
+    assert run_check(tmp_path, "site", "--php-version", "8.5")[0] == 0
