@@ -39,7 +39,7 @@ class Package:
 
     @property
     def project(self) -> str:
-        """What the package is a version or a translation of, such as plugin/akismet."""
+        """The project of which the package is a version or a translation, such as plugin/akismet."""
         return f"{self.kind}/{self.name}"
 
     @property

@@ -1,4 +1,4 @@
-"""What a plugin or theme requires of the core and of other plugins and themes. The node checks PHP's version."""
+"""The requirements of a plugin or theme on the core and on other plugins and themes. The node checks those on PHP."""
 
 import re
 from collections.abc import Collection

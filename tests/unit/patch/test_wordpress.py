@@ -20,7 +20,7 @@ TRANSLATION = "translation/plugin/forms/2.0/es_ES.zip"
 
 
 @pytest.fixture
-def site(wordpress, tmp_path, publisher):  # noqa: F811
+def site(wordpress, tmp_path, publisher):  # noqa: F811 (the fixture)
     return Site(wordpress, tmp_path / "site", publisher)
 
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Define find_due_action(), which prints what the PHP-FPM of the site $1 needs: "restart", "reload" or nothing.
-# PHP-FPM rewrites its PID file on each reload.
+# PHP-FPM rewrites its PID file on each reload. A reload cannot apply the file php-version, so that does not count.
 # $CONFIG_DIR: the parent of the sites' configuration directories
 # $UNIT_DIR: the directory of the units
 # $UNIT: a site's unit, with NAME for its name
