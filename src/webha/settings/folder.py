@@ -47,6 +47,7 @@ MANUAL_PAGES = (
     "machines.md",
     "network.md",
     "commands.md",
+    "command-line.md",
     "going-live.md",
     "fencing.md",
     "recovery.md",
