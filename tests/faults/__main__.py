@@ -41,7 +41,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--docs",
         action="store_true",
-        help="write docs/failures.md from this result, and tests/faults/runs/, which script/pictures draws",
+        help="write docs/tested-failures.md from this result, and tests/faults/runs/, which script/pictures draws",
     )
     parser.add_argument("--list", action="store_true", help="name the faults and do nothing")
     arguments = parser.parse_args()

@@ -149,7 +149,7 @@ _DISKS = (
 FAULTS = {fault.name: fault for fault in (*_HEAL, *_POWER, *_NETWORK, *_DAEMONS, *_CLUSTER, *_DISKS)}
 SHORT = [fault.name for fault in FAULTS.values() if fault.short]
 
-# Why these cannot be shown here; docs/failures.md carries the list.
+# Why these cannot be shown here; docs/tested-failures.md carries the list.
 NOT_SHOWN = {
     "A separate brick disk failing": "each node has one disk, so the disk faults hit every layer at once",
     "A clock jump on one node": "the nodes share a clock",

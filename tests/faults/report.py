@@ -1,4 +1,4 @@
-"""Write docs/failures.md and the data for script/pictures: ``python -m tests.faults.report RESULTS.json…``.
+"""Write docs/tested-failures.md and the data for script/pictures: ``python -m tests.faults.report RESULTS.json…``.
 
 The result files come from script/bench faults.
 """
@@ -22,7 +22,7 @@ Run = Mapping[str, Any]
 Setting = tuple[str, str]  # failover, and what served
 
 _BEGIN = """\
-# Failures: what a client sees
+# Tested failures: what a client sees
 
 This page shows how long the site is unavailable after each kind of failure. `script/bench faults` causes each fault in
 the [lab](lab.md), a test cluster on one machine, while a client reads and writes through the virtual IP.
@@ -193,7 +193,7 @@ def describe_durations(results: Iterable[Mapping[str, Any]], setting: Setting) -
 
 
 def render_page(results: Sequence[Mapping[str, Any]], machine: str) -> str:
-    """Return docs/failures.md."""
+    """Return docs/tested-failures.md."""
     machines = {result["machine"] for result in results if result.get("machine")}
     parts = [_BEGIN.format(machine="; ".join(sorted(machines)) or machine)]
     for setting, by_fault in group_runs(results).items():
@@ -239,7 +239,7 @@ def write_report(results: Sequence[Mapping[str, Any]], docs: Path = DOCS, runs_d
                     key: worst[key] for key in ("mended_after_s", "series", "held_s", "noticed_s") if key in worst
                 }
                 (runs_dir / get_picture_name(name, setting)).with_suffix(".json").write_text(json.dumps(run) + "\n")
-    (docs / "failures.md").write_text(render_page(results, describe_machine()))
+    (docs / "tested-failures.md").write_text(render_page(results, describe_machine()))
 
 
 def parse_readme_gaps(text: str) -> dict[str, list[list[float]]]:

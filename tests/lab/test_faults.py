@@ -14,7 +14,7 @@ from tests.lab.nodes import Run, converge, everywhere, find_health_problem
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
 
 # Three nodes, the client and the tests share two busy cores, but the targets are for dedicated machines. These margins
-# keep the tests from failing for lack of CPU time. docs/failures.md has the measured numbers.
+# keep the tests from failing for lack of CPU time. docs/tested-failures.md has the measured numbers.
 LOAD_MARGIN_SECONDS = 4.0
 MAX_VIP_OVERLAP_SECONDS = 0.5
 RATE = 5.0  # requests per second on the reference machine

@@ -85,7 +85,7 @@ def test_writing_the_failure_report_also_saves_the_data_of_each_scenarios_worst_
     vip_spans = {"nodoha": [[-5, 0.1]], "nodoha2": [[2.4, 30]]}
     runs = [make_run("reboot-active", 1.0), make_run("reboot-active", 3.0, held_s=vip_spans)]
     report.write_report([{"runs": runs}], tmp_path, tmp_path)
-    assert (tmp_path / "failures.md").read_text().startswith("# Failures")
+    assert (tmp_path / "tested-failures.md").read_text().startswith("# Tested failures")
     stored = json.loads((tmp_path / "reboot-active.json").read_text())
     assert (stored["fault"], stored["failover"], stored["held_s"]) == ("reboot-active", "fast", vip_spans)
 
