@@ -15,7 +15,12 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
+from webha.backup.access import build_credentials
 from webha.cli.commands import cli
+from webha.deployment.decisions import describe_outdated_package
+from webha.ground.version import get_package_version
+from webha.secrets.mail import read_alert_mail_settings
+from webha.settings.schema import Settings
 
 from .lock.control import Run, ended
 from .prepared import prepare
@@ -151,6 +156,23 @@ def test_secret_from_an_environment_variable_is_not_written_to_the_secrets_folde
     prepare("tasks/drupal.py")
     prepare("tasks/backups.py", backup_target="/srv/points", backup_second_password=True)
     assert [name for _, name in list_released("secret") if (tmp_path / "secrets" / name).exists()] == []
+
+
+def test_credentials_for_other_servers_are_still_read_from_their_environment_variables(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for variable, name in list_released("credential"):  # each value is valid as a password and as a certificate
+        monkeypatch.setenv(variable, f"-----BEGIN CERTIFICATE-----value_of_{name}-----END CERTIFICATE-----")
+    files = build_credentials("rest:https://web@backup.example.org/web", "password", None)
+    mail = read_alert_mail_settings(Settings({"site_mail_relay": "mail.example.org:587", "alert_mail_user": "alerts"}))
+    used = "".join([*files.values(), mail.relay.password])
+    assert [name for _, name in list_released("credential") if f"value_of_{name}" not in used] == []
+
+
+@pytest.mark.parametrize("version", [path.stem for path in LISTS])
+def test_cluster_deployed_by_a_release_or_its_development_version_accepts_this_package(version: str) -> None:
+    assert describe_outdated_package(get_package_version(), [version, f"{version}.dev0"]) == ""
 
 
 def test_status_of_an_unhealthy_cluster_exits_1_and_writes_the_json_fields_of_earlier_versions(project: Path) -> None:
