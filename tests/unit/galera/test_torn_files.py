@@ -22,7 +22,7 @@ def run_hook(data: Path, word: str, **variables: str) -> None:
     names = ("configuration", "started_with", "keys", "authorities", "keys_taken", "start_alone")
     unit = render("galera/mariadb.service.conf.j2", **dict.fromkeys(names, "unused"), data=data)
     (command,) = re.findall(rf"^Exec\w+=-(/bin/sh .*{word}.*)$", unit, re.MULTILINE)
-    subprocess.run(["sh", "-c", command.replace("$$", "$")], check=True, env=os.environ | variables)
+    subprocess.run(["sh", "-c", command.replace("$$", "$").replace("%%", "%")], check=True, env=os.environ | variables)
 
 
 @pytest.mark.parametrize(
@@ -60,6 +60,16 @@ def test_recover_removes_only_a_blank_transaction_log(tmp_path, content):
     fake_program(tmp_path / "bin", "systemctl", ":")
     script = load_script("recover/start_database", DATADIR=tmp_path)
     subprocess.run(["sh", "-euc", script], check=True, env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"})
+    assert (tmp_path / "tc.log").exists() == any(content or b"")
+
+
+@pytest.mark.parametrize(
+    "content", [None, b"", bytes(4096), bytes(4096) + b"\xfe"], ids=["none", "empty", "zeros", "used"]
+)
+def test_start_by_hand_removes_only_a_blank_transaction_log(tmp_path, content):
+    if content is not None:
+        (tmp_path / "tc.log").write_bytes(content)
+    run_hook(tmp_path, "tc.log")
     assert (tmp_path / "tc.log").exists() == any(content or b"")
 
 
