@@ -42,14 +42,16 @@ def take_consistent_snapshot(
     take_snapshot: Callable[[], None],
     prepare: Callable[[], None],
     label: str = "",
+    *,
+    can_retry: bool = True,
 ) -> str:
     """Take a snapshot while page requests are paused; return "" or the reason why that failed.
 
-    An attempt that takes too long is repeated. ``prepare`` runs before each attempt, while pages are still served.
-    If all attempts fail, the snapshot is taken without a pause. ``label`` selects the gate.
+    With ``can_retry``, an attempt that takes too long is repeated. ``prepare`` runs before each attempt, while pages
+    are still served. If all attempts fail, the snapshot is taken without a pause. ``label`` selects the gate.
     """
     failure = "no attempt was made"
-    for attempt in range(MAX_SNAPSHOT_ATTEMPTS):
+    for attempt in range(MAX_SNAPSHOT_ATTEMPTS if can_retry else 1):
         if attempt:
             time.sleep(RETRY_DELAY_SECONDS)
         prepare()

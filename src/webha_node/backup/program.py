@@ -40,7 +40,7 @@ def run_scheduled_backup(values: Values) -> None:
     # Create it early, so that all requests running at the snapshot have passed the gate
     files.ensure_readable_directory(gate.GATE_LOCK_FILE.parent)
     values.staging_area.clean_up_if_idle()  # even if another node makes all further backups
-    has_brick = Path(values.brick, ".glusterfs").is_dir()  # the volume is read from a local brick
+    has_brick = values.staging_area.brick.is_present()  # reading the mount is much slower
     coordinator.run_on_one_node(
         values, ("last", "failed"), lambda: coordinator.create_restore_point(values, ()), is_eligible=has_brick
     )

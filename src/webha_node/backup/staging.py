@@ -2,6 +2,7 @@
 
 The volume is read from the local brick, which avoids a network round trip per file that would slow down pages. Gluster
 is queried before and afterwards to confirm that the brick is up to date, and the brick is compared with the others.
+A node without a brick reads the mount.
 Everything is copied in advance. While page requests are paused, only the latest changes are copied.
 """
 
@@ -160,7 +161,7 @@ class StagingArea:
 
     @property
     def _source(self) -> Path:
-        return self.brick.locate_site(self.root)
+        return self.brick.locate_site(self.root) if self.brick.is_present() else self.root
 
     @contextmanager
     def reserve(self, activity: str, lock_options: int = 0) -> Iterator[None]:
@@ -204,6 +205,7 @@ class StagingArea:
                 partial(self._capture_moment, changes, is_retry),
                 partial(self._prepare_pause, changes),
                 find_account(self.root).label,
+                can_retry=self.brick.is_present(),  # every attempt would list all files through the mount
             )
             if self._dump is None:
                 raise BackupError("the backup cannot finish, because no database dump was started")
@@ -312,6 +314,8 @@ class StagingArea:
 
     def _wait_for_heals(self) -> str:
         """Return why the heals did not finish, or "". Raises LocalBrickError if another node is better suited."""
+        if not self.brick.is_present():  # the mount reads each file from a brick that is up to date
+            return ""
         try:
             healing.wait_until_healed(self.brick, self._describe_incomplete_brick)
         except healing.LocalBrickError:

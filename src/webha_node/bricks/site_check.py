@@ -77,7 +77,8 @@ def check_site(brick: LocalBrick, root: Path, excluded: Exclusions) -> SiteCheck
     winners, prefix = decisions.choose_winners(result.differences), join_path(check.top, "")
     for volume_path, nodes in stored.differences.items():
         path = volume_path.removeprefix(prefix)
-        if brick.name in nodes and volume_path.startswith(prefix) and path not in excluded:
+        may_be_read = brick.name in nodes or not brick.is_present()  # the mount can read any of the copies
+        if may_be_read and volume_path.startswith(prefix) and path not in excluded:
             check.doubted.add(path)
             if (winner := winners.get(volume_path)) and result.differences[volume_path][winner].kind in (FILE, FOLDER):
                 check.replaceable[path] = winner, result.differences[volume_path]

@@ -75,6 +75,10 @@ class LocalBrick:
     def __str__(self) -> str:
         return f"{self.name}:{self.brick}"
 
+    def is_present(self) -> bool:
+        """Return False on a node that only mounts the volume, such as the fourth."""
+        return Path(self.brick, ".glusterfs").is_dir()
+
     def locate_site(self, root: Path) -> Path:
         """Return where the brick stores the site's folder ``root``."""
         return sites.get_site_root(Path(self.brick), sites.get_site_name(root))
