@@ -409,6 +409,12 @@ class SwitchPhp(UpkeepRequest, verb="php"):
     check_paths: Sequence[str] = ()
 
 
+class RestartPhp(UpkeepRequest, verb="restart-php"):
+    """Restart the PHP-FPM of these sites on this node."""
+
+    sites: Sequence[str]
+
+
 class ReturnToService(UpkeepRequest, verb="back"):
     """Return this node to service once it has caught up."""
 

@@ -107,6 +107,17 @@ def test_each_site_is_served_with_its_own_settings_and_a_second_deploy_changes_n
     assert rerun.converged, rerun.changed
 
 
+def test_changed_php_unit_is_restarted_on_every_node_without_a_failed_request(cluster: Cluster) -> None:
+    read_start = "systemctl show -P InvocationID webha-php@main"
+    before, active = everywhere(read_start), find_active_node()
+    everywhere("echo '# from an earlier version' >> /etc/systemd/system/webha-php@main.service")
+    with Client() as visitor:
+        cluster.run("tasks/apache.py")
+    assert visitor.failed == 0
+    assert find_active_node() != active
+    assert not everywhere(read_start).items() & before.items()
+
+
 @pytest.mark.usefixtures("cluster")
 def test_a_site_reaches_nothing_of_another_site() -> None:
     for site, other in (("main", "shop"), ("shop", "main"), ("main", "shop")):  # each leaves traces for the next

@@ -26,7 +26,6 @@ from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
 from webha_node.web import fpm, sandbox
 from webha_node.web.account import SITES_SLICE, Account
 
-LAUNCHER_FILE = "php-fpm"  # in the site's configuration directory
 _TMPFILES = "/etc/tmpfiles.d/webha-site.conf"
 _SESSION_CLEANUP = f"{UNIT_DIR}/phpsessionclean.service.d/webha.conf"
 _GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
@@ -43,7 +42,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         label=label,
         account=site.account,
         sandbox=sandbox,
-        launcher=folder / LAUNCHER_FILE,
+        launcher=folder / fpm.LAUNCHER_FILE,
         create_folders=build_tmpfiles_command(tmpfiles),
         block_outbound=quiet.get_block(site).script if site.staging_of else None,
     )
@@ -72,7 +71,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
         ),
         *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
-        File(f"{folder}/{LAUNCHER_FILE}", launcher, mode="755"),
+        File(f"{folder}/{fpm.LAUNCHER_FILE}", launcher, mode="755"),
         php.render_php_command(site.account),
         File(tmpfiles, directories),
         File(add_label(_SESSION_CLEANUP, label), session_cleanup),

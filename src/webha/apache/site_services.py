@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from pyinfra.context import host
 
 from webha.apache.facts import Webroot
-from webha.apache.site_files import LAUNCHER_FILE
 from webha.ground import probe, shell
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
@@ -166,7 +165,7 @@ def site_masters() -> Commands:
     if not due:
         host.noop("every site's PHP-FPM runs the configuration on disk")
         return
-    script = load_script("apache/activate_masters", LAUNCHER=LAUNCHER_FILE, CONFIG_DIR=CONFIG_DIR, UNIT=_UNIT)
+    script = load_script("apache/activate_masters", LAUNCHER=fpm.LAUNCHER_FILE, CONFIG_DIR=CONFIG_DIR, UNIT=_UNIT)
     yield shell.build_script(f"{_FIND_OUTDATED_FUNCTION}\n{script}", *due)
 
 

@@ -19,6 +19,7 @@ from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
 from webha.steps import php_version
+from webha.upkeep import php_switch
 from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
@@ -156,6 +157,13 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
     _block_outbound_connections()
 
     php_version.set_starting_versions(debian)
+
+    php_switch.restart_running_masters(
+        name="Apache: PHP-FPM restarts one node at a time",
+        sites=[site.name for site in data.sites],
+        nodes=[node.name for node in context.get_run_hosts()],
+        _if=context.is_first_node,
+    )
 
     site_services.site_masters(name="Apache: each site's PHP-FPM runs")
 

@@ -1,4 +1,4 @@
-"""Restart a site's PHP-FPM with another PHP version, and go back if the site's pages fail with it."""
+"""Restart a site's PHP-FPM, either as it is or with another PHP version that the site's pages must work with."""
 
 import time
 from collections.abc import Generator, Sequence
@@ -17,6 +17,19 @@ from webha_node.upkeep.values import UpkeepError, Values
 from webha_node.values import load_values
 from webha_node.web import fpm, proxy
 from webha_node.web.account import Account
+
+
+def restart_php(_: Values, sites: Sequence[str]) -> str:
+    """Restart each site's PHP-FPM, unless its configuration is invalid. Raises UpkeepError."""
+    for site in sites:
+        account = Account(site)
+        check = run(str(account.config_dir / fpm.LAUNCHER_FILE), "-t", seconds=STOP_TIMEOUT_SECONDS)
+        if check.returncode != 0:
+            raise UpkeepError(f"PHP-FPM rejects the settings of the site {site}: {' '.join(check.stderr.split())}")
+        with _decline_shared_pages(site):
+            if failures := _restart_master(account):
+                raise UpkeepError(f"the site {site}: {failures[0]}")
+    return ""
 
 
 def switch_php(_: Values, site: str, version: str, check_paths: Sequence[str]) -> str:
@@ -46,6 +59,11 @@ def _restart_with_version(account: Account, version: str) -> list[str]:
         write_atomically(account.php_version_file, f"{version}\n", 0o644)
     else:
         account.php_version_file.unlink(missing_ok=True)
+    return _restart_master(account)
+
+
+def _restart_master(account: Account) -> list[str]:
+    """Return the failure, if there is one."""
     unit = add_label(fpm.SITE_UNIT, account.label)
     has_failed = run("systemctl", "restart", unit, seconds=STOP_TIMEOUT_SECONDS).returncode != 0
     return [f"its PHP-FPM does not start (journalctl -u {unit})"] if has_failed else []

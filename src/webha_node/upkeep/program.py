@@ -37,6 +37,7 @@ ACTIONS: dict[type[protocol.Request], Callable[..., str]] = {
     protocol.UpgradeRelease: debian.upgrade_node_release,
     protocol.MoveAddressAway: evict.move_address_away,
     protocol.SwitchPhp: php_switch.switch_php,
+    protocol.RestartPhp: php_switch.restart_php,
     protocol.PlanUpdates: rolling_update.report_update_plan,
     protocol.ReadmitNode: evict.readmit_node,
     protocol.FinishReboot: rolling_update.finish_reboot,

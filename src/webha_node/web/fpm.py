@@ -18,6 +18,7 @@ from webha_node.web.processes import read_parent_pid
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
 SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
 SITE_PID_FILE = "/run/php/webha.pid"  # labelled too
+LAUNCHER_FILE = "php-fpm"  # in a site's configuration directory
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
 _TIMEOUT_SECONDS = 20.0
