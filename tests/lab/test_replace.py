@@ -3,6 +3,7 @@
 A client reads and writes meanwhile.
 """
 
+import re
 import signal
 import subprocess
 import time
@@ -15,10 +16,13 @@ from lab.layout import SPARES
 from lab.patience import scale_timeout
 from tests.faults import measure
 from tests.faults.audit import audit
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.faults.site import Site
 from tests.lab.nodes import (
     ADDRESSES,
+    DOCROOT,
     converge,
+    everywhere,
     expect_refusal,
     find_active_node,
     lab,
@@ -33,6 +37,7 @@ from tests.lab.states import Machines
 
 RATE = 5.0  # requests a second: three nodes, the client and the run share the machine's processors
 MAX_GAP_SECONDS = 15.0  # seconds that a client may wait for an answer, on busy processors
+UPLOADS = f"{DOCROOT}/sites/default/files"
 
 # Make both data directories look like new file systems: empty and owned by root.
 _NEW_DISKS = """
@@ -117,6 +122,33 @@ def test_lost_active_node_is_replaced_under_load_without_losing_writes(site: Sit
     replace_under_load("nodoha", site)
     run = converge("deploy.py")
     assert run.converged, run.changed
+
+
+def test_lost_node_is_replaced_while_a_second_node_lacks_files(site: Site) -> None:
+    """Gluster heals nothing while a brick is missing, so the second node catches up only during the replacement."""
+    lost, behind, complete = ADDRESSES
+    on(complete, f"rm -rf {TARGET}; mkdir {TARGET}")
+    converge("tasks/backups.py", *TARGET_OPTIONS)
+    lab("cut", behind)
+    time.sleep(15)
+    on(complete, f"mkdir {UPLOADS}/missed; cd {UPLOADS}/missed; for n in $(seq 20); do echo $n > $n.txt; done")
+    on(lost, "systemctl stop webha-docroot.timer webha-docroot.service glusterd; pkill glusterfsd")  # no heal begins
+    lab("boot", behind)
+    is_synced = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_local_state_comment'\" && mountpoint " + DOCROOT
+    wait_until(lambda: re.search("(?s)Synced.*is a mount", on(behind, is_synced, check=False)), 120, "it has joined")
+    lab("cut", lost)
+    time.sleep(20)
+    on_brick = "cat /gluster/sites/default/files/missed/*.txt | wc -l"
+    assert on(behind, on_brick) == "0"
+    assert f"made on {complete}" in converge("tasks/backup.py", *TARGET_OPTIONS).text
+    lab("renew", lost)
+    assert f"{lost} is a new machine" in expect_refusal("tasks/backup.py", *TARGET_OPTIONS)
+    with site.client():
+        converge(*build_replace_arguments(lost))
+    wait_for_healthy_cluster()
+    assert set(everywhere(on_brick).values()) == {"20"}
+    assert audit(site.acknowledged).sentences == []
+    converge("deploy.py")  # turns the backups off
 
 
 def test_killed_node_replacement_is_finished_by_the_next_run(site: Site) -> None:

@@ -8,6 +8,7 @@ from pyinfra import logger
 from webha.deployment import decisions, overrides, scopes
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
+from webha.deployment.node_files import NodeDeployment
 from webha.run import arguments, context
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import refuse_run
@@ -16,7 +17,7 @@ from webha.settings.further_sites import ALL_SITES
 from webha.settings.tables import SOURCE_KEYS
 from webha_node.system.hints import TaskHint
 from webha_node.system.sites import FIRST_SITE
-from webha_node.system.task_commands import STEPS, Scope
+from webha_node.system.task_commands import STEPS, NeededNodes, Scope
 
 
 def list_confirmed_names() -> list[str]:
@@ -97,6 +98,15 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
         ]
         _show_changes([comparison.describe_change(path) for path in shown])
     return paths
+
+
+def require_deployed_nodes(deployments: Mapping[str, NodeDeployment], scope: Scope) -> None:
+    """Refuse a command that would treat a bare machine as a member, and leave files there that stop its replacement."""
+    bare = [name for name, deployment in deployments.items() if deployment.record is None and not deployment.version]
+    if not bare or scope.reconfigures or scope.nodes is NeededNodes.OTHERS or context.is_restore_run():
+        return
+    advice = ["To run this command first, switch that machine off."] if scope.nodes is NeededNodes.MAJORITY else []
+    refuse_run(*(f"{name} is a new machine: add it with {TaskHint('replace', node=name)}" for name in bare), *advice)
 
 
 def use_deployed_values(comparison: Comparison, paths: list[str]) -> flat.Values:

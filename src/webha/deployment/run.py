@@ -167,6 +167,7 @@ class _RecordKeeper:
         if self.record and self.scope:
             targets = [deployment.backup_target for deployment in self.deployments.values()]
             self.changing_paths = review.review_command(self.comparison.include_progress(), self.scope, targets)
+            review.require_deployed_nodes(self.deployments, self.scope)
         elif self.record:
             self.changing_paths = review.review_deploy(self.comparison)
         self.settings = context.get_settings()

@@ -220,14 +220,21 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
             problems.append(f"{other}: the volume {volume} is {volume_status}, but must be started")
         elif other in brick_nodes and not membership.serves:
             problems.append(f"{other}: its brick does not run: gluster volume start {volume} force")
-    pending_heals = {other: membership.debts for other, membership in others.items() if other in brick_nodes}
-    heal_targets: set[str] = set()
-    for counts in pending_heals.values():
-        if counts:
-            heal_targets.update(counts)
-    # Pending heals for a machine that is gone or new need not finish first.
-    problems += identity.describe_pending_heals(pending_heals, heal_targets - others.keys())
+    problems += _find_heal_problems(others, brick_nodes)
     return [f"{line} (the other nodes must be healthy first)" for line in problems]
+
+
+def _find_heal_problems(others: Mapping[str, Membership], brick_nodes: Collection[str]) -> list[str]:
+    """Return the pending heals that must finish before nodes join or leave, and the nodes that cannot count theirs.
+
+    Gluster heals only while it can lock every brick (afr-self-heal-data.c, __afr_selfheal_data). If a brick is lost,
+    the remaining ones therefore catch up only once it is replaced. They keep their notes of what each one lacks.
+    """
+    pending_heals = {other: membership.debts for other, membership in others.items() if other in brick_nodes}
+    lost_nodes = set(brick_nodes) - others.keys()
+    if lost_nodes:
+        pending_heals = {other: counts for other, counts in pending_heals.items() if counts is None}
+    return identity.describe_pending_heals(pending_heals, lost_nodes)
 
 
 def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membership]) -> list[str]:

@@ -118,13 +118,23 @@ def test_node_replacement_is_refused_while_the_old_machine_is_still_running(chan
         ({"cluster": build_cluster_peer(nodes=WITHOUT_LOST_NODE, quorate=False)}, "no quorum"),
         ({"gluster": make_member_state(C, volumes=())}, "the volume fs_ha is not known"),
         ({"serves": False}, "its brick does not run"),
-        ({"debts": {A: 3}}, "nodoha lacks 3 files that nodoha3 has"),
         ({"debts": None}, "cannot tell"),
     ],
 )
 def test_node_replacement_is_refused_if_a_remaining_node_is_unhealthy(changes, fragment):
     problems = describe_problems(nodoha3=build_healthy_view(C, **changes))
     assert fragment in problems
+    assert "the other nodes must be healthy first" in problems
+
+
+def test_lost_node_is_replaced_while_another_is_behind_because_gluster_heals_only_with_all_bricks():
+    assert describe_problems(nodoha3=build_healthy_view(C, debts={A: 3, B: 12})) == ""
+
+
+def test_fourth_node_is_not_added_until_the_three_bricks_have_healed():
+    views = build_views(nodoha2=build_healthy_view(B), nodoha3=build_healthy_view(C, debts={A: 3}), nodoha4=BARE)
+    problems = "\n".join(find_node_change_problems(["nodoha4"], ADDRESSES | {"nodoha4": "10.0.0.136"}, views, "fs_ha"))
+    assert "nodoha lacks 3 files that nodoha3 has" in problems
     assert "the other nodes must be healthy first" in problems
 
 
