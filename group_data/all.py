@@ -30,7 +30,7 @@ control_group = "control"
 failover = "document"
 
 # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
-# excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
+# excluded until you run `webha back`. False: the nodes only send an alert. See docs/site-slow.md.
 evict_slow_node = False
 
 # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
@@ -124,7 +124,7 @@ domain = "gonzalonazareno.com"
 
 # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
 # IP, and your load balancer sends visitors to the active node. If you use a load balancer, add its address to
-# web_sources. See docs/going-live.md.
+# web_sources. See docs/load-balancer.md.
 vip = "10.0.0.250"
 
 # The prefix length of the nodes' subnet.
@@ -171,7 +171,7 @@ maximum_clock_skew = 1.0
 
 # --- Alerts -------------------------------------------------------------------------------------------------------
 # Without alert_mail or alert_url, nobody is alerted when a node fails. Run `webha alert` to send a test message.
-# See docs/monitoring.md.
+# See docs/alerts.md.
 
 # The address that receives alerts by mail, through the server in site_mail_relay.
 alert_mail = None
@@ -188,7 +188,7 @@ alert_url = None
 alert_alive_url = None
 
 # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
-# docs/monitoring.md.
+# docs/status.md.
 status_page = False
 
 # --- Firewall -----------------------------------------------------------------------------------------------------

@@ -41,7 +41,7 @@ _SETTINGS: dict[str, dict[str, object]] = {
     },
     FENCED: {"fencing": bmc.build_fencing_setting()},
 }
-# The configuration in docs/going-live.md, with the lab's addresses.
+# The configuration in docs/load-balancer.md, with the lab's addresses.
 _HAPROXY_CONFIG = f"""\
 defaults
     mode tcp

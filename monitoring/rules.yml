@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.host }} does not answer. The others go on without it."
-          manual: docs/troubleshooting.md#a-node-is-dead
+          manual: docs/nodes.md#a-node-is-dead
 
       - alert: WebhaExporterDown
         expr: up{job="webha"} == 0 and on (cluster, host) max by (cluster, host) (up{job="webha"}) == 1
@@ -18,7 +18,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: the exporter at {{ $labels.instance }} does not answer, so some alerts cannot fire."
-          manual: docs/monitoring.md#an-exporter-does-not-answer
+          manual: docs/prometheus.md#an-exporter-does-not-answer
 
       - alert: WebhaExporterBlind
         expr: mysql_up{job="webha"} == 0 or apache_up{job="webha"} == 0
@@ -26,7 +26,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: the exporter at {{ $labels.instance }} cannot query MariaDB or Apache."
-          manual: docs/troubleshooting.md#look-closer
+          manual: docs/site-down.md#look-closer
 
       - alert: WebhaStateOld
         expr: >-
@@ -36,7 +36,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }} does not report its state any more, so most alerts about it cannot fire."
-          manual: docs/monitoring.md#an-exporter-does-not-answer
+          manual: docs/prometheus.md#an-exporter-does-not-answer
 
       - alert: WebhaNoQuorum
         expr: max by (cluster) (webha_quorum) == 0
@@ -44,7 +44,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} has lost most of its nodes, so nobody serves the site."
-          manual: docs/troubleshooting.md#the-site-is-down
+          manual: docs/site-down.md
 
       - alert: WebhaSiteDown
         expr: max by (cluster) (webha_problem{code="site-down"}) == 1
@@ -52,7 +52,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of {{ $labels.cluster }} has the virtual IP and serves, so visitors get no page."
-          manual: docs/troubleshooting.md#the-site-is-down
+          manual: docs/site-down.md
 
       - alert: WebhaTwoVirtualIps
         expr: sum by (cluster) (webha_holds_virtual_ip and on (cluster, host) time() - webha_state_timestamp_seconds < 60) > 1
@@ -68,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }} could not serve the site: its volume, database, Apache or disk is not well."
-          manual: docs/troubleshooting.md#look-closer
+          manual: docs/site-down.md#look-closer
 
       - alert: WebhaDatabaseNodeMissing
         expr: min by (cluster) (webha_galera_size < webha_nodes)
@@ -76,7 +76,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The database of {{ $labels.cluster }} runs on {{ $value }} nodes only."
-          manual: docs/troubleshooting.md#look-closer
+          manual: docs/site-down.md#look-closer
 
       - alert: WebhaDatabaseWaits
         expr: rate(mysql_global_status_wsrep_flow_control_paused_ns{job="webha"}[5m]) / 1e9 > 0.2
@@ -108,7 +108,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Pacemaker could not start or stop {{ $labels.resource }} on a node of {{ $labels.cluster }}."
-          manual: docs/troubleshooting.md#pacemaker-gave-up-on-a-resource
+          manual: docs/site-down.md#pacemaker-gave-up-on-a-resource
 
       - alert: WebhaVolumeNotMounted
         expr: webha_volume_mounted == 0
@@ -116,7 +116,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }} has no docroot: the volume is not mounted."
-          manual: docs/troubleshooting.md#look-closer
+          manual: docs/site-down.md#look-closer
 
       - alert: WebhaBrickDown
         expr: webha_bricks_up < webha_bricks
@@ -124,7 +124,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }} reaches {{ $value }} copies of the site's files only."
-          manual: docs/troubleshooting.md#files-need-healing
+          manual: docs/repair-files.md#files-need-healing
 
       - alert: WebhaFilesToHeal
         expr: webha_files_to_heal > 0
@@ -132,7 +132,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: {{ $value }} files have waited for half an hour to be copied to another node."
-          manual: docs/troubleshooting.md#files-need-healing
+          manual: docs/repair-files.md#files-need-healing
 
       - alert: WebhaDiskFull
         expr: webha_disk_free_ratio < 0.1
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }}: {{ $value | humanizePercentage }} of the disk at {{ $labels.path }} are free."
-          manual: docs/troubleshooting.md#a-disk-is-full-or-read-only
+          manual: docs/site-down.md#a-disk-is-full-or-read-only
 
       - alert: WebhaMemoryLow
         expr: node_memory_MemAvailable_bytes{job="webha"} / node_memory_MemTotal_bytes{job="webha"} < 0.05
@@ -172,7 +172,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.cluster }}'s site ends in {{ $value | humanizeDuration }}."
-          manual: docs/security.md#https
+          manual: docs/https.md
 
       - alert: WebhaProblem # what the nodes see and no alert above is about
         expr: max by (cluster, code, about) (webha_problem{code=~"unit-failed|backup-failed|backup-none|drill-failed|node-silent|address-restless|address-shared|upgrades-wait|overload|site-failing"}) == 1
@@ -180,4 +180,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.code }} {{ $labels.about }}. tasks/status.py says more."
-          manual: docs/operations.md#status
+          manual: docs/status.md

@@ -1,6 +1,6 @@
 """Send a test alert from each node to alert_mail and alert_url, and show the responses.
 
-See docs/monitoring.md.
+See docs/alerts.md.
 """
 
 from pyinfra import local

@@ -9,7 +9,7 @@ Options:
     --data confirm=CLUSTER    the cluster's name, to overwrite a site that is not staging
     --data before=False       do not back up a staging site first
 
-See docs/several-sites.md.
+See docs/staging.md.
 """
 
 from webha.deployment import run as deployment

@@ -4,7 +4,7 @@ Options:
     --data site=NAME      the site, if there are several
     --data run=COMMAND    the drush command and its arguments, in quotes
 
-See docs/sites.md.
+See docs/plugins.md.
 """
 
 from webha.deployment import run as deployment

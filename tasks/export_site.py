@@ -4,7 +4,7 @@ Options:
     --data site=NAME    the site, if there are several
     --data to=FOLDER    the directory to write to (required)
 
-See docs/sites.md.
+See docs/export.md.
 """
 
 from webha.deployment import run as deployment

@@ -4,7 +4,7 @@ Options:
     --data node=NAME      the node to take out of service (required)
     --data reason=TEXT    a note that the status shows
 
-See docs/operations.md.
+See docs/maintenance.md.
 """
 
 from webha.deployment import run as deployment

@@ -1,7 +1,7 @@
 """Add and remove nodes so that the cluster matches inventory.py.
 
 New machines in the inventory join the cluster. Nodes that are switched off and no longer in the inventory are removed.
-See docs/operations.md.
+See docs/nodes.md.
 """
 
 from pyinfra import local

@@ -6,7 +6,7 @@ Options:
     --data origin=FROM    the site whose release is tested (required)
     --data to=TO          the site to update (required)
 
-See docs/several-sites.md.
+See docs/staging.md.
 """
 
 from webha.deployment import run as deployment

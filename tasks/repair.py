@@ -1,6 +1,6 @@
 """Compare the nodes' copies of the files, and repair those that differ.
 
-It also refills a node that went back in time. The replaced copies are kept. See docs/power-cuts.md.
+It also refills a node that went back in time. The replaced copies are kept. See docs/repair-files.md.
 
 Options:
     --data dry=True         only list the differences

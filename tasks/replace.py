@@ -3,7 +3,7 @@
 Options:
     --data node=NAME    the node to replace (required)
 
-See docs/operations.md.
+See docs/nodes.md.
 """
 
 from pyinfra import local

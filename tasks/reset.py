@@ -6,7 +6,7 @@ Options:
     --data confirm=CLUSTER      the cluster's name, to confirm that data is erased (required)
     --data layer=LAYER,LAYER    the layers to erase; by default all
 
-See docs/operations.md.
+See docs/maintenance.md.
 """
 
 from functools import partial

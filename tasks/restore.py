@@ -13,7 +13,7 @@ Options:
     --data before=False                      do not back up the current site first
     --data empty_files=True                  let empty uploads of an unverified point replace files that have content
 
-A part, a table or a path can also be restored while one node is down. See docs/backup.md.
+A part, a table or a path can also be restored while one node is down. See docs/restore.md.
 """
 
 from webha.apache.site_files import render_site_description

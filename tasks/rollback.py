@@ -7,7 +7,7 @@ Options:
     --data release=NAME       the release to activate; by default the previous one
     --data confirm=CLUSTER    the cluster's name, to confirm that the database is rolled back
 
-See docs/sites.md.
+See docs/deploy-code.md.
 """
 
 from webha.deployment import run as deployment

@@ -8,7 +8,7 @@ The part ca also repairs a cluster whose certificates have expired. That interru
 Options:
     --data part=certificates|ca|corosync|database|acme    the part to replace (required)
 
-See docs/security.md.
+See docs/secrets.md.
 """
 
 from pyinfra import local

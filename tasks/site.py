@@ -1,7 +1,7 @@
 """Update the site to another release on all nodes, and run that release's database updates.
 
 The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. A git branch is
-fetched first. If the update fails, code and database are rolled back. See docs/sites.md.
+fetched first. If the update fails, code and database are rolled back. See docs/deploy-code.md.
 
 Options:
     --data site=NAME           the site, if there are several

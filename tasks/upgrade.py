@@ -6,7 +6,7 @@ Options:
     --data reboot=False       never reboot; not possible for another release
     --data dry=True           only show the pending work
 
-See docs/operations.md.
+See docs/upgrade-debian.md.
 """
 
 from webha.apache import php

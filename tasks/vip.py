@@ -91,7 +91,7 @@ if context.is_cluster_node():
 
     summary.set_deploy_rows(
         **build_site_rows(data),
-        next="webha status; see docs/operations.md and docs/troubleshooting.md",
+        next="webha status; see docs/README.md and docs/site-down.md",
     )
 
 # §2.3.3: the OpenStack port of the virtual IP, and its floating IP.

@@ -1,6 +1,6 @@
 """Install the monitoring service, which checks the node and the cluster and sends alerts.
 
-See docs/monitoring.md.
+See docs/alerts.md.
 """
 
 from webha.alerts import channels as alerts

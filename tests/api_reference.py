@@ -33,7 +33,7 @@ of `deploy.py`. Most layers are named like their step, such as `webha.galera.dep
 | `watch` | `webha.alerts.deploy()` |
 
 Before you call single operations, call `start_run()`. It validates the settings, makes the run take the
-[cluster's lock](operations.md), and returns the nodes:
+[cluster's lock](command-line.md), and returns the nodes:
 
 ```python
 from webha.galera import operations as galera

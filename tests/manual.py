@@ -18,7 +18,20 @@ from shlex import quote
 from tests.lab import standin
 
 ROOT = Path(__file__).parents[1]
-PAGES = ("README.md", "docs/install.md", "docs/sites.md", "docs/troubleshooting.md")
+PAGES = {  # the pages whose commands are run, each with its sections, or with none for the whole page
+    "README.md": (),
+    "docs/install.md": (),
+    "docs/openstack.md": ("2. Deploy",),
+    "docs/command-line.md": ("Run one step",),
+    "docs/upgrade-webha.md": (),
+    "docs/site-down.md": ("The site is down",),
+    "docs/import.md": (),
+    "docs/deploy-code.md": (),
+    "docs/plugins.md": ("Add a plugin or theme", "Modules and drush"),
+    "docs/apache-rules.md": (),
+    "docs/export.md": ("Export a site",),
+    "docs/applications.md": (),
+}
 NEEDS_NODES = "pyinfra|webha (deploy|status)"  # the README's commands that connect to the nodes
 # A checkout that is on no branch has nothing to pull.
 GIT = 'git() { [ "$1" = pull ] || command git "$@"; }'
@@ -48,7 +61,7 @@ class Command:
 
 
 def list_code_blocks(page: str, language: str = "sh") -> list[list[Command]]:
-    """Return the page's code blocks in that language. Of troubleshooting.md, only "The site is down" is included."""
+    """Return the page's code blocks in that language, from the sections that ``PAGES`` selects."""
     code_blocks: list[list[Command]] = []
     section, inside = "", None
     for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
@@ -60,9 +73,7 @@ def list_code_blocks(page: str, language: str = "sh") -> list[list[Command]]:
             code_blocks[-1].append(Command(page, number, section, line))
         elif inside is None and line.startswith("#"):
             section = line.lstrip("# ")
-    return [
-        block for block in code_blocks if page != "docs/troubleshooting.md" or block[0].section == "The site is down"
-    ]
+    return [block for block in code_blocks if not PAGES.get(page) or block[0].section in PAGES[page]]
 
 
 class Reader:
@@ -134,18 +145,17 @@ def follow_readme(reader: Reader) -> None:
 
 
 def follow_install_page(reader: Reader) -> None:
-    page = "docs/install.md"
-    reader.types(page, "2. Deploy", reader.folder)
-    reader.types(page, "Run one step", reader.folder)
-    reader.types(page, "Upgrade this package", reader.clone)
+    reader.types("docs/install.md", "2. Deploy", reader.folder)
+    reader.types("docs/command-line.md", "Run one step", reader.folder)
+    reader.types("docs/upgrade-webha.md", "Upgrade this package", reader.clone)
 
 
 def follow_sites_page(reader: Reader, puts_settings_aside: Callable[[], object]) -> None:
-    """Follow docs/sites.md on a deployed cluster, starting with the section "You deployed first".
+    """Follow the pages about sites on a deployed cluster, starting with the section "You deployed first".
 
     ``puts_settings_aside`` does what the page requires before an imported site is erased.
     """
-    page, folder = "docs/sites.md", reader.folder
+    folder = reader.folder
     data = folder / "group_data/all.py"
     before = data.read_text()
     reader.builds("5.0.0")
@@ -155,23 +165,24 @@ def follow_sites_page(reader: Reader, puts_settings_aside: Callable[[], object])
     )  # or the status has a problem
     (folder / "site.sql.gz").write_bytes(gzip.compress(keyed.encode()))
     (folder / "files.tar.gz").symlink_to(reader.home / "files.tar.gz")  # the page: copy it there
-    reader.types(page, "You deployed first", folder)
-    reader.types(page, "Bring your site", reader.site, folder)
+    reader.types("docs/import.md", "You deployed first", folder)
+    reader.types("docs/import.md", "Bring your site", reader.site, folder)
     reader.builds("5.1.0")
-    reader.types(page, "Update the site", folder)
-    reader.types(page, "Roll back", folder)
-    reader.types(page, "Modules and drush", folder)
-    (rules,) = list_code_blocks(page, "apache")
+    reader.types("docs/deploy-code.md", "Update the site", folder)
+    reader.types("docs/deploy-code.md", "Roll back", folder)
+    reader.types("docs/plugins.md", "Modules and drush", folder)
+    (rules,) = list_code_blocks("docs/apache-rules.md", "apache")
     (folder / "site.conf").write_text("\n".join(rule.text for rule in rules))
-    reader.types(page, ".htaccess and Apache rules of your own", folder)
-    reader.types(page, "Take the site out", folder)
+    reader.types("docs/apache-rules.md", "Add .htaccess and Apache rules", folder)
+    reader.types("docs/export.md", "Export a site", folder)
     puts_settings_aside()
     (reader.home / "own-code").mkdir()
     (reader.home / "own-code/index.php").write_text("<?php echo '<title>mine</title>';")
     with zipfile.ZipFile(folder / "plugin.zip", "w") as plugin:
         plugin.writestr("greeting/greeting.php", "<?php\n/* Plugin Name: Greeting */\n")
-    for sections in (("WordPress", "Add a plugin or theme"), ("PHP of your own",)):
-        reader.types(page, "You deployed first", folder)
+    wordpress = [("docs/applications.md", "WordPress"), ("docs/plugins.md", "Add a plugin or theme")]
+    for sections in (wordpress, [("docs/applications.md", "PHP of your own")]):
+        reader.types("docs/import.md", "You deployed first", folder)
         data.write_text(before)
-        for section in sections:
+        for page, section in sections:
             reader.types(page, section, folder)

@@ -1,6 +1,6 @@
 """Run every attack of the catalogue against the deployed lab, once per configuration, and print one JSON object.
 
-``script/bench attack [--docs] [--json FILE] [--only SETTING]``; ``--docs`` updates the table in docs/security.md.
+``script/bench attack [--docs] [--json FILE] [--only SETTING]``; ``--docs`` updates the table in docs/firewall.md.
 """
 
 import argparse
@@ -24,7 +24,7 @@ SETTINGS = {
         "galera_bind_address": "0.0.0.0",  # noqa: S104 (the document's)
     },
 }
-PAGE = ROOT / "docs" / "security.md"
+PAGE = ROOT / "docs" / "firewall.md"
 BEGIN, END = "<!-- attacks -->", "<!-- /attacks -->"
 
 
@@ -55,7 +55,7 @@ def render_table(results: dict[str, dict[str, str]]) -> str:
 def main() -> int:
     """Run the benchmark, and return the exit code."""
     parser = argparse.ArgumentParser(prog="script/bench attack")
-    parser.add_argument("--docs", action="store_true", help="write the table into docs/security.md")
+    parser.add_argument("--docs", action="store_true", help="write the table into docs/firewall.md")
     parser.add_argument("--json", type=Path, help="write the result to this file too")
     parser.add_argument("--only", action="append", choices=tuple(SETTINGS), help="this setting alone; may be repeated")
     arguments = parser.parse_args()

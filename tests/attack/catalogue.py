@@ -1,4 +1,4 @@
-"""All attacks, named as in docs/security.md."""
+"""All attacks, named as in docs/firewall.md."""
 
 from collections.abc import Callable, Mapping
 

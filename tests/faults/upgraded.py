@@ -43,7 +43,7 @@ SECONDS, CLIENTS = 5, 4
 
 
 def take_secrets(other: Path) -> None:
-    """Copy the older checkout's secrets, as docs/install.md says. Raise LabError if this one has others."""
+    """Copy the older checkout's secrets, as docs/upgrade-webha.md says. Raise LabError if this one has others."""
     own_secrets, older_secrets = ROOT / "secrets", other / "secrets"
     if own_secrets.exists() and filecmp.dircmp(own_secrets, older_secrets).diff_files:
         raise LabError(f"{own_secrets} is another cluster's: move it away, and go on with --deployed")

@@ -1,4 +1,4 @@
-"""Certificate renewal with certbot on the control machine, as in docs/security.md, against the lab's own ACME CA."""
+"""Certificate renewal with certbot on the control machine, as in docs/https.md, against the lab's own ACME CA."""
 
 import shlex
 from collections.abc import Iterator

@@ -150,7 +150,7 @@ def test_webha_logs_merges_the_nodes_entries_by_time_and_escapes_control_charact
 
 
 def test_troubleshooting_guides_commands_name_a_crawler_and_block_it_without_a_deploy() -> None:
-    guide, node = (nodes.ROOT / "docs/troubleshooting.md").read_text(), nodes.find_active_node()
+    guide, node = (nodes.ROOT / "docs/site-slow.md").read_text(), nodes.find_active_node()
     ((command, rules),) = re.findall(r"webha ssh web1 '(.+)' <<'EOF'\n((?s:.+?))EOF", guide)
     (count_requests,) = re.findall(r"^(awk .+?) +# by address", guide, re.MULTILINE)
 

@@ -1,4 +1,4 @@
-"""Disaster recovery as in docs/backup.md, with only three bare machines, the repository and its password."""
+"""Disaster recovery as in docs/rebuild.md, with only three bare machines, the repository and its password."""
 
 import pytest
 

@@ -61,14 +61,14 @@ def test_openstack_commands_in_the_installation_guide_succeed(reader: manual.Rea
     data = reader.folder / "group_data/all.py"
     before = data.read_text()
     try:
-        reader.types("docs/install.md", "OpenStack", reader.folder)
+        reader.types("docs/openstack.md", "2. Deploy", reader.folder)
     finally:
         data.write_text(before)
 
 
 @pytest.mark.needs("cluster")
 def test_troubleshooting_guide_commands_for_a_site_outage_succeed(reader: manual.Reader) -> None:
-    reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
+    reader.types("docs/site-down.md", "The site is down", reader.clone, reader.folder)
 
 
 @pytest.mark.needs("cluster")

@@ -153,7 +153,7 @@ def test_heal_finishes_after_a_cut_in_the_middle_of_a_creation(cluster: ClusterF
     nodes.on(active, f"cd {folder}; for n in kept moved gone; do : > $n.file; mkdir $n.dir; ln -s target $n.link; done")
     for source in Path(f"{node.disk.with_name(active)}/root{stored}").iterdir():
         copy = f"{node.root}{stored}/{source.name}"
-        if (lost, source.name) == ("handle", "moved.dir"):  # a limit, see docs/power-cuts.md
+        if (lost, source.name) == ("handle", "moved.dir"):  # a limit, see docs/repair-files.md
             continue
         run_command("cp", "-RP", str(source), copy)
         if lost == "handle":

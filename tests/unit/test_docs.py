@@ -25,7 +25,7 @@ PAGES = sorted(
     ).stdout.splitlines()
     if (ROOT / name).is_file()
 )
-README, ERRORS = ROOT / "README.md", ROOT / "docs/errors.md"
+README, ERRORS = ROOT / "README.md", ROOT / "docs/error-messages.md"
 BLOCK = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 # A repository path, recognized by its first folder.
 FILE = re.compile(r"(?<![\w/.-])((?:script|tasks|src|tests|lab|templates|group_data|docs)/[\w./-]*\w)")
@@ -42,6 +42,11 @@ def extract_code(page):
     """Return the page's code blocks and inline code."""
     text = page.read_text()
     return "\n".join([*BLOCK.findall(text), *re.findall(r"`([^`\n]+)`", BLOCK.sub("", text))])
+
+
+def is_moved(page):
+    """Return whether the page only links from a former name to the current pages."""
+    return page.read_text().partition("\n")[0].endswith("(moved)")
 
 
 def list_anchors(page):
@@ -68,7 +73,23 @@ def test_every_doc_page_is_reachable_from_the_readme():
         reached.add(page)
         links = re.findall(r"\]\(([^)\s#]+\.md)", extract_prose(page))
         pending |= {(page.parent / link).resolve() for link in links if "://" not in link} - reached
-    assert [str(page) for page in PAGES if page.resolve() not in reached] == []
+    assert [str(page) for page in PAGES if page.resolve() not in reached and not is_moved(page)] == []
+
+
+def test_index_lists_every_page_once_except_the_moved_ones():
+    index = ROOT / "docs/README.md"
+    listed = re.findall(r"^- \[.+?\]\(([\w-]+\.md)\): ", index.read_text(), re.MULTILINE)
+    assert sorted(listed) == sorted(
+        page.name for page in ROOT.glob("docs/*.md") if page != index and not is_moved(page)
+    )
+
+
+def test_pages_and_sections_that_released_versions_mention_still_exist():
+    lines = (ROOT / "tests/unit/manual_references.txt").read_text().splitlines()
+    for reference in (line for line in lines if not line.startswith("#")):
+        path, _, anchor = reference.partition("#")
+        assert (ROOT / path).is_file(), reference
+        assert not anchor or anchor in list_anchors(ROOT / path), reference
 
 
 @every_page
@@ -134,7 +155,7 @@ def test_every_error_message_in_the_docs_exists_in_the_code():
     strings = "\n".join(list_source_strings())
     rows = re.findall(r"^\| (`.+?) \| ", ERRORS.read_text(), re.MULTILINE)
     messages = [message for row in rows for message in re.findall(r"`([^`]+)`", row)]
-    assert len(messages) > 100
+    assert len(rows) == len(re.findall(r"^\| (?!message )", ERRORS.read_text(), re.MULTILINE)) > 0
     parts = [part.strip(" :,.()'") for message in messages for part in message.split("…")]
     assert [part for part in parts if part not in strings] == []
 
@@ -177,6 +198,6 @@ def test_docs_list_every_known_way_in_which_the_cluster_behaves_differently_from
     ],
 )
 def test_documented_alert_delay_is_the_one_that_the_nodes_use(phrase, code):
-    page = (ROOT / "docs/monitoring.md").read_text()
+    page = (ROOT / "docs/alerts.md").read_text()
     number, unit = re.search(rf"^\|.*{phrase}.* \| (\d+) (s|min) \|$", page, re.MULTILINE).groups()
     assert int(number) * {"s": 1, "min": 60}[unit] == ALERT_DELAY_SECONDS.get(code, DEFAULT_DELAY_SECONDS)[0]

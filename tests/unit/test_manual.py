@@ -51,8 +51,8 @@ def test_every_command_in_the_manual_works_in_the_documented_order_and_folder(re
     reader.types("README.md", "Try it on one machine", reader.clone, only="script")
     reader.types("README.md", "Your machines", reader.folder, only=manual.NEEDS_NODES)
     manual.follow_install_page(reader)
-    reader.types("docs/install.md", "OpenStack", reader.folder)
-    reader.types("docs/troubleshooting.md", "The site is down", reader.clone, reader.folder)
+    reader.types("docs/openstack.md", "2. Deploy", reader.folder)
+    reader.types("docs/site-down.md", "The site is down", reader.clone, reader.folder)
     manual.follow_sites_page(reader, lambda: None)
     commands = [command for page in manual.PAGES for block in manual.list_code_blocks(page) for command in block]
     unread = [str(command) for command in commands if command not in reader.seen]

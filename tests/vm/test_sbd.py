@@ -163,7 +163,7 @@ def test_node_whose_corosync_crashes_is_reset_by_its_watchdog_before_pacemaker_c
 
 @pytest.mark.usefixtures("cluster")
 def test_documented_way_to_stop_pacemaker_and_corosync_triggers_no_watchdog_reset() -> None:
-    section = (ROOT / "docs/operations.md").read_text().partition("### Stop Pacemaker and Corosync")[2]
+    section = (ROOT / "docs/maintenance.md").read_text().partition("## Stop Pacemaker and Corosync")[2]
     begin, *stops, start, end = re.findall(r"NODE\$ ([^#\n]+)", section.split("```")[1])
     boot_id = on(VM, BOOT_ID)
     on(VM, begin)

@@ -6,7 +6,7 @@ from webha.ground.manifest import MANAGED_HEADER
 from webha.secrets.mail import read_alert_mail_settings
 from webha.settings.schema import Settings
 
-ALERTS_DISABLED_MESSAGE = "Alerts are off: set alert_mail or alert_url (docs/monitoring.md)."
+ALERTS_DISABLED_MESSAGE = "Alerts are off: set alert_mail or alert_url (docs/alerts.md)."
 
 
 def render_channels_file(settings: Settings) -> str:

@@ -19,7 +19,7 @@ def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -
         notes.append(
             f"After this run, {data.site.app.title}'s pages are cached only "
             f"{_CACHE_CONDITIONS[data.site.app.name]}. To keep "
-            "caching all anonymous pages, set page_cache_public = True (docs/web-server.md, The page cache)."
+            "caching all anonymous pages, set page_cache_public = True (docs/caches.md, The page cache)."
         )
     if files is None or not files.is_complete:
         notes.append(
@@ -29,5 +29,5 @@ def describe_upgrade(data: Settings, tier: WebTier, files: ServedFiles | None) -
         # Earlier releases applied no access rules in the application's own directories.
         unread = folder_guards.select_app_folders(files.code, data.site.app)
         lists = folder_guards.describe_closed_folders(files.writable), folder_guards.describe_restricted_folders(unread)
-        notes += [f"After this run, these folders are {text} (docs/sites.md, .htaccess)." for text in lists if text]
+        notes += [f"After this run, these folders are {text} (docs/apache-rules.md)." for text in lists if text]
     return notes

@@ -154,7 +154,7 @@ def init(directory: Path, nodes: list[InventoryEntry], ssh_user: str | None, **g
     if placeholders:
         click.echo(f"Replace the placeholders: {', '.join(placeholders)}.")
     if settings.get("vip", "") is None:
-        click.echo("Put the load balancer's addresses into web_sources in group_data/all.py (docs/going-live.md).")
+        click.echo("Put the load balancer's addresses into web_sources in group_data/all.py (docs/load-balancer.md).")
     click.echo("" if directory == Path() else f"\n    cd {shlex.quote(str(directory))}")
     click.echo(
         "    webha deploy    # shows the changes and asks\n"

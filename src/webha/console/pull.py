@@ -42,7 +42,7 @@ def pull_from_node(login: ssh.Login, ssh_user: str | None, confirm: Confirmation
     if found is None:
         raise ValueError(
             f"{login.name} has no record of its settings, which deploys write from version 0.6.0 on. Try another "
-            "node, or create the folder with webha init and run webha pull in it to fetch the secrets (docs/team.md)"
+            "node, or create the folder with webha init and run webha pull in it to fetch the secrets (docs/rebuild.md)"
         )
     plan = rebuild.plan_folder(found, {})
     addresses = ssh.run_private_script(login, "ip -o address show")
@@ -92,7 +92,7 @@ def pull_from_repository(
         raise ValueError(
             f"the newest restore point, {points[-1].id}, has no record of the settings, which deploys write from "
             "version 0.6.0 on. Create the folder with webha init, enter the settings, and run webha restore "
-            "(docs/backup.md)"
+            "(docs/rebuild.md)"
         )
     plan = rebuild.plan_folder(found, given, nodes)
     confirm([f"From the restore point {points[-1].id} of {points[-1].utc_time}.", *rebuild.describe_plan(plan)])

@@ -192,7 +192,7 @@ def describe_outdated_package(own_version: str, cluster_versions: Collection[str
         return ""
     return (
         f"the cluster has pyinfra-webha {newest}, but this machine has {own_version}: install {newest} or later "
-        "(docs/install.md), and run webha refresh"
+        "(docs/upgrade-webha.md), and run webha refresh"
     )
 
 

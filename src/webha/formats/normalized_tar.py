@@ -37,7 +37,7 @@ from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS
 
 BLOCK_BYTES = 4096
-MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/sites.md
+MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/import-formats.md
 _MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
 _PROGRESS_TEMPLATE = "{count} files, {mb} MB"
 _SETTINGS_NAMES = ("wp-config.php", "wp-config.local.php", ".env", "settings.php", "settings.local.php")

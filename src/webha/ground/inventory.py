@@ -12,7 +12,7 @@ MIN_CLUSTER_NODES = 3
 CHANGE_NODES_COMMAND = TaskHint("nodes")  # applies a changed inventory to a running cluster
 # Pacemaker, Galera and Gluster identify a node by this name. It appears in shell commands and configuration files.
 _NODE_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
-LOAD_BALANCER_HINT = "set vip = None and use a load balancer (docs/going-live.md)"
+LOAD_BALANCER_HINT = "set vip = None and use a load balancer (docs/load-balancer.md)"
 MAX_PREFIX_LENGTH = 30  # leaves room for one node and the virtual IP
 
 
@@ -105,7 +105,7 @@ def _find_vip_problems(nodes: tuple[Node, ...], vip: str, netmask: int) -> list[
     if IPv4Address(vip) not in subnet:
         errors.append(
             f"vip {vip} is outside the nodes' subnet {subnet}: choose a free address inside it, "
-            "or set vip_interface if it is on another network (docs/going-live.md)"
+            "or set vip_interface if it is on another network (docs/load-balancer.md)"
         )
     elif vip in (str(subnet.network_address), str(subnet.broadcast_address)):
         errors.append(f"vip {vip} is the network or broadcast address of {subnet}: choose a host address")

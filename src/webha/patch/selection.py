@@ -40,7 +40,7 @@ class Selection:
             if not all(NAME_PATTERN.fullmatch(name) and not name.endswith(".zip") for name in values[key]):
                 raise ReleaseError(
                     f"{OptionHint(key, str(options[key]))} is not a list of names such as woocommerce or es_ES. "
-                    "To add a zip file, unpack it in site_source (docs/updates.md)"
+                    "To add a zip file, unpack it in site_source (docs/plugins.md)"
                 )
         return cls(**values)
 

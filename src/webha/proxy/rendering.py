@@ -90,7 +90,7 @@ def report_idle_nodes(address: str) -> Commands:
     for site, node, reason in host.get_fact(IdleNodes, address=address) or ():
         add_final_note(
             f"{node} renders no pages of the site {site} for now ({reason.strip() or 'no answer'}): "
-            "see docs/web-server.md, Pages on all nodes"
+            "see docs/traffic.md, Pages on all nodes"
         )
     host.noop("the other nodes were checked")
     yield from ()

@@ -54,9 +54,9 @@ def find_recovery_problems(survivors: Mapping[str, SurvivorState | None], lost: 
         problems.append(f"MariaDB on {name} still sees other nodes: wait a minute if they have only just failed")
     # An interrupted recovery may have removed grastate.dat.
     if galera.joining or not (galera.was_member or galera.has_lost_history or state.is_marked):
-        problems.append(f"{name} has no complete copy of the database: restore a backup instead (docs/backup.md)")
+        problems.append(f"{name} has no complete copy of the database: restore a backup instead (docs/rebuild.md)")
     if gluster.brick != "used" or gluster.replacing:
-        problems.append(f"{name} has no complete copy of the files: restore a backup instead (docs/backup.md)")
+        problems.append(f"{name} has no complete copy of the files: restore a backup instead (docs/rebuild.md)")
     return problems
 
 

@@ -203,7 +203,7 @@ def find_foreign_ca_problems(chains_by_node: Mapping[str, Sequence[Certificate] 
     if foreign_nodes:
         problems.append(
             f"{', '.join(foreign_nodes)}: the nodes trust another CA than the one in secrets/ca.pem here: restore the "
-            "secrets/ folder that this cluster was deployed with. If it is lost, run webha pull (docs/team.md)"
+            "secrets/ folder that this cluster was deployed with. If it is lost, run webha pull (docs/rebuild.md)"
         )
     return problems
 

@@ -25,7 +25,7 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
 
 def _find_missing_prerequisites(settings: Settings) -> list[str]:
     return [
-        f"{key} is set, but {required} is None: set {required}, or remove {key} (docs/going-live.md)"
+        f"{key} is set, but {required} is None: set {required}, or remove {key} (docs/load-balancer.md)"
         for key, setting in DECLARATIONS.items()
         if (required := setting.requires) and getattr(settings, key) and not getattr(settings, required)
     ]

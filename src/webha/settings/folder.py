@@ -41,46 +41,13 @@ _PLACEHOLDERS = {"domain": "cluster.internal", "server_name": "www.example.org",
 _USER_FILES = ("inventory.py", "group_data/all.py")
 CHECKSUMS_FILE = ".webha-checksums"
 _NODE_LINES_PATTERN = re.compile(r'(^    \(".+_login}\),\n)+', re.MULTILINE)
-# The manual pages for cluster operators.
-MANUAL_PAGES = (
-    "install.md",
-    "machines.md",
-    "network.md",
-    "commands.md",
-    "command-line.md",
-    "going-live.md",
-    "fencing.md",
-    "recovery.md",
-    "power-cuts.md",
-    "uploads.md",
-    "sites.md",
-    "moving-in.md",
-    "updates.md",
-    "php.md",
-    "web-server.md",
-    "single-server.md",
-    "operations.md",
-    "monitoring.md",
-    "troubleshooting.md",
-    "errors.md",
-    "backup.md",
-    "append-only.md",
-    "hacked-site.md",
-    "isolation.md",
-    "security.md",
-    "team.md",
-    "large-sites.md",
-    "old-clusters.md",
-    "problems.md",
-    "data.md",
-    "manual-changes.md",
-    "several-sites.md",
-    "failover.md",
-    "deviations.md",
-    "performance.md",
-    "gaps.svg",  # used by failover.md
+# A project folder gets all pages in docs/ but these, which are for developers or need the repository's other files.
+_REPOSITORY_PAGES = ("api.md", "development.md", "lab.md", "tested-failures.md")
+_MANUAL_FILES = (
+    "CHANGELOG.md",
+    "docs/gaps.svg",  # used by failover.md
+    *(f"docs/{page.name}" for page in sorted(DATA_ROOT.glob("docs/*.md")) if page.name not in _REPOSITORY_PAGES),
 )
-_MANUAL_FILES = ("CHANGELOG.md", *(f"docs/{name}" for name in MANUAL_PAGES))
 _LINK_PATTERN = re.compile(r"\[([^\]]+)\]\(([^)\s#]*)([^)\s]*)\)")
 _MAX_INLINE_LENGTH = 60  # a longer dictionary gets a line for each entry
 _GITIGNORE_TEXT = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"

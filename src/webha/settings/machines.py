@@ -34,7 +34,7 @@ class MachineSettings:
     failover: Annotated[types.Identifier, Setting("cluster galera gluster vip programs")] = "document"
 
     # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
-    # excluded until you run `webha back`. False: the nodes only send an alert. See docs/troubleshooting.md.
+    # excluded until you run `webha back`. False: the nodes only send an alert. See docs/site-slow.md.
     evict_slow_node: Annotated[bool, Setting("vip programs")] = False
 
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
@@ -130,7 +130,7 @@ class MachineSettings:
 
     # The virtual IP (§2.3.3). It must be in the nodes' subnet unless vip_interface is set. None: there is no virtual
     # IP, and your load balancer sends visitors to the active node. If you use a load balancer, add its address to
-    # web_sources. See docs/going-live.md.
+    # web_sources. See docs/load-balancer.md.
     vip: Annotated[
         types.Address | None,
         Setting(
@@ -192,7 +192,7 @@ class MachineSettings:
 
     # --- Alerts -------------------------------------------------------------------------------------------------------
     # Without alert_mail or alert_url, nobody is alerted when a node fails. Run `webha alert` to send a test message.
-    # See docs/monitoring.md.
+    # See docs/alerts.md.
 
     # The address that receives alerts by mail, through the server in site_mail_relay.
     alert_mail: Annotated[types.MailAddress | None, Setting("watch", Trait.DESTINATION, Risk.ALERTS)] = None
@@ -209,7 +209,7 @@ class MachineSettings:
     alert_alive_url: Annotated[types.WebUrl | None, Setting("watch", Trait.WEBHOOK, Risk.ALERTS)] = None
 
     # True: serve a password-protected page with the cluster's status at https://VIP/webha-status/. See
-    # docs/monitoring.md.
+    # docs/status.md.
     status_page: Annotated[bool, Setting("apache watch programs")] = False
 
     # --- Firewall -----------------------------------------------------------------------------------------------------

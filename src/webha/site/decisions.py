@@ -240,7 +240,7 @@ def find_manual_changes(sites: Mapping[str, SiteState | None], root: str, app: s
     if any(site.settings == "foreign" for site in mounted_sites):
         messages.append(
             f"{root}/{APPS[app].settings} was replaced or has lost its first lines: move it away, "
-            "and put your own settings beside it (docs/sites.md, WordPress)"
+            "and put your own settings beside it (docs/applications.md, WordPress)"
         )
     return messages
 

@@ -167,7 +167,7 @@ def _add_language_note(site: ConfiguredSite, release: Release) -> None:
         command = TaskHint("patch", site=site.account.label, add_language=site.language)
         summary.add_final_note(
             f"{site.message_prefix}the code has no translation {site.language}, so the site is in English for now: run "
-            f"{command.line}. Without internet access, see docs/updates.md, Languages"
+            f"{command.line}. Without internet access, see docs/plugins.md, Add a language"
         )
 
 

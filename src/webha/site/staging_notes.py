@@ -42,5 +42,5 @@ def report_identical_settings(site: Site, other: str | None, all_nodes: NodeRunn
     if names := all_nodes.call_program(host.name, protocol.CompareSettings(other)).strip().splitlines():
         add_final_note(
             f"{site.name} has the same {', '.join(names)} as {other}, and so uses the same keys. To change that, see "
-            "docs/several-sites.md, Settings and keys"
+            "docs/staging.md"
         )

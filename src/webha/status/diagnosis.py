@@ -52,7 +52,7 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     absent, old_states = (*unreachable, *new), {name: gluster_states[name] for name in statuses if name not in new}
     if absent and identity.has_only_unfilled_bricks(expected.data.gluster_volume, old_states):
         cause = f"the only complete copy of the files is on the old machine of {' and '.join(absent)}"
-        step = "switch it on; if lost for good, restore a backup (docs/backup.md)"
+        step = "switch it on; if lost for good, restore a backup (docs/rebuild.md)"
         return Diagnosis("node-unreachable", cause, step, STATUS_HINT.line, absent)
     if not new:
         return (
@@ -128,7 +128,7 @@ def _diagnose_unreachable_nodes(
         cause = f"{names} does not answer"
         step = f"switch {names} on; if lost for good, prepare a new machine and run {repair}"
     else:
-        way_out = f"run {_RECOVER}" if len(statuses) == 1 else "restore a backup (docs/backup.md)"
+        way_out = f"run {_RECOVER}" if len(statuses) == 1 else "restore a backup (docs/rebuild.md)"
         cause = f"{names} do not answer, and without a majority the site is not served"
         step = f"switch {names} on; if lost for good, {way_out}"
     step = f"{login_advice}. Otherwise, {step}" if login_advice else step
@@ -184,7 +184,7 @@ def _build_diagnosis(problem: Problem) -> Diagnosis:
     elif problem.command == DEPLOY_HINT.line:
         step = f"run {DEPLOY_HINT}, which starts what is stopped"
     else:
-        step = f"{problem.command} (see {problem.code} in docs/problems.md)"
+        step = f"{problem.command} (see {problem.code} in docs/problem-codes.md)"
     return Diagnosis(problem.code, problem.cause, step, problem.command)
 
 

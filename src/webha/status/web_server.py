@@ -8,7 +8,7 @@ from webha.status import keys
 from webha.status.state import ApacheStatus, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.system.hints import TaskHint, format_logs_command
 
-OVERLOAD_ADVICE = "see docs/web-server.md, Overload"
+OVERLOAD_ADVICE = "see docs/traffic.md, Overload"
 _STEP = TaskHint("apache")
 
 

@@ -24,7 +24,7 @@ def run_proxy(data: Settings, nodes: Sequence[Node], sizes: Sizes) -> None:
     if data.client_limits and list_unnamed_balancers(data):
         summary.add_final_note(
             "client_limits cannot tell the visitors behind your load balancer apart, and does not limit them: "
-            "set trusted_proxies (docs/going-live.md)"
+            "set trusted_proxies (docs/load-balancer.md)"
         )
     config, directories, unit = render_proxy_files(
         data,

@@ -1,4 +1,4 @@
-"""The table of problem codes, for the status and the nodes' alerts. docs/problems.md explains each code."""
+"""The table of problem codes, for the status and the nodes' alerts. docs/problem-codes.md explains each code."""
 
 from enum import StrEnum
 from typing import NamedTuple

@@ -175,8 +175,7 @@ def describe_ignored_directives(files: Iterable[str]) -> str:
     """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
     file_list = ", ".join(files)
     return (
-        f'Apache ignores rules in {file_list}: set htaccess = "all" and run {TaskHint("deploy")} (docs/sites.md, '
-        ".htaccess)"
+        f'Apache ignores rules in {file_list}: set htaccess = "all" and run {TaskHint("deploy")} (docs/apache-rules.md)'
         if file_list
         else ""
     )

@@ -46,7 +46,7 @@ def set_active(server, *, is_active):
 @contextmanager
 def run_haproxy(server, scheme, options=""):
     """Run the manual's configuration for one of the server's ports, and return curl's command for a visitor."""
-    config = re.search(r"```\n(defaults\n.*?)    server ", (ROOT / "docs/going-live.md").read_text(), re.DOTALL)[1]
+    config = re.search(r"```\n(defaults\n.*?)    server ", (ROOT / "docs/load-balancer.md").read_text(), re.DOTALL)[1]
     config = config.replace("8082", str(server.ports["active"]))
     config += f"    server web1 127.0.0.1:{server.ports[scheme]} source {BALANCER} {options}\n"
     with ExitStack() as stack:

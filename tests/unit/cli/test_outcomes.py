@@ -17,7 +17,7 @@ SINGLE_SURVIVOR = "this task is for a single surviving node"
 
 def read_promised_nodes(command: str) -> str:
     """Return the nodes that a command needs according to the manual."""
-    section = (ROOT / "docs/commands.md").read_text().split("## While a node is down")[1].split("##")[0]
+    section = (ROOT / "docs/command-line.md").read_text().split("## While a node is down")[1].split("##")[0]
     row = re.search(rf"`{command}`.*\| (.+) \|", section)
     return row[1] if row else "all"
 

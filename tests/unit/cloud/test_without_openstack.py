@@ -23,7 +23,7 @@ def run_without_sdk(code, *arguments, stdin=""):
 def test_missing_openstacksdk_message_gives_the_same_pip_command_as_the_install_guide():
     (extra,) = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]["openstack"]
     assert f"pip install '{extra}'" in neutron.SDK_MISSING_MESSAGE
-    assert f"pip install '{extra}'" in (ROOT / "docs/install.md").read_text()
+    assert f"pip install '{extra}'" in (ROOT / "docs/openstack.md").read_text()
     assert "\n" not in neutron.SDK_MISSING_MESSAGE
 
 

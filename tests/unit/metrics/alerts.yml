@@ -43,7 +43,7 @@ tests:
           - exp_labels: {severity: critical, cluster: c, host: a}
             exp_annotations:
               summary: "a does not answer. The others go on without it."
-              manual: docs/troubleshooting.md#a-node-is-dead
+              manual: docs/nodes.md#a-node-is-dead
       - {eval_time: 20m, alertname: WebhaNodeDown, exp_alerts: []}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'

@@ -183,7 +183,7 @@ def test_healthy_status_report_is_printed_and_saved_as_json_and_exits_with_0(cap
 
 
 def test_unhealthy_status_report_is_printed_and_saved_as_json_before_the_run_fails(capsys, tmp_path):
-    with pytest.raises(PyinfraError, match=r"^the cluster is not healthy: vip\. What to do: docs/problems\.md$"):
+    with pytest.raises(PyinfraError, match=r"^the cluster is not healthy: vip\. What to do: docs/problem-codes\.md$"):
         screen.print_report_and_exit(BROKEN, str(tmp_path / "report.json"))
     assert "- nobody holds it" in capsys.readouterr().out
     assert json.loads((tmp_path / "report.json").read_text())["healthy"] is False

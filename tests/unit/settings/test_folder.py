@@ -64,11 +64,11 @@ def test_webha_init_copies_every_doc_page_that_messages_and_links_refer_to(proje
     for page in (project / "CHANGELOG.md", *(project / "docs").iterdir()):
         links = [link for link in re.findall(r"\]\(([^)#\s]+)", page.read_text()) if "://" not in link]
         assert [link for link in links if not (page.parent / link).exists()] == []
-    assert "the Python API (docs/api.md in the package's repository)" in (project / "docs/install.md").read_text()
+    assert "the Python API (docs/api.md in the package's repository)" in (project / "docs/command-line.md").read_text()
 
 
 def test_documented_secret_alert_url_works_with_and_without_its_file(project, monkeypatch):
-    (example,) = re.findall(r"```python\n(from os.path .*?)```", (ROOT / "docs/monitoring.md").read_text(), re.DOTALL)
+    (example,) = re.findall(r"```python\n(from os.path .*?)```", (ROOT / "docs/alerts.md").read_text(), re.DOTALL)
     with (project / "group_data/all.py").open("a") as file:
         file.write(example)
     monkeypatch.chdir(project)

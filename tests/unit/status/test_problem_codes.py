@@ -27,8 +27,8 @@ ALERT_CODES = {
     *list_codes("webha_node", "create_problem"),
     *(code for check in node_checks.CHECKS for code in check.codes),
 }
-TABLES, _, REASONS = (ROOT / "docs/problems.md").read_text().partition("## Problems without an alert")
-ROWS = re.findall(r"^\| `([a-z-]+)` \| (\w+) \| .+ \| .+ \| (.+) \|$", TABLES, re.MULTILINE)
+TABLES, _, REASONS = (ROOT / "docs/problem-codes.md").read_text().partition("## Problems without an alert")
+ROWS = re.findall(r"^\| `([a-z-]+)` \| (\w+) \| .+ \| (.+) \|$", TABLES, re.MULTILINE)
 
 
 def test_manual_lists_every_code_of_the_status_and_the_alerts():

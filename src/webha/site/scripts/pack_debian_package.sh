@@ -26,7 +26,7 @@ if [ -n "$language" ] && [ "$language" != en_US ]; then
   apt-get -q -o Acquire::Retries=3 -o APT::Sandbox::User=root download "$package-l10n=$version" >&2
   dpkg-deb --fsys-tarfile "$package"-l10n_*.deb | tar -x -C "$work/root" --wildcards "*[/-]$language.mo" || {
     echo "Debian has no translation $language: set site_language to a code such as es_ES, or remove it and" \
-      "add the language later (docs/updates.md)" >&2
+      "add the language later (docs/plugins.md)" >&2
     exit 1
   }
 fi

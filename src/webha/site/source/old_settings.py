@@ -39,7 +39,7 @@ class OldSettings:
         if names := [name for name in self.config.own_names if name not in local.constants]:
             yield (
                 f"the cluster does not use {self.file_name}, which defines {', '.join(names)}. Put those that the site "
-                f"needs into {LOCAL_SETTINGS_FILE} (docs/sites.md, WordPress)"
+                f"needs into {LOCAL_SETTINGS_FILE} (docs/applications.md, WordPress)"
             )
         if "MULTISITE" in self.config.constants:
             yield f"{self.file_name} defines MULTISITE, which is not supported: only the main site can be moved"

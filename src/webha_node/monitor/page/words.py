@@ -38,8 +38,8 @@ _TRANSLATIONS = {
     "no problems": ("Nothing is wrong.", "No hay ningún problema."),
     "since": ("since", "desde"),
     "more": (
-        "More help: docs/troubleshooting.md in your folder.",
-        "Más ayuda: docs/troubleshooting.md en su carpeta (en inglés).",
+        "More help: docs/site-down.md in your folder.",
+        "Más ayuda: docs/site-down.md en su carpeta (en inglés).",
     ),
     "layers": ("Layers on each node", "Capas en cada nodo"),
     "layer": ("Layer", "Capa"),

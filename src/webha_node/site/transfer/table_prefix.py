@@ -33,7 +33,7 @@ def choose_prefix(prefixes: Collection[str], settings: str) -> str | None:
         raise ChangeError(
             f"the dump has the tables of several sites ({', '.join(prefixes)}), but the site's table prefix is "
             f"{configured}: set $table_prefix = '{min(prefixes)}'; or another of them in {LOCAL_SETTINGS_FILE} on a "
-            "node (docs/sites.md, WordPress)"
+            "node (docs/applications.md, WordPress)"
         )
     return min(prefixes)
 
