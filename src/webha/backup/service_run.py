@@ -15,6 +15,7 @@ from webha.ground import shell
 from webha.run.node_progress import build_progress_script
 from webha.run.progress import Progress
 from webha.run.remote import (
+    NodeRefusedError,
     NodeRunner,
     run_or_none,
 )
@@ -71,7 +72,7 @@ def start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) 
         failed = backup_state.get("failed", {})
         # After a failure that is local to one node, keep waiting while another node takes over.
         if failed.get("at", 0) > request_time and (idle_polls > _MAX_IDLE_POLLS or not failed.get("own")):
-            raise PyinfraError(f"{failed['node']}: {failed['why']}")
+            raise (NodeRefusedError if failed.get("refused") else PyinfraError)(f"{failed['node']}: {failed['why']}")
         idle_polls = (
             0
             if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values())

@@ -24,6 +24,7 @@ from webha.ground.verdict import Action, Verdict
 from webha.run import fact_cache
 from webha_node.protocol import OneSiteRequest, Request
 from webha_node.system import hints
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.refusal import REFUSED_PREFIX
 from webha_node.system.sites import get_further_name
 
@@ -159,7 +160,7 @@ def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str]
     def try_work() -> None:
         try:
             work()
-        except (PyinfraError, OSError, ValueError) as error:
+        except (PyinfraError, NoSpaceError, OSError, ValueError) as error:
             errors.append(error)
 
     yield FunctionCommand(try_work, (), {})
@@ -170,7 +171,9 @@ def run_or_refuse(work: Callable[[], object], format_error: Callable[[str], str]
 
 
 def _is_caused_by_refusal(error: BaseException | None) -> bool:
-    return error is not None and (isinstance(error, NodeRefusedError) or _is_caused_by_refusal(error.__cause__))
+    if error is None:
+        return False
+    return isinstance(error, NodeRefusedError | NoSpaceError) or _is_caused_by_refusal(error.__cause__)
 
 
 def needs_action(verdict: Verdict) -> bool:

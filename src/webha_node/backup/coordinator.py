@@ -10,7 +10,7 @@ from functools import cached_property
 from pathlib import Path
 
 from webha_node.backup import consistency, locks, record, repository, retention, staging
-from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, LocalBackupError
+from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.gluster.healing import LocalBrick, LocalBrickError
 from webha_node.site import replacement
@@ -193,10 +193,10 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
     except Exception as error:  # the status must show any failure
         reason = str(error) or type(error).__name__
         is_local = isinstance(error, LocalBackupError | LocalBrickError | NoSpaceError)
-        locks.update_backup_state(
-            Path(values.root), failed={"at": time.time(), "node": values.name, "why": reason, "own": is_local}
-        )
-        raise BackupError(str(error)) from error
+        is_refusal = isinstance(error, NoSpaceError)
+        failure = {"at": time.time(), "node": values.name, "why": reason, "own": is_local, "refused": is_refusal}
+        locks.update_backup_state(Path(values.root), failed=failure)
+        raise (BackupRefusedError if is_refusal else BackupError)(str(error)) from error
     # After a tagged backup, a restore follows, possibly of the oldest restore point.
     summary["prune_error"] = _read_prune_error(values) if tags else _remove_expired_points(values)
     if repository.BEFORE_RESTORE_TAG not in tags:  # such a point must not hide that regular ones are missing

@@ -71,13 +71,13 @@ def run_restore_drill(values: coordinator.Values) -> None:
             for path, _ in walk_files(files := folder / record.FILES_DIR_NAME):  # from here on, only the names matter
                 os.truncate(f"{files}/{path}", 0)
             problems += _find_database_problems(folder, backup_record, values.staging_area.root)
-        failure = "; ".join(problems)
+        failure, is_refusal = "; ".join(problems), False
     except (repository.BackupError, NoSpaceError, OSError, ValueError) as error:
-        failure = str(error)
+        failure, is_refusal = str(error), isinstance(error, NoSpaceError)
     outcome = {**details, "at": time.time(), "seconds": round(time.time() - started_at, 1), "why": failure}
     locks.update_backup_state(Path(values.root), drill=outcome)
     if failure:
-        raise repository.BackupError(failure)
+        raise (repository.BackupRefusedError if is_refusal else repository.BackupError)(failure)
     print(
         f"the restore point {details['point']} works: {backup_record.files} files, "
         f"{sum(backup_record.rows.values())} rows in {len(backup_record.rows)} tables, {outcome['seconds']} s"

@@ -232,7 +232,7 @@ def _save_if_requested(values: Values, request: Restore, earlier_point: str = ""
     try:
         point_id = save_current_state(values, BEFORE_RESTORE_TAG)
     except BackupError as error:
-        raise BackupError(
+        raise (BackupRefusedError if isinstance(error, BackupRefusedError) else BackupError)(
             f"nothing was restored, because the current state could not be saved first: {error}. To go on without "
             f"saving it, add {OptionHint('before', False)}"
         ) from error

@@ -20,6 +20,7 @@ from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
 from webha_node.site.page_checks import PageCheck
 from webha_node.site.release_store import UNDONE_DUMP_SUFFIX, differs_in_static_files_only
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
@@ -96,8 +97,21 @@ def change_release(
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
         reverted = revert_change(application, entry)
+        _refuse_if_dump_did_not_fit(root, error, entry, previous)
         return _add_aftermath(root, reverted, pages) if commands.check_paths and entry.phase != "begun" else reverted
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
+
+
+def _refuse_if_dump_did_not_fit(root: Path, error: Exception, entry: Journal, previous: Journal | None) -> None:
+    """Raise ``error`` if it is a lack of space, and put back the ``previous`` entry, on which a rollback relies.
+
+    If that entry is unfinished, this change has converted a flat layout, and counts as failed rather than refused.
+    """
+    if not isinstance(error, NoSpaceError) or entry.phase != "begun" or (previous and previous.is_unfinished):
+        return
+    if previous:
+        journal.write_entry(root, previous)
+    raise error
 
 
 def _add_aftermath(root: Path, entry: Journal, pages: PageCheck) -> Journal:
@@ -194,6 +208,7 @@ def roll_back_with_database(application: Application, old: str) -> Journal:
         closed = not application.check_database(new).closed
     except ChangeError:  # broken code may be the reason for the rollback
         closed = True
+    previous = journal.read_entry(root)
     entry = Journal(old, new, "begun", schema=True, closed=closed, why=REASON_REQUESTED)
     journal.write_entry(root, entry)
     try:
@@ -202,6 +217,7 @@ def roll_back_with_database(application: Application, old: str) -> Journal:
         application.dump_database(get_dump_path(root, new))
     except CHANGE_ERRORS as error:
         revert_change(application, replace(entry, why=str(error)))
+        _refuse_if_dump_did_not_fit(root, error, entry, previous)
         raise ChangeError(f"nothing was changed: {error}") from error
     return revert_change(application, _record_phase(root, entry, "updating"))
 

@@ -29,6 +29,7 @@ from webha_node.site import file_list, hard_links, layout, progress
 from webha_node.site.file_list import FileList
 from webha_node.site.layout import LOCAL_SUFFIX, RELEASES_DIR, LayoutError
 from webha_node.system import files
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
 
 PACK_COMMAND = ("tar", "--use-compress-program", "gzip -1", "-c", "-f")
@@ -100,7 +101,7 @@ def publish_to_volume(root: Path, release: str, known: FileList, base: str = "")
         archive.hardlink_to(get_archive_path(root, base))
     else:
         if base and shutil.disk_usage(root).free < 2 * get_archive_path(root, base).stat().st_size:
-            raise LayoutError(
+            raise NoSpaceError(
                 f"{root} has too little free space for a new archive of the release: free some, and run this again"
             )
         _pack(root, archive, [release, *(f"{release}/{path}" for path in entries)])

@@ -44,6 +44,7 @@ from webha_node.site.model import Site, select_site
 from webha_node.site.transfer import exporter, importer
 from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
+from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.files import open_lock_file
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
@@ -95,6 +96,7 @@ def lock_releases(root: Path) -> Generator[None]:
         yield
 
 
+@refuse_if_disk_fills()
 def add_release(application: Application, release: str, archive: str, what: dict[str, Any], base: str = "") -> None:
     """Unpack a release next to the current one, and delete ``archive`` even if that fails.
 
@@ -181,6 +183,7 @@ def create_writable_folders(application: Application) -> None:
             layout.switch_release(application.root, release)  # links the folders at the top of the docroot
 
 
+@refuse_if_disk_fills()
 def fetch_local_release(application: Application, release: str) -> None:
     """Unpack a local-disk release from the volume onto this node's disk."""
     local_releases.ensure_local_copy(application.root, release)
@@ -272,6 +275,7 @@ def verify_imported_front_page(application: Application) -> None:
         raise ChangeError(f"the database is imported, but {error}") from error
 
 
+@refuse_if_disk_fills()
 def export_site(application: Application) -> None:
     if unfinished := replacement.read_marker(application.root):
         raise ChangeRefusedError(unfinished.describe())

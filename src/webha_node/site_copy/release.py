@@ -10,12 +10,14 @@ from pathlib import Path
 
 from webha_node.site import file_list, hard_links, layout, local_releases, own_settings, release_store, writable
 from webha_node.site.model import Site
+from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError
 
 _SCRATCH_DIR = "/var/tmp"  # noqa: S108 (tempfile creates the file)
 
 
+@refuse_if_disk_fills()
 def copy_release(source: Site, release: str, target: Site) -> str:
     """Add the source's ``release`` to the target's releases unless it has the same code, and return the copy's name.
 

@@ -1,9 +1,11 @@
 """Check that a command's data fits on the node's disks."""
 
+import errno
 import os
 import shutil
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 from webha_node.system.refusal import ChangeRefusedError
@@ -15,6 +17,17 @@ _RESERVED_SHARE, _MAX_RESERVED_BYTES = 0.02, 2_000_000_000
 
 class NoSpaceError(ChangeRefusedError):
     """The error of a command whose data would fill a disk."""
+
+
+@contextmanager
+def refuse_if_disk_fills() -> Generator[None]:
+    """Raise NoSpaceError if the block fails on a full disk. Use it only for work that leaves the site as it is."""
+    try:
+        yield
+    except Exception as error:
+        if os.strerror(errno.ENOSPC) not in str(error):  # programs such as tar report it only as text
+            raise
+        raise NoSpaceError(str(error)) from error
 
 
 def round_to_blocks(size: int) -> int:

@@ -12,7 +12,7 @@ from webha.ground import shell
 from webha.machine.operations import build_upload_command
 from webha.run.node_progress import show_progress
 from webha.run.progress import Progress
-from webha.run.remote import NodeRunner
+from webha.run.remote import NodeRefusedError, NodeRunner
 from webha_node.system.files import compute_sha256
 from webha_node.system.hints import OptionHint
 from webha_node.system.progress import format_progress
@@ -55,7 +55,7 @@ def download_files(all_nodes: NodeRunner, name: str, remote_paths: Sequence[str]
     folder.mkdir(mode=0o700, parents=True)
     if (free := shutil.disk_usage(folder).free) < total:
         folder.rmdir()
-        raise PyinfraError(
+        raise NodeRefusedError(
             f"{folder.parent} on the control machine has {free / 1e6:.0f} MB free, but the export has "
             f"{total / 1e6:.0f} MB: free some space, or name another folder with {OptionHint('to', 'FOLDER')}"
         )

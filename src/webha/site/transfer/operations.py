@@ -6,7 +6,7 @@ Each operation runs once, on the active node, where the site's writes happen.
 import shlex
 import time
 from collections.abc import Iterable, Mapping
-from contextlib import nullcontext
+from contextlib import ExitStack
 from pathlib import Path
 
 from pyinfra.api.exceptions import PyinfraError
@@ -36,6 +36,7 @@ from webha_node.site.apps import APPS
 from webha_node.site.model import Site
 from webha_node.site.transfer.exporter import CODE_ARCHIVE, DATABASE_ARCHIVE, EXPORT_DIR_PREFIX, UPLOADS_ARCHIVE
 from webha_node.site.unpacking import MAX_BUFFER_BYTES
+from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.hints import OptionHint, TaskHint
 
 # Long enough to transfer a whole site over a slow link, or to write half a million uploads to the volume. A node that
@@ -92,7 +93,9 @@ def import_data(
     )
 
     def send_and_import() -> None:
-        with uploads.prepare_for_transfer(CACHE_DIR) if uploads else nullcontext(path.path) as file_to_send:
+        with ExitStack() as stack:
+            with refuse_if_disk_fills():
+                file_to_send = stack.enter_context(uploads.prepare_for_transfer(CACHE_DIR)) if uploads else path.path
             all_nodes.run(active_node, build_upload_dir_command(), 60)
             is_sent = large_files.is_already_sent(all_nodes, active_node, file_to_send, remote_path)
             needs = {SCRATCH_DIR: 0 if is_sent else file_to_send.stat().st_size}

@@ -11,12 +11,16 @@ from unittest.mock import Mock
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from pyinfra.api.exceptions import PyinfraError
 
+from webha.backup import service_run
 from webha.backup.health import find_backup_problems
 from webha.backup.state import BackupState, LastBackup
-from webha_node.backup import coordinator, locks, record, repository
+from webha.run.remote import NodeRefusedError
+from webha_node.backup import coordinator, drill, locks, record, repository, restore
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError, LocalBackupError, explain_restic_error
+from webha_node.protocol import Restore
 from webha_node.system.disk_space import NoSpaceError
 
 from ...stubs import fake_program
@@ -279,3 +283,29 @@ def test_short_restore_point_id_never_parses_as_json_on_the_pyinfra_command_line
     assert len(name) >= 8
     with pytest.raises(json.JSONDecodeError):
         json.loads(name)
+
+
+@pytest.mark.parametrize("error", [NoSpaceError("1 MB free"), BackupError("no answer")], ids=str)
+def test_backup_restore_and_drill_are_refused_only_for_lack_of_space(cluster, monkeypatch, error):
+    is_refusal = isinstance(error, NoSpaceError)
+    monkeypatch.setattr(repository, "is_initialized", lambda: True)
+    monkeypatch.setattr(repository, "remove_stale_locks", Mock(side_effect=error))
+    monkeypatch.setattr(coordinator, "is_importing", lambda _: False)
+    monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
+    locks.prepare_control_dir(cluster.staging_area.root)
+    for job in (
+        lambda: coordinator.create_restore_point(cluster, ()),
+        lambda: restore._save_if_requested(cluster, Restore(save_first=True)),
+        lambda: drill.run_restore_drill(cluster),
+    ):
+        with pytest.raises(BackupError, match=str(error)) as on_node:
+            job()
+        assert isinstance(on_node.value, repository.BackupRefusedError) == is_refusal
+
+    answer = ["failed", json.dumps(record.read_backup_state(cluster.control_dir))]
+    monkeypatch.setattr(service_run, "_poll_nodes", lambda *_: {"a": answer})
+    monkeypatch.setattr(service_run, "_POLL_SECONDS", 0)
+    monkeypatch.setattr(service_run, "host", Mock())
+    with pytest.raises(PyinfraError, match=str(error)) as in_run:
+        service_run.start_backup_and_wait(["a"], cluster.site, Mock(run=lambda *_: "1\n{}"))
+    assert isinstance(in_run.value, NodeRefusedError) == is_refusal

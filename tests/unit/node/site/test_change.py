@@ -1,12 +1,14 @@
 """Site updates and rollbacks, with a failure or a power loss at any step."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from webha_node.site import application, change, file_list, journal, layout, local_releases, release_store
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.refusal import ChangeError
 
 from .volume import NEW, OLD, FakeSite, PowerLoss, create_volume, write_archive
@@ -248,3 +250,14 @@ def test_update_skips_the_dump_only_if_it_cannot_change_data_or_the_owner_says_s
     )
     assert_release_is_active(root, NEW)
     assert (dump.read_text() if dump.exists() else None) == ("old" if is_dumped else None)
+
+
+@pytest.mark.parametrize("with_database", [True, False])
+def test_release_change_without_space_for_the_dump_is_refused_and_keeps_the_journal(root, with_database):
+    site = FakeSite(root)
+    last_update = update_site(site)
+    site.dump_database = Mock(side_effect=NoSpaceError("1 MB free"))
+    with pytest.raises(NoSpaceError, match="1 MB free"):
+        change.roll_back_with_database(site, OLD) if with_database else change.change_release(site, OLD, OLD, print)
+    assert_release_is_active(root, NEW)
+    assert (site.closed, journal.read_entry(root)) == (False, last_update)

@@ -207,3 +207,11 @@ def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, m
     apache.APACHE_PID_FILE.touch()
     with pytest.raises(ChangeError, match="the database is imported, but this node"):
         program.verify_imported_front_page(site)
+
+
+@pytest.mark.parametrize(("device", "is_refusal"), [("/dev/full", True), ("/dev/null/file", False)])
+def test_release_that_does_not_fit_on_a_node_is_refused(send_request, monkeypatch, device, is_refusal):
+    monkeypatch.setattr(program.local_releases, "ensure_local_copy", lambda *_: Path(device).write_text("code"))
+    with pytest.raises(SystemExit) as ending:
+        send_request(do="spread", release=f"{NEW}-local")
+    assert (ending.value.code == 3) == is_refusal

@@ -6,6 +6,7 @@ import subprocess
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from pyinfra.api.exceptions import PyinfraError
@@ -218,3 +219,11 @@ def test_imported_archive_is_sent_again_only_if_an_upload_may_be_empty(monkeypat
     peers = build_node_states(replace(FLAT, imported=(archive.checksum,)))
     outcome = execute_operation(operations.import_data, "files", archive, NAMES, LOCATION, facts=facts, peers=peers)
     assert outcome.idle is is_idle
+
+
+def test_export_that_does_not_fit_on_the_control_machine_is_refused(tmp_path):
+    nodes = Mock(run=lambda *_: str(1 << 60))
+    commands = remote.run_or_refuse(lambda: large_files.download_files(nodes, "a", ["/code.tar"], tmp_path / "export"))
+    next(commands).function()
+    assert next(commands).message.startswith(f"refused: {tmp_path} on the control machine has ")
+    assert not (tmp_path / "export").exists()
