@@ -66,7 +66,7 @@ def find_node_change_problems(
     if identity.has_only_unfilled_bricks(volume, {node: view.gluster for node, view in others.items()}):
         return [
             "the only complete copy of the files was on a node that is gone: bring that node back, "
-            "or restore a backup on freshly installed machines (docs/backup.md)"
+            "or restore a backup on freshly installed machines (docs/rebuild.md)"
         ]
     return problems + _find_remaining_node_problems(others, volume) + _find_majority_problems(nodes, others)
 
