@@ -18,15 +18,20 @@ drush, wp, sql and ssh exit with their program's code.
 Completion: eval "$(_WEBHA_COMPLETE=bash_source webha)"; also zsh_source, fish_source."""
 
 
+def list_sections() -> dict[str, list[str]]:
+    """Return the names of the commands under each heading of the help."""
+    sections = {"Folder": ["check", "init", "pull", "refresh", "settings"]}
+    sections |= {title: [task.name for task in commands] for title, commands in task_commands.SECTIONS.items()}
+    sections["Tools"] = [command.name or "" for command in console.COMMANDS]
+    return sections
+
+
 class SectionedGroup(click.Group):
     """A group whose help lists the commands under headings."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        sections = {"Folder": ["check", "init", "pull", "refresh", "settings"]}
-        sections |= {title: [task.name for task in commands] for title, commands in task_commands.SECTIONS.items()}
-        sections["Tools"] = [command.name or "" for command in console.COMMANDS]
         width = max(map(len, self.commands))
-        for title, names in sections.items():
+        for title, names in list_sections().items():
             with formatter.section(title):
                 formatter.write_dl([(name.ljust(width), self.commands[name].get_short_help_str(80)) for name in names])
 
