@@ -8,6 +8,7 @@ import pytest
 
 from lab import visitor
 from tests.faults import audit
+from tests.faults.ledger import compare_whole_bricks, describe_damage
 from tests.faults.site import Site
 from tests.lab.nodes import ADDRESSES, VIP, everywhere, find_active_node, lab, on, wait_for_healthy_cluster, wait_until
 from tests.vm.conftest import LOG, VM, Cluster
@@ -109,6 +110,7 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     on_brick = on(VM, "cat /gluster/.webha-faults/*/*").split()
     assert site.acknowledged <= set(map(int, on_brick))
     wait_until_healthy(cluster)
+    assert describe_damage(site.ledger.check_bricks() | compare_whole_bricks()) == []
 
 
 @on_bookworm_cloud
