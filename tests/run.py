@@ -22,9 +22,8 @@ from tests.lab import rotation
 from tests.without_lab import BIN, run_all_checks, run_fast_checks
 
 ROOT = Path(__file__).parents[1]
-# Only core tests start after this many minutes, on a normal and on a CPU-starved machine. .ci/run is killed at 90.
-MINUTES, STARVED_MINUTES = 23, 55
-MINIMUM_ROTATION_MINUTES = 1  # on a normal machine, however long the core tests took
+# Only core tests may end after this many minutes, on a normal and on a CPU-starved machine. .ci/run is killed at 90.
+MINUTES, STARVED_MINUTES = 30, 55
 # Bookworm runs on hardened machines, and trixie on the plain image.
 BOOKWORM, TRIXIE = ("--suite=bookworm", "--variant=hardened"), ("--suite=trixie",)
 LAB_SELF_TESTS = ("tests/lab/test_lab.py", "tests/lab/test_lab_saves.py", "tests/lab/test_lab_variants.py")
@@ -43,6 +42,11 @@ def main(arguments: list[str]) -> int:
         return run_suite(run_all=bool(arguments))
     if arguments[0] == "--vm":
         arguments = ["tests/vm", "-m", "vm", "-rP", *arguments[1:]]
+    elif arguments[0] == "--rotate":
+        if not "".join(arguments[1:2]).isdecimal():
+            sys.exit("test: --rotate needs a number of minutes, such as --rotate 60")
+        end = time.monotonic() + 60 * int(arguments[1])
+        arguments = ["tests/lab", "--part=rest", f"--until={end}", *arguments[2:]]
     elif arguments[0].startswith("--since"):
         arguments = ["tests/lab", "-q", *arguments]
     return run_program("pytest", "-q", *arguments)
@@ -93,7 +97,7 @@ def run_program(program: str, *arguments: str) -> int:
 def print_omitted_tests(postponed: list[str]) -> None:
     """Name the lab tests that a run with a time limit has left out."""
     if postponed:
-        print(f"not run, left for the next runs: {len(postponed)} tests, in {rotation.summarize_tests(postponed)}")
+        print(f"not run (script/test --rotate): {len(postponed)} tests, in {rotation.summarize_tests(postponed)}")
     if is_cpu_starved():
         print("left out on a machine this slow: the first run step by step, with its full disk; deploy.py ran instead")
     print("not run: the rest of the sequence test's pairs (WEBHA_SEQUENCE_SEED=1), and script/bench sequence")
@@ -106,7 +110,7 @@ def get_slow_marker() -> str:
 
 
 def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]:
-    """Run the lab tests and return the exit codes. Only core tests start after ``end`` on the monotonic clock."""
+    """Run the lab tests and return the exit codes. Only core tests run past ``end`` on the monotonic clock."""
 
     def run_part(suite: tuple[str, ...], part: str, *options: str) -> int:
         markers = f"not {get_slow_marker()}" + (" and not any_release" if suite == BOOKWORM else "")
@@ -119,8 +123,6 @@ def run_lab_tests(*, run_all: bool, skipped_file: Path, end: float) -> list[int]
 
     try:
         codes = [run_part(suite, "core") for suite in (BOOKWORM, TRIXIE)]
-        if not is_cpu_starved():
-            end = max(end, time.monotonic() + MINIMUM_ROTATION_MINUTES * 60)
         until = () if run_all else (f"--until={end}", f"--left={skipped_file}")
         codes += [run_part(suite, "rest", *until) for suite in order_suites(history.read_entries())]
     finally:

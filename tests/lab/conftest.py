@@ -42,7 +42,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--suite", choices=("trixie", "bookworm"), default="trixie", help="the Debian of the lab's nodes")
     parser.addoption("--variant", choices=tuple(VARIANTS), default=PLAIN, help="what kind of machines they are")
     parser.addoption("--part", choices=("core", "rest"), help="only what always runs, or only the rest")
-    parser.addoption("--until", type=float, help="continue the rotation until this second of the monotonic clock")
+    parser.addoption("--until", type=float, help="end the rotation by this second of the monotonic clock")
     parser.addoption("--since", metavar="COMMIT", help="only list the modules that have not passed since this commit")
     parser.addoption("--left", type=Path, help="a file that takes the names of what there was no time for")
 
@@ -92,9 +92,11 @@ def _list_modules_not_passed(config: pytest.Config, items: list[pytest.Item], co
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Put the nodes into the state that the test needs. Skip a module whose turn comes after the time is up."""
-    until = item.config.getoption("--until")
-    if until and item.config.stash[_IS_LATE].setdefault(item.path, time.monotonic() > until):
+    """Put the nodes into the state that the test needs. Skip a module that would not end in time."""
+    until, is_late = item.config.getoption("--until"), item.config.stash[_IS_LATE]
+    if until and item.path not in is_late:
+        is_late[item.path] = time.monotonic() + rotation.estimate_seconds(item.path, item.session.items) > until
+    if is_late.get(item.path):
         item.config.stash[_SKIPPED].append(f"{item.nodeid} on {item.config.getoption('--suite')}")
         pytest.skip(history.NO_TIME_LEFT)
     needs = item.get_closest_marker("needs")

@@ -2,6 +2,7 @@
 
 A module that has failed comes first. The others follow by the time since their last pass, which counts more if they are
 close to the files that have changed since. A module is never split, because its tests may build on each other.
+It starts only if it is likely to end in time.
 """
 
 import time
@@ -15,6 +16,8 @@ import pytest
 from tests import history
 from tests.lab import change_distance, priority
 
+# The assumed duration of a module's tests that have never run. Its tests marked "long" count separately.
+UNKNOWN_SECONDS, UNKNOWN_LONG_SECONDS = 300, 900
 _list_changed_files = cache(change_distance.changed_since)
 
 
@@ -45,6 +48,17 @@ def compute_urgency(module: Path, entry: history.Entry, now: float) -> float:
         return float("inf")
     changed = _list_changed_files(entry.commit) if entry.commit else frozenset()
     return (now - entry.at) / (1 + change_distance.distance(module, changed))
+
+
+def estimate_seconds(module: Path, items: Iterable[pytest.Item]) -> float:
+    """Return how long the module's tests among ``items`` took in their last run."""
+    entries, seconds_by_name = history.read_entries(), {}
+    for item in items:
+        if item.path == module:
+            entry = find_entry(item, entries)
+            guess = UNKNOWN_LONG_SECONDS if item.get_closest_marker("long") else UNKNOWN_SECONDS
+            seconds_by_name[entry.name] = entry.seconds or guess
+    return sum(seconds_by_name.values())
 
 
 def describe_modules_not_passed(items: Iterable[pytest.Item], commit: str) -> list[str]:

@@ -37,7 +37,7 @@ def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
     machines: Machines, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
     machines.install_pacemaker_on_one_node()
-    if machines.suite == "trixie" and is_cpu_starved() and pytestconfig.getoption("--until"):  # set by tests/run.py
+    if machines.suite == "trixie" and is_cpu_starved() and pytestconfig.getoption("--part"):  # set by tests/run.py
         converge("deploy.py", **DEFAULTS_ENVIRONMENT)
     elif machines.suite == "trixie":
         drupal = STEPS.index("drupal")

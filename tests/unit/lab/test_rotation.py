@@ -79,6 +79,11 @@ def test_every_module_gets_a_whole_turn_and_a_failed_module_keeps_it(folder: Pat
     assert sorted(turns) == [[name] for name in NAMES]
 
 
+def test_a_module_that_would_end_too_late_gives_its_turn_to_a_shorter_one(folder: Path) -> None:
+    (folder / "saved").write_text('{"name": "tests/lab/test_alerts.py on trixie", "seconds": 4000}\n')
+    assert run_next_tests(folder) == ["test_lock"]
+
+
 def test_a_module_counts_as_passed_only_if_all_its_tests_ran_at_that_commit_or_a_later_one(folder: Path) -> None:
     assert run_next_tests(folder, "-k", "builds_on_it") == NAMES
     assert run_next_tests(folder) == NAMES[:1]
