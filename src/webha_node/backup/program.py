@@ -6,6 +6,7 @@ standard error and exits with status 1, or with 3 after a refusal.
 
 import json
 import sys
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -101,7 +102,7 @@ def _forget_former_target(values: Values) -> None:
     for site in (values.site, *list_further_sites()):
         last = record.read_backup_state(Path(site.root, CONTROL_DIR_NAME)).get("last")
         if last and last["point"] not in points:
-            locks.update_backup_state(Path(site.root), last=None, drill=None)
+            locks.update_backup_state(Path(site.root), last=None, drill=None, moved_at=time.time())
 
 
 def print_repository_exists(_: Values) -> None:

@@ -37,12 +37,18 @@ def find_problems(record: Mapping[str, Any], max_age: float, now: float) -> Iter
         yield create_problem(code, message, TaskHint(task).line)
 
 
+def _compute_waiting_time(record: Mapping[str, Any], now: float, default: float = 0.0) -> float:
+    """Return for how long backups to the current target have been scheduled; ``default`` stands for a missing timer."""
+    age = float(record.get("schedule_age", default))
+    return min(age, now - float(record["moved_at"])) if record.get("moved_at") else age
+
+
 def _check_backups(record: Mapping[str, Any], max_age: float, now: float) -> Iterator[tuple[str, str, str]]:
     failed, last = record.get("failed"), record.get("last")
     if isinstance(failed, Mapping):
         yield "backup-failed", f"the last backup failed: {failed.get('why')}", "backup"
     if not isinstance(last, Mapping):
-        if "begun" in record and not failed and record.get("schedule_age", max_age) >= max_age:
+        if "begun" in record and not failed and _compute_waiting_time(record, now, default=max_age) >= max_age:
             yield "backup-none", "no restore point was made yet", "backup"
         return
     if (age := compute_record_age(record, "last", "when", now) or 0) > max_age:
@@ -63,7 +69,7 @@ def _check_restores(record: Mapping[str, Any], now: float) -> Iterator[tuple[str
         yield "drill-failed", f"the last drill failed: {drill['why']}", "drill"
     elif (age := compute_record_age(record, "drill", "at", now) or 0) > MAX_DRILL_AGE_SECONDS:
         yield "drill-old", f"the last drill was {format_duration(age)} ago", "drill"
-    elif drill is None and record.get("last") and record.get("schedule_age", 0) > MAX_DRILL_AGE_SECONDS:
+    elif drill is None and record.get("last") and _compute_waiting_time(record, now) > MAX_DRILL_AGE_SECONDS:
         yield "drill-old", "no restore point was ever tested", "drill"
     if record.get("missing_bytes"):
         yield "restore-space", f"a restore would not fit: {record['missing_bytes'] / 1e6:.0f} MB are missing", "status"

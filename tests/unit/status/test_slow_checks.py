@@ -103,3 +103,19 @@ def test_note_that_needs_no_action_appears_only_in_the_verbose_status():
     report = build_report(build_nodes_with(table_copies=None), EXPECTED)
     assert "note" not in format_report(report, 0)
     assert "could not be compared" in format_report(report, 0, verbose=True)
+
+
+@pytest.mark.parametrize(
+    ("last", "days", "code"),
+    [
+        (None, 0.5, "backup-pending"),
+        (None, 3, "backup-none"),
+        (BACKUPS.last, 6, "backup-pending"),
+        (BACKUPS.last, 9, "drill-old"),
+    ],
+)
+def test_first_backup_or_drill_after_a_move_of_the_target_is_due_from_that_move(last, days, code):
+    now = time.time()
+    points = replace(BACKUPS, last=last, drill=None, scheduled_at=now - 100 * DAY, moved_at=now - days * DAY)
+    report = build_report(build_nodes_with(points=points), EXPECTED)
+    assert [finding.code for finding in report.layers["backup"].findings] == [code]

@@ -3,10 +3,14 @@
 import os
 import shutil
 import subprocess
+import time
+from types import SimpleNamespace
 
 import pytest
 
-from webha_node.backup import extraction, repository, retention, selection
+from webha_node.backup import extraction, locks, program, record, repository, retention, selection
+from webha_node.backup.consistency import CONTROL_DIR_NAME
+from webha_node.monitor.backup_problems import find_problems
 
 from ...stubs import fake_program
 
@@ -107,3 +111,16 @@ def test_pruning_keeps_the_last_backup_made_before_an_unverified_recovery(tmp_pa
     points = repository.list_restore_points("ha")
     assert [(point.timestamp - day) / 3600 for point in points] == [3, 12, 960]
     assert selection.select_restore_point(points[:2], "latest") == points[0]
+
+
+@NEEDS_RESTIC
+@pytest.mark.usefixtures("environment")
+def test_move_to_an_empty_target_raises_an_alert_only_when_its_first_backup_is_overdue(tmp_path, monkeypatch):
+    monkeypatch.setattr(program, "list_further_sites", list)
+    monkeypatch.setattr("pathlib.Path.is_mount", lambda _: True)
+    locks.update_backup_state(tmp_path, begun="/former", last={"point": "0a1b2c3d"})
+    site, control_dir = SimpleNamespace(root=tmp_path), tmp_path / CONTROL_DIR_NAME
+    program.initialize_repository(SimpleNamespace(root=tmp_path, site=site, control_dir=control_dir))
+    state = record.read_backup_state(control_dir) | {"schedule_age": 100 * DAY}
+    assert list(find_problems(state, 2 * DAY, time.time())) == []
+    assert [problem.code for problem in find_problems(state, 2 * DAY, time.time() + 3 * DAY)] == ["backup-none"]
