@@ -30,6 +30,7 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
         if status.vip.held is None
     ]
     all_answered = len(statuses) == len(expected.names) and not problems
+    unreached_active = [] if active_nodes else _list_unreached_active_nodes(statuses)
     if len(active_nodes) > 1:
         text = f"{' and '.join(active_nodes)} both have {address}"
         advice = "remove it from one of them (ip address del), and look at crm_mon there"
@@ -37,7 +38,7 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
     elif not active_nodes and all_answered:
         text = f"no node has {address}, so the site cannot be reached there"
         problems.append(build_problem("site-down", text, SHOW_RESOURCES, f"see {SHOW_RESOURCES}"))
-    elif not active_nodes:
+    elif not active_nodes and not unreached_active:
         problems.append(build_unknown(f"none of the nodes that answered has {address}"))
     problems += _find_other_claimants(statuses, expected, address)
     problems += find_networkd_vip_problems({name: status.machine for name, status in statuses.items()}, address)
@@ -52,7 +53,18 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
             problems += find_placement_problems(cluster_status, vip.WEB_RESOURCE, resource_id, expected.names)
     subject = " and ".join(filter(None, (data.vip, data.vip6))) or "behind a load balancer, active"
     state = f"{subject} on {', '.join(active_nodes) or 'no node'}" if active_nodes or all_answered else "unknown"
+    if unreached_active:
+        state = f"{subject} on {', '.join(unreached_active)}, according to Pacemaker"
     return LayerStatus(state, tuple(problems))
+
+
+def _list_unreached_active_nodes(statuses: Mapping[str, NodeStatus]) -> list[str]:
+    """Return the nodes that gave no status, but that the majority sees online and with the virtual IP."""
+    names: set[str] = set()
+    for status in statuses.values():
+        if status.cluster and (view := status.cluster.status) and view.quorate:
+            names |= view.get_active_nodes(vip.VIP_RESOURCE) & {node.name for node in view.nodes if node.online}
+    return sorted(names - statuses.keys())
 
 
 def _find_other_claimants(

@@ -329,6 +329,7 @@ class Status(ParallelProbe[NodeStatus]):
                 if "acme" in answers
                 else None,
                 htaccess=web_tier.htaccess or "access" if web_tier else None,
+                running_php=web_tier.running_php if web_tier else {},
             ),
             site=site_queries.parse_site_status(answers),
             vip=VipStatus(

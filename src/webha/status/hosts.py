@@ -7,12 +7,13 @@ from shlex import quote
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
-from webha.status.state import Capacity, ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import SLOW_NODE_SECONDS, Capacity, ExpectedStack, LayerStatus, NodeStatus
 from webha_node.monitor.capacity import FULL_RATIO
 from webha_node.monitor.path_problems import CODES as PATH_CODES
 from webha_node.system.hints import TaskHint
 
 DISK_FULL_PERCENT = round(100 * (1 - FULL_RATIO))
+_NOTABLE_DELAY_SECONDS = 5.0  # on a small idle node, the status's own queries can cause half of this delay
 
 
 def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
@@ -41,12 +42,17 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     for name in unreachable:
         text, command = f"if the machine of {name} is dead, replace it", TaskHint("replace", node=name)
         problems.append(build_problem("node-unreachable", text, command, str(command), [name]))
+    state = _describe_answers(statuses, expected, SLOW_NODE_SECONDS)
+    return LayerStatus(state, tuple(problems), brief=_describe_answers(statuses, expected, _NOTABLE_DELAY_SECONDS))
+
+
+def _describe_answers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack, slow_seconds: float) -> str:
     slow = [
-        f"{name} slowly ({status.system.pace:.1f} s for 'date')"
+        f"{name} slowly ({status.system.pace:.1f} s to start its checks)"
         for name, status in statuses.items()
-        if status.system.is_slow
+        if (status.system.pace or 0) >= slow_seconds
     ]
-    return LayerStatus(", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow)), tuple(problems))
+    return ", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow))
 
 
 def list_path_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:

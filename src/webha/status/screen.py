@@ -15,7 +15,7 @@ from webha.run.arguments import STATUS_TASK_FILE, get_deploy_files
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.run.refusal import RunRefusedError
 from webha.status.state import Report
-from webha.status.text import format_report
+from webha.status.text import format_report, get_layer_label
 
 
 class UnhealthyError(PyinfraError):
@@ -57,6 +57,6 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
     if not report.healthy:
         if getattr(state, "failed_hosts", None) and not outcome.has_reached_a_node(state):
             raise UnhealthyError(outcome.describe_failed_logins(state))  # the cluster itself may be healthy
-        unhealthy = ", ".join(name for name, layer in report.layers.items() if not layer.healthy)
+        unhealthy = ", ".join(get_layer_label(name) for name, layer in report.layers.items() if not layer.healthy)
         raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/problems.md")
     sys.exit(0)

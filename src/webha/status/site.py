@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
 from webha.apache import folder_guards
+from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_interruption, find_site_problems
@@ -86,8 +87,24 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     if expected.data.has_update_checks:
         findings += find_update_notes((status.site for status in statuses.values()), site)
     commits = sorted({status.site.drupal.commit or "" for status in statuses.values() if status.site.drupal} - {""})
-    state = release_decisions.format_active_releases(volumes.values())
-    return LayerStatus(state + "".join(f", commit {commit}" for commit in commits), tuple(findings))
+    parts = [release_decisions.format_active_releases(volumes.values())]
+    parts += [f"commit {commit}" for commit in commits]
+    parts += _describe_php_versions(statuses, expected)
+    return LayerStatus(", ".join(filter(None, parts)), tuple(findings))
+
+
+def _describe_php_versions(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
+    """Return the site's PHP version, or each version with its nodes if they differ."""
+    nodes_by_version: dict[str, list[str]] = {}
+    for name, status in statuses.items():
+        version = status.apache.running_php.get(expected.data.site_name)
+        if not version and not expected.data.has_site_accounts and status.machine and status.machine.release:
+            version = PHP_VERSIONS.get(status.machine.release)
+        if version:
+            nodes_by_version.setdefault(f"PHP {version}", []).append(name)
+    if len(nodes_by_version) == 1:
+        return list(nodes_by_version)
+    return [f"{version} on {' and '.join(names)}" for version, names in nodes_by_version.items()]
 
 
 def _find_node_problems(status: NodeStatus, root: str) -> Iterator[Problem]:

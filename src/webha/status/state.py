@@ -60,11 +60,6 @@ class SystemStatus:
     pace: float | None = None  # latency: seconds taken to read the uptime while all other queries ran
     capacity: Capacity | None = None
 
-    @property
-    def is_slow(self) -> bool:
-        """True if the node has too little CPU to respond as quickly as a normal one."""
-        return self.pace is not None and self.pace >= SLOW_NODE_SECONDS
-
 
 @dataclass(frozen=True)
 class BrickStatus:
@@ -86,6 +81,7 @@ class ApacheStatus:
     is_overloaded: bool = False  # whether requests were rejected within the last minute
     acme: AcmeReport | None = None  # the report of webha-acme, if the site uses it
     htaccess: str | None = None  # the value of that setting which Apache is configured for
+    running_php: Mapping[str, str] = field(default_factory=dict)  # the version, by site that has its own PHP-FPM
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,7 @@ def format_report(report: Report, now: float, *, verbose: bool = False) -> str:
     diagnosis = report.diagnosis
     lines = [f"{'cause':8} {diagnosis.cause}", f"{'next':8} {diagnosis.step}", ""] if diagnosis else []
     for name, findings in report.shown.items():
-        lines += _format_layer(name, report.layers[name], findings, verbose=verbose)
+        lines += _format_layer(get_layer_label(name), report.layers[name], findings, verbose=verbose)
     if report.slow_checks_age:
         age, option = format_duration(report.slow_checks_age), OptionHint("recheck", True)
         lines.append(f"{'checked':8} tables and code {age} ago; {option} repeats that now")
@@ -26,6 +26,11 @@ def format_report(report: Report, now: float, *, verbose: bool = False) -> str:
     entries = report.journal if verbose else [replace(entry, changed={}) for entry in report.journal[-1:]]
     lines += [f"{'journal':8} {format_journal_entry(entry)}" for entry in entries]
     return escape_lines("\n".join(lines))
+
+
+def get_layer_label(name: str) -> str:
+    """Return a layer's name on the screen. The layer "drupal" has the sites of all applications."""
+    return "site" if name == "drupal" else name
 
 
 def _format_layer(name: str, layer: LayerStatus, findings: Sequence[Problem], *, verbose: bool) -> Iterator[str]:

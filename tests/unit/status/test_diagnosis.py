@@ -123,7 +123,7 @@ def test_status_suggests_the_add_nodes_task_for_one_reinstalled_node_but_recover
 def test_status_does_not_suggest_replacing_the_node_with_the_only_complete_gluster_brick():
     unfilled = replace(build_recovered_volume(), unfilled=True)
     nodes = {name: status and replace_fields(status, gluster=unfilled) for name, status in build_view(C).items()}
-    assert format_screen(nodes)[1] == "next switch it on; if lost for good, restore a backup (docs/backup.md)"
+    assert format_screen(nodes)[1] == "next switch it on; if lost for good, restore a backup (docs/rebuild.md)"
 
 
 def test_status_advises_on_failed_fencing_before_advising_on_the_lost_node():
@@ -195,3 +195,19 @@ def test_status_names_the_node_whose_glusterd_is_stopped_or_hangs(unit_state, ca
     nodes[C] = replace_fields(nodes[C], gluster=replace(GLUSTER, glusterd=unit_state, pool=None, volumes=None))
     diagnosis = build_report(nodes, EXPECTED).diagnosis
     assert (diagnosis.cause, diagnosis.step) == (cause, step)
+
+
+@pytest.mark.parametrize("node", [A, B, C])
+def test_failed_login_to_any_node_marks_no_layer_as_a_problem(node):
+    screen = format_screen(build_healthy_nodes() | {node: None})
+    assert [line for line in screen if "PROBLEM" in line] == []
+    assert f"vip partial {EXPECTED.data.vip} on {A}" + ", according to Pacemaker" * (node == A) in screen
+
+
+def test_virtual_ip_of_a_node_that_is_off_is_still_a_problem():
+    assert "vip PROBLEM unknown" in format_screen(build_view(A))
+
+
+def test_screen_lists_sites_under_a_neutral_name_while_the_json_keeps_its_key():
+    assert "site healthy PHP 8.4" in format_screen(build_healthy_nodes())
+    assert "drupal" in build_report(build_healthy_nodes(), EXPECTED).to_json()["layers"]

@@ -48,7 +48,7 @@ def test_status_of_a_healthy_cluster_gives_a_short_summary_of_each_component():
         "apache": f"ready on {A}, {B}, {C}",
         "cluster": f"coordinator {PEER.status.dc}",
         "gluster": "3 of 3 bricks serve",
-        "drupal": "",
+        "drupal": "PHP 8.4",
         "vip": f"{VIP} on {A}",
     }
 
@@ -297,3 +297,11 @@ def test_status_reports_nodes_that_disagree_about_the_pacemaker_coordinator():
     first, second = sorted((other, PEER.status.dc))
     message = f"the nodes see different clusters: coordinator {first}, quorum; coordinator {second}, quorum"
     assert find_problems_by_layer(build_nodes_with(B, cluster=build_cluster_peer(dc=other))) == {"cluster": [message]}
+
+
+def test_status_shows_each_sites_running_php_version_and_the_nodes_if_they_differ():
+    nodes = build_nodes_with(running_php={"main": "8.3", "shop": "8.4"})
+    nodes[C] = build_nodes_with(running_php={"main": "8.3", "shop": "8.5"})[C]
+    expected = build_expected_stack(further_sites={"shop": {"server_name": "shop.example.org"}})
+    state = build_report(nodes, expected).layers["drupal"].state
+    assert state == f"main: PHP 8.3 | shop: PHP 8.4 on {A} and {B}, PHP 8.5 on {C}"

@@ -57,7 +57,8 @@ def test_status_json_of_a_healthy_cluster_marks_every_component_healthy():
 
 def test_status_text_has_one_line_for_each_healthy_cluster_component():
     lines = format_report(build_report(build_healthy_nodes(), EXPECTED), NOW).splitlines()
-    assert [line.split()[:2] for line in lines] == [[name, "healthy"] for name in LAYERS] + [["lock", "free"]]
+    labels = [name.replace("drupal", "site") for name in LAYERS]
+    assert [line.split()[:2] for line in lines] == [[label, "healthy"] for label in labels] + [["lock", "free"]]
     assert lines[2].endswith("primary component of 3")
 
 

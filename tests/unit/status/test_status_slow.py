@@ -12,6 +12,7 @@ from webha.run import remote, survey
 from webha.status.decisions import build_report
 from webha.status.facts import FIRST_RETRY_SECONDS, LAST_RETRY_SECONDS, Status
 from webha.status.parsers import parse_brick_status
+from webha.status.text import format_report
 
 from ..captured_facts import read_capture
 from ..stubs import echo_marker, fake_program
@@ -20,7 +21,7 @@ from .test_status_fact import ARGUMENTS, build_status_output
 
 
 def build_paced_output(seconds, **changes):
-    """Return the status output of a node that took ``seconds`` to run date(1)."""
+    """Return the status output of a node that took ``seconds`` to start its checks."""
     return build_status_output(
         "trixie", **{"pace": (f"100.00 {100 + seconds:.2f}", 0), "bricks": (BRICK.format(1), 0), **changes}
     )
@@ -114,7 +115,12 @@ def test_status_merges_the_results_of_a_retry_with_those_of_the_first_attempt():
 def test_status_mentions_a_slow_node_but_stays_healthy():
     hosts = build_report(build_nodes_with(A, pace=2.5), EXPECTED).layers["hosts"]
     assert hosts.healthy
-    assert hosts.state.endswith(f"{A} slowly (2.5 s for 'date')")
+    assert hosts.state.endswith(f"{A} slowly (2.5 s to start its checks)")
+
+
+@pytest.mark.parametrize(("pace", "is_mentioned"), [(2.3, False), (7.0, True)])
+def test_screen_omits_a_delay_that_the_load_of_the_status_itself_explains(pace, is_mentioned):
+    assert ("slowly" in format_report(build_report(build_nodes_with(A, pace=pace), EXPECTED), 0)) == is_mentioned
 
 
 @pytest.mark.parametrize(("alive", "lines"), [(True, ["late"]), (False, None)])
