@@ -98,6 +98,7 @@ class NodeReport:
     + marks: the alerts that the node knows to have been sent
     + failovers: the latest failovers that the node knows of
     + beat: a counter that changes every minute
+    + unverified: the codes of the problems for which the node has no result, as after a reboot
     """
 
     problems: tuple[Problem, ...] = ()
@@ -107,6 +108,7 @@ class NodeReport:
     marks: AlertMarks = field(default_factory=dict)
     failovers: tuple[Failover, ...] = ()
     beat: int = 0
+    unverified: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -215,6 +217,13 @@ def _get_topic(node: str, problem: Problem) -> str:
     return " ".join(filter(None, (problem.code, problem.about, node_suffix)))
 
 
+def _is_unverified(topic: str, view: ClusterView) -> bool:
+    """Return True if no node that could find the topic's problem has reported a result, so it may still exist."""
+    code, node = topic.partition(" ")[0], topic.rpartition(" ")[2]
+    nodes = (node,) if node in view.nodes else view.nodes
+    return all(name not in view.reports or code in view.reports[name].unverified for name in nodes)
+
+
 class AlertSelector:
     """The state with which one node decides when to send an alert and what to include."""
 
@@ -309,12 +318,7 @@ class AlertSelector:
         troubled = {issue.matter for issue in issues}
         # A node that has just started counts as healthy only once it reports that it is ready.
         troubled |= {name for name in view.nodes if name not in view.reports or not view.reports[name].ready}
-        # A node's other problems are not resolved merely because the node has stopped reporting.
-        troubled |= {
-            topic
-            for topic in open_topics
-            if topic.rpartition(" ")[2] in view.nodes and topic.rpartition(" ")[2] not in view.reports
-        }
+        troubled |= {topic for topic in open_topics if _is_unverified(topic, view)}
         self._clear_since = {topic: self._clear_since.get(topic, now) for topic in open_topics - troubled}
         resolved = {
             topic for topic, since in self._clear_since.items() if now - since >= self._get_resolve_delay(topic, now)

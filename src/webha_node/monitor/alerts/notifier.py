@@ -3,6 +3,7 @@
 import threading
 import time
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from webha_node.monitor.alerts import channels, silence
 from webha_node.monitor.alerts.events import (
@@ -104,16 +105,14 @@ class Notifier:
         silence_reason = silence.get_silence_reason(maintenance_seconds)
         marks = self.outbox.sent_marks
         shared_problems = tuple(problem for problem in current_problems if problem.code not in LOCAL_VIEW_CODES)
-        self.peers.publish_report(
-            NodeReport(shared_problems, own_report.holds, own_report.ready, silence_reason, marks, own_report.failovers)
-        )
+        self.peers.publish_report(replace(own_report, problems=shared_problems, work=silence_reason, marks=marks))
         self._read_channels()
         view = ClusterView(
             name=self.name,
             nodes=tuple(self.nodes),
             reports={
                 **self.reports,
-                self.name: NodeReport(current_problems, own_report.holds, own_report.ready, "", marks),
+                self.name: replace(own_report, problems=current_problems, marks=marks),
             },
             resting=frozenset(resting),
             work=silence_reason,

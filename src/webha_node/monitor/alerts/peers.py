@@ -44,6 +44,7 @@ def decode_report(value: str) -> NodeReport | None:
             # A node that still runs an older version reports no failovers.
             tuple(Failover(**fields) for fields in payload.get("failovers", ())),
             int(payload.get("beat", 0)),
+            tuple(payload.get("unverified", ())),
         )
     except (ValueError, KeyError, TypeError, AttributeError, zlib.error):
         return None

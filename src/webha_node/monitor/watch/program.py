@@ -214,7 +214,9 @@ class NodeMonitor:
         """Publish this node's report, send alerts, and write the status page if it is enabled."""
         values, planned, holds = self.values, maintenance.read_out_of_service_nodes(), bool(facts.seen.holds_vip)
         failovers = self.failovers.update_history(self.notifier.reports, problems, planned, holds=holds, now=now)
-        own_report = NodeReport(holds=holds, ready=can_serve_site(facts.findings), failovers=failovers)
+        own_report = NodeReport(
+            holds=holds, ready=can_serve_site(facts.findings), failovers=failovers, unverified=facts.unverified
+        )
         view = self.notifier.publish_and_alert(
             problems, own_report, quorate=bool(facts.seen.quorum), now=now, resting=planned
         )

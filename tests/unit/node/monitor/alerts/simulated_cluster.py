@@ -39,6 +39,7 @@ class SimulatedCluster:
     mute: set[str] = field(default_factory=set)
     cut_off: set[str] = field(default_factory=set)
     silent: set[str] = field(default_factory=set)
+    unverified: dict[str, tuple[str, ...]] = field(default_factory=dict)  # by node, the codes without a result
     work: str = ""
     sent: list[SentAlert] = field(default_factory=list)
     active_node: str | None = NODES[0]
@@ -99,7 +100,11 @@ class SimulatedCluster:
         members = [node for node in self.members() if node not in self.down]
         reports = {
             node: NodeReport(
-                self.problems(node), node == self.active_node, self.can_serve(node), marks=self.known_marks[node]
+                self.problems(node),
+                node == self.active_node,
+                self.can_serve(node),
+                marks=self.known_marks[node],
+                unverified=self.unverified.get(node, ()),
             )
             for node in members
             if node not in self.silent

@@ -273,3 +273,13 @@ def test_records_of_sent_alerts_merge_to_the_same_result_in_any_order():
         rng.shuffle(marks)
         assert merge_marks(merged, *marks) == merge_marks(*marks) == merged
         assert all(is_already_sent(mark, merged) for mark in marks)
+
+
+@pytest.mark.parametrize(("code", "rebooted"), [("unit-disabled", (B,)), ("table-unsuitable", NODES)])
+def test_alert_stays_open_after_a_reboot_until_its_check_has_run_again(code, rebooted):
+    cluster = SimulatedCluster(faults={(node, code): 0 for node in rebooted}).run(700)
+    ((topics, _),) = cluster.list_alerts()
+    cluster.faults, cluster.unverified = {}, dict.fromkeys(rebooted, (code,))
+    assert cluster.run(600).list_alerts() == [(topics, ())]
+    cluster.unverified = {C: (code,)}
+    assert cluster.run(60).list_alerts() == [(topics, ()), ((), topics)]

@@ -9,7 +9,7 @@ import pytest
 from tests.unit.stubs import fake_program
 from webha_node.monitor import state
 from webha_node.monitor.alerts.events import NodeReport
-from webha_node.monitor.alerts.peers import encode_report
+from webha_node.monitor.alerts.peers import decode_report, encode_report
 from webha_node.monitor.page import live
 from webha_node.monitor.watch import failovers, program
 from webha_node.monitor.watch.program import NodeMonitor, Values
@@ -189,3 +189,11 @@ def test_vip_takeover_is_recorded_and_shown_on_the_status_page_if_enabled(monito
         assert "The site is served by nodoha<" in live.STATUS_PAGE_PATH.read_text()
         assert "from nodoha2 to nodoha, off or not reached" in live.STATUS_PAGE_PATH.read_text()
         assert live.STATUS_PAGE_PATH.stat().st_mode & 0o777 == 0o644
+
+
+def test_monitor_tells_the_other_nodes_that_it_has_no_inspection_result_yet(monitor, monkeypatch):
+    published = []
+    monkeypatch.setattr("webha_node.system.attributes.set_private_attribute", lambda _, value: published.append(value))
+    set_results(monitor, members=MembershipView(True, "nodoha", {"nodoha3": NODE_STATE_MEMBER}))
+    monitor.report_status(monitor.collect_snapshot(1000.0), [], 1000.0)
+    assert "unit-disabled" in decode_report(published[0]).unverified
