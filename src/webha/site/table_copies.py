@@ -5,7 +5,7 @@ InnoDB. A later change to such a row makes Galera evict a node. This module does
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from shlex import quote
 
 from webha.galera.facts import SQL_STDIN_COMMAND
@@ -14,6 +14,7 @@ from webha.ground.problem import Problem
 from webha.ground.text import split_lines
 from webha.site.tables import MAX_DETAILED_TABLES, build_table_problem
 from webha_node.monitor.conditions import QUIET_SECONDS
+from webha_node.system import hints
 
 # These limits keep the status cheap. Larger tables differ noticeably only if one copy is below them.
 MAX_COUNTED_ROWS, MAX_CHECKSUM_BYTES = 10000, 1 << 20
@@ -86,10 +87,19 @@ def describe_differing_tables(copies: Mapping[str, TableCopies], database: str) 
         if len(set(counts.values())) > 1 or len(checksums) > 1:
             listed = ", ".join(f"{rows}{'+' * (rows == MAX_COUNTED_ROWS)} on {name}" for name, rows in counts.items())
             text = f"the table {table} has different rows on the nodes ({listed})"
-            command = (
-                f"(umask 077; mariadb-dump --single-transaction --skip-add-locks -- {database} {quote(table)} > "
-                f"table.sql) && mariadb --binary-mode {database} < table.sql"
-            )
-            advice = f"while nobody writes to it, run this on the node with the right rows: {command}"
+            command = _build_reload_command(database, table)
+            advice = f"while nobody writes to it, run this here, where NODE has the right rows: {command}"
             problems.append(build_table_problem("table-differs", text, command, advice))
     return problems[:MAX_DETAILED_TABLES]
+
+
+def _build_reload_command(database: str, table: str) -> str:
+    """Return the command that copies one node's table to all nodes.
+
+    The site's own account loads the dump, because the site has written the triggers in it (decision 0050).
+    """
+    style = hints.get_style()
+    with hints.use_style(replace(style, is_webha=True)):  # pyinfra has no tasks for these two commands
+        ssh, client = str(hints.TaskHint("ssh")), str(hints.TaskHint("sql", site=style.site))
+    dump = f"mariadb-dump --single-transaction --skip-add-locks -- {database} {quote(table)}"
+    return f"(umask 077; {ssh} NODE {dump} > table.sql) && {client} --binary-mode < table.sql"

@@ -1,5 +1,6 @@
 """The comparison of the nodes' tables, with the output of a real MariaDB."""
 
+import os
 import subprocess
 from dataclasses import replace
 
@@ -7,9 +8,10 @@ import pytest
 
 from webha.ground.problem import list_messages
 from webha.site.table_copies import build_table_copies_script, describe_differing_tables, parse_table_copies
-from webha_node.system import sql
+from webha_node.system import hints, sql
 
 from ..node.mariadb import PRESENT, server
+from ..stubs import fake_program
 
 __all__ = ["server"]
 pytestmark = PRESENT
@@ -53,3 +55,24 @@ def test_table_comparison_skips_recently_written_tables_if_nodes_are_at_differen
 def test_truncated_table_checksum_output_raises_an_error():
     with pytest.raises(ValueError, match="unpack"):
         parse_table_copies("version\t11.8\nwsrep_last_committed\t7\nrows\tusers\t1\n")
+
+
+@pytest.mark.parametrize(("definer", "is_accepted"), [("web", True), ("root", False)])
+def test_advice_reloads_a_table_and_its_triggers_with_only_the_sites_privileges(
+    server, copies, tmp_path, definer, is_accepted
+):
+    trigger = f"CREATE DEFINER={definer}@localhost TRIGGER bump BEFORE INSERT ON {NAME} FOR EACH ROW SET NEW.b=99"
+    right = read_copies(server, f"INSERT INTO {NAME} VALUES (1, 1); {trigger}")
+    with hints.use_style(hints.HintStyle(is_webha=False, site="shop")):
+        (problem,) = describe_differing_tables({"a": copies, "b": right}, "drupal")
+    client = "mariadb --user=web --password='of the site' --database=drupal"
+    cases = f"""'ssh NODE '*) shift 2; "$@";; 'sql --site shop '*) shift 3; {client} "$@";; *) exit 2"""
+    fake_program(tmp_path, "webha", f'case "$*" in {cases};; esac')
+    (tmp_path / ".my.cnf").write_text(f"[client]\nsocket={sql.SOCKET_PATH}\n")
+    environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": str(tmp_path)}
+    result = subprocess.run(
+        ["sh", "-c", problem.command], cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+    )
+    assert (result.returncode == 0) == is_accepted, result.stderr
+    assert server.run_query(f"SET NAMES utf8mb4; SELECT * FROM {NAME}").split() == ["1", "1"]
+    assert ("bump" in server.run_query("SET NAMES utf8mb4; SHOW TRIGGERS")) == is_accepted
