@@ -13,6 +13,8 @@ from unittest.mock import Mock
 
 import pytest
 from paramiko import ChannelFile
+from pyinfra.api import facts as pyinfra_facts
+from pyinfra.api import operations as pyinfra_operations
 from pyinfra.connectors import util
 
 from webha.cli import display
@@ -203,6 +205,19 @@ def test_output_over_ssh_that_is_not_utf8_is_read_to_its_end(monkeypatch):
     lines = Queue()
     util.read_buffer("stdout", ChannelFile(Mock(recv=Mock(side_effect=[b"a\xff\nb\n", b""])), "r"), lines)
     assert [line.line for line in lines.queue] == ["a\\xff", "b"]
+
+
+@pytest.mark.parametrize("module", [pyinfra_facts, pyinfra_operations])
+def test_full_log_escapes_a_nodes_output_but_parsers_get_it_unchanged(monkeypatch, module):
+    printed = []
+    monkeypatch.setattr(util, "read_buffer", util.read_buffer)
+    monkeypatch.setattr(util, "echo", lambda line, **_: printed.append(line))
+    monkeypatch.setattr("pyinfra.api.util.logger", Mock(error=printed.append))
+    pyinfra_patches.install_tolerant_decoding()
+    output = util.read_output_buffers([b"a\x1b]0;\rb\n"], [], None, print_output=True, print_prefix="web1 ")
+    module.print_host_combined_output(Mock(print_prefix="web1 "), output)
+    assert printed == ["web1 a\\x1b]0;\\rb"] * 2
+    assert output.stdout_lines == ["a\x1b]0;\rb"]
 
 
 def run_python(code):

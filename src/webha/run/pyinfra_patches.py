@@ -11,6 +11,7 @@ import inspect
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache, partial, wraps
 from importlib import import_module
 from importlib.metadata import version
@@ -123,6 +124,10 @@ _LOG_AND_TABLES = (
 _READ_BUFFER = Patch(
     "pyinfra.connectors.util", "read_buffer", "(name, io, output_queue, print_output=False, print_func=None)"
 )
+_PRINT_FAILED_OUTPUT = tuple(
+    Patch(module, "print_host_combined_output", "(host, output)")
+    for module in ("pyinfra.api.operations", "pyinfra.api.facts")
+)
 # Not CliError: pyinfra raises it only before it connects, when there is nothing to add to it.
 _SHOW_METHODS = tuple(
     Patch("pyinfra_cli.exceptions", "show", "(self, file=None)", class_name)
@@ -203,15 +208,27 @@ def wrap_error_display(wrapper: Wrapper) -> None:
 
 
 def install_tolerant_decoding() -> None:
-    """Escape bytes in a command's output that are not UTF-8, and control characters on its standard error."""
+    """Escape bytes in a command's output that are not UTF-8, and control characters on its standard error.
+
+    Control characters on standard output are escaped only where pyinfra prints them, because facts parse that text.
+    """
     with suppress(PyinfraError):
         _READ_BUFFER.wrap(_read_tolerantly)
+    for patch in _PRINT_FAILED_OUTPUT:
+        with suppress(PyinfraError):
+            patch.wrap(_print_escaped_output)
+
+
+def _print_escaped_output(print_output: Wrapper, host: Host, output: Any) -> None:
+    print_output(host, [replace(line, line=escape_lines(line.line)) for line in output])
 
 
 def _read_tolerantly(read: Wrapper, name: str, stream: Any, *arguments: Any, **options: Any) -> None:
     if hasattr(stream, "channel"):  # paramiko decodes strictly in text mode
         stream = type(stream)(stream.channel, "rb")
     lines = (line if isinstance(line, str) else line.decode(errors="backslashreplace") for line in stream)
+    if format_line := options.get("print_func"):
+        options["print_func"] = lambda line: format_line(escape_lines(line))
     read(name, map(escape_lines, lines) if name == "stderr" else lines, *arguments, **options)
 
 
