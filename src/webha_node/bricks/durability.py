@@ -14,7 +14,7 @@ from pathlib import Path
 from webha_node.gluster.verification import BRICK_STATE_DIR
 from webha_node.system import files
 from webha_node.system.commands import capture_stdout
-from webha_node.trees.paths import TOP, scan_folder
+from webha_node.trees.paths import TOP, join_path, scan_folder
 
 MARKER_NAME = f"{BRICK_STATE_DIR}/synchronous"  # written after the last attribute; it inherits the attribute too
 _UNSUPPORTED = "unsupported"
@@ -36,7 +36,7 @@ def make_synchronous(brick: Path) -> None:
         marker.unlink(missing_ok=True)
         is_supported = _is_flag_inherited(marker.parent)
         for _ in range(_MAX_PASSES if is_supported else 0):
-            if not _flag_tree(str(brick.resolve())):
+            if not _flag_tree(brick.resolve()):
                 break
         files.sync_file_system(brick)
         files.write_atomically(marker, "" if is_supported else _UNSUPPORTED)
@@ -67,7 +67,7 @@ def describe_risk(brick: Path) -> str:
 def _is_flag_inherited(folder: Path) -> bool:
     """Try the attribute. Some file systems reject it, and Btrfs does not pass it on to new files."""
     try:
-        _flag_tree(str(folder))
+        _flag_tree(folder)
     except OSError as error:
         if error.errno not in _UNSUPPORTED_ERRORS:
             raise
@@ -80,23 +80,37 @@ def _is_flag_inherited(folder: Path) -> bool:
         trial.unlink()
 
 
-def _flag_tree(name: str, parent: int | None = None) -> int:
-    """Set the attribute on a file or a tree, and return the number of changes. Links are not followed."""
+def _flag_tree(tree: Path) -> int:
+    """Set the attribute on a tree, and return the number of changes. Links are not followed.
+
+    Only one folder is open at a time, because a tree can be deeper than the limit on open files.
+    """
+    changes, waiting = _set_flag(str(tree)), [TOP]
+    while waiting:
+        folder = waiting.pop()
+        for entry in scan_folder(tree, folder):
+            if entry.is_dir(follow_symlinks=False):
+                changes += _set_flag(entry.path)  # before its listing, so that later entries inherit the attribute
+                waiting.append(join_path(folder, entry.name))
+            elif entry.is_file(follow_symlinks=False):
+                changes += _set_flag(entry.path)
+    return changes
+
+
+def _set_flag(path: str) -> int:
+    """Set the attribute on one file or folder, and return the number of changes."""
     try:
-        descriptor = os.open(name, _OPEN_FLAGS, dir_fd=parent)
+        descriptor = os.open(path, _OPEN_FLAGS)
     except OSError as error:
         if error.errno in (errno.ENOENT, errno.ELOOP):  # the site has just deleted or replaced it
             return 0
         raise
     try:
-        flags, changes = _read_flags(descriptor), 0
-        if not flags & _SYNC_FLAG:  # before the listing, so that later entries inherit it
-            fcntl.ioctl(descriptor, _SET_FLAGS, struct.pack("I", flags | _SYNC_FLAG))
-            changes = 1
-        for entry in scan_folder(Path(f"/proc/self/fd/{descriptor}"), TOP):
-            if entry.is_dir(follow_symlinks=False) or entry.is_file(follow_symlinks=False):
-                changes += _flag_tree(entry.name, descriptor)
-        return changes
+        flags = _read_flags(descriptor)
+        if flags & _SYNC_FLAG:
+            return 0
+        fcntl.ioctl(descriptor, _SET_FLAGS, struct.pack("I", flags | _SYNC_FLAG))
+        return 1
     finally:
         os.close(descriptor)
 

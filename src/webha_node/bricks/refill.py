@@ -2,7 +2,6 @@
 
 import filecmp
 import os
-import shutil
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -11,6 +10,7 @@ from webha_node.bricks.model import EXCHANGE_DIR_NAME, KEPT_DIR, Values
 from webha_node.gluster import counters, verification
 from webha_node.gluster.docroot import REPLACEMENT_MARKER_PATH
 from webha_node.system import files
+from webha_node.system.commands import run
 from webha_node.system.disk_space import NoSpaceError, require_free_space, round_to_blocks
 from webha_node.system.hints import OptionHint
 from webha_node.system.refusal import ChangeRefusedError
@@ -39,7 +39,7 @@ def empty_brick(values: Values, discard: bool) -> None:
         if not discard and path not in _DISPOSABLE:
             entry.rename(brick / UNSORTED_DIR / path)
         elif entry.is_dir() and not entry.is_symlink():
-            shutil.rmtree(entry)
+            _remove_tree(entry)
         else:
             entry.unlink()
     for attribute in os.listxattr(brick):  # without the volume's ID, glusterd does not start the empty brick
@@ -62,6 +62,12 @@ def prune_old_files(values: Values) -> None:
             Path(folder).rmdir()
     if kept_dir := _archive_unsorted_files(brick):
         print(f"The old files of {values.name} that differ from the current ones are in {kept_dir} there.")
+
+
+def _remove_tree(folder: Path) -> None:
+    result = run("rm", "-rf", "--", str(folder), seconds=None)  # shutil.rmtree fails on a very deep tree
+    if result.returncode != 0:
+        raise OSError(result.stderr.strip())
 
 
 def _archive_unsorted_files(brick: Path) -> Path | None:

@@ -1,15 +1,16 @@
 """Paths inside a tree. They are relative strings, because Path objects are too slow for a million files."""
 
+import errno
 import os
 import re
 import stat
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
-sys.setrecursionlimit(max(sys.getrecursionlimit(), 5000))  # the walks are recursive, and a path may have 2,000 folders
+sys.setrecursionlimit(max(sys.getrecursionlimit(), 5000))  # some walks are recursive, and a path may have 2,000 folders
 
 TOP = ""  # the path of the tree itself
 
@@ -48,6 +49,13 @@ def read_status(tree: Path, path: str) -> os.stat_result | None:
         return os.lstat(f"{tree}/{path}")
     except (FileNotFoundError, NotADirectoryError):
         return None
+    except OSError as error:
+        if error.errno != errno.ENAMETOOLONG:
+            raise
+    parent, _, name = path.rpartition("/")
+    with suppress(FileNotFoundError, NotADirectoryError), open_folder(tree, parent) as descriptor:
+        return os.lstat(name, dir_fd=descriptor)
+    return None
 
 
 def has_content(status: os.stat_result | None) -> bool:
@@ -85,17 +93,16 @@ def walk_files(
     tree: Path, excluded: Exclusions = NO_EXCLUSIONS, folder: str = TOP
 ) -> Iterator[tuple[str, os.stat_result]]:
     """Yield the path and status of each regular file, sorted by name within each folder."""
-    entries = sorted(
-        (entry.name, entry.is_dir(follow_symlinks=False))
-        for entry in scan_folder(tree, folder)
-        if entry.is_file(follow_symlinks=False) or entry.is_dir(follow_symlinks=False)
-    )
-    for name, is_folder in entries:
-        path = join_path(folder, name)
-        if path in excluded:
-            continue
+    waiting = [(folder, True)]
+    while waiting:
+        path, is_folder = waiting.pop()
         if is_folder:
-            yield from walk_files(tree, excluded, path)
+            children = (
+                (join_path(path, entry.name), entry.is_dir(follow_symlinks=False))
+                for entry in scan_folder(tree, path)
+                if entry.is_file(follow_symlinks=False) or entry.is_dir(follow_symlinks=False)
+            )
+            waiting += sorted((child for child in children if child[0] not in excluded), reverse=True)
         elif status := read_status(tree, path):
             yield path, status
 
