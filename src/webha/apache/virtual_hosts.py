@@ -76,7 +76,6 @@ def _render_virtual_hosts(
         health_port=data.health_port,
         health_root=manifest.HEALTH_DIR,
         socket=php.health_page_socket,
-        has_check_pages=bool(data.shared_sites),
         active_port=data.active_url_port,
         active_page=manifest.ACTIVE_PAGE_PATH,
         active_sources=[*(node.address for node in nodes), *format_networks(data.web_sources)],

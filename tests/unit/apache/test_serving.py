@@ -163,3 +163,11 @@ def test_download_from_php_keeps_its_length(server, method, status):
 def test_own_icons_folder_is_served_despite_debians_alias(server):
     server.publish("icons/cart.svg", "an icon")
     assert server.ask("/icons/cart.svg")[:2] == (200, "an icon")
+
+
+def test_missing_check_page_is_not_passed_to_php_fpm_before_render_on_all_nodes_is_applied(server):
+    """The deploy that turns that setting on starts HAProxy's checks before it reloads Apache."""
+    log = Path(server.folder, "error.log")
+    former_size = log.stat().st_size
+    assert server.ask("/render@main.php", "health")[0] == 404
+    assert b"Primary script unknown" not in log.read_bytes()[former_size:]
