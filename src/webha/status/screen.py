@@ -58,5 +58,5 @@ def print_report_and_exit(report: Report, file: str | None) -> None:
         if getattr(state, "failed_hosts", None) and not outcome.has_reached_a_node(state):
             raise UnhealthyError(outcome.describe_failed_logins(state))  # the cluster itself may be healthy
         unhealthy = ", ".join(get_layer_label(name) for name, layer in report.layers.items() if not layer.healthy)
-        raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/problems.md")
+        raise UnhealthyError(f"the cluster is not healthy: {unhealthy}. What to do: docs/problem-codes.md")
     sys.exit(0)

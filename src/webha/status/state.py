@@ -205,7 +205,7 @@ class Report(JsonSerializable):
 
     The lock and the journal are informational and do not affect health.
 
-    docs/monitoring.md describes its JSON. The diagnosis is None if all is healthy. ``shown`` has each layer's findings
+    docs/status.md describes its JSON. The diagnosis is None if all is healthy. ``shown`` has each layer's findings
     as the screen lists them; it is empty if no node answers.
     """
 
