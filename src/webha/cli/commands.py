@@ -1,6 +1,7 @@
 """The ``webha`` command group, and ``webha settings``."""
 
 import textwrap
+from difflib import get_close_matches
 from pprint import pformat
 
 import click
@@ -60,14 +61,17 @@ def settings(word: str) -> None:
     if not keys and word.lower().startswith("staging"):
         keys = ["further_sites"]
     if not keys:
-        raise click.BadParameter(f"no setting has {word!r} in its name; 'webha settings' lists them all")
+        similar = get_close_matches(word.lower(), [*map(get_preferred_name, VALIDATORS)])
+        suggestion = f" (did you mean {' or '.join(similar)}?)" if similar else ""
+        raise click.BadParameter(f"no setting has {word!r} in its name{suggestion}; 'webha settings' lists them all")
     for key in keys:
         default = getattr(Settings, key)
-        click.echo(f"{get_preferred_name(key)} = {pformat(default, width=100, sort_dicts=False)}  # the default")
+        click.echo(f"{get_preferred_name(key)} (default: {pformat(default, width=100, sort_dicts=False)})")
         description = read_descriptions()[key]
         if get_preferred_name(key) != key:
             description += f" Its other name is {key}."
         click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
+    click.echo("\nThis command shows only defaults. Your own values are in group_data/all.py.")
 
 
 cli.add_command(check.check)

@@ -121,7 +121,7 @@ def test_every_option_documented_in_a_task_file_is_a_known_webha_option(task: ta
 
 def test_webha_settings_has_a_description_for_every_setting() -> None:
     assert read_descriptions().keys() == VALIDATORS.keys()
-    assert "backup_target = None" in CliRunner().invoke(cli, ["settings", "backup"]).output
+    assert "backup_target (default: None)" in CliRunner().invoke(cli, ["settings", "backup"]).output
 
 
 @pytest.mark.parametrize(
@@ -133,6 +133,7 @@ def test_webha_settings_has_a_description_for_every_setting() -> None:
         ("update --site-code elsewhere", 2, "site_code"),
         ("maintenance", 2, "NODE"),
         ("settings nothing_like_it", 2, "lists them all"),
+        ("settings bakup_target", 2, "did you mean backup_target"),
     ],
 )
 def test_wrong_webha_usage_exits_with_an_error_code_and_an_explanation(
