@@ -259,7 +259,7 @@ def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path:
 
     converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
     _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "drupal_install=False")
-    assert f"{account.name}/homedir/mail" in deploy.text.partition("not sent: ")[2]
+    assert f"{account.name}/homedir/mail" in deploy.text.partition("not used for that: ")[2]
     converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
     wait_for_healthy_cluster()
     assert "Written through the VIP" in page()

@@ -116,7 +116,7 @@ def describe_selection(source: object, names: Iterable[str], selected: str, dest
     listed = ", ".join(sorted(others)[:_MAX_LISTED]) + (
         f" and {len(others) - _MAX_LISTED} more" if len(others) > _MAX_LISTED else ""
     )
-    return f"{source}: {selected or 'everything'} {destination}" + (f"; not sent: {listed}" if others else "")
+    return f"{source}: {selected or 'everything'} {destination}" + (f"; not used for that: {listed}" if others else "")
 
 
 def _is_part_of_code(folder: str, sites: Sequence[Site], drush_archive: str | None = None) -> bool:

@@ -128,3 +128,10 @@ def test_code_that_needs_a_newer_php_is_accepted_with_that_version(tmp_path):
     write_folder(tmp_path / "site", SITE | {"wp-includes/version.php": version})
     assert run_check(tmp_path, "site")[0] == 3
     assert run_check(tmp_path, "site", "--php-version", "8.5")[0] == 0
+
+
+@pytest.mark.parametrize(("folder", "is_wrong"), [("media", False), ("media/2026", True), ("themes", True)])
+def test_check_warns_of_a_folder_that_does_not_look_like_uploads(tmp_path, folder, is_wrong):
+    write_folder(tmp_path / "old", {"media/2026/01/a.jpg": "image", "themes/shop/style.css": "body {}"})
+    code, output = run_check(tmp_path, "--files", f"old/{folder}")
+    assert (code, "does not look like the site's uploads" in output) == (0, is_wrong), output

@@ -77,7 +77,7 @@ def list_sent(contents, tmp_path):
 def test_only_the_sites_code_is_deployed_from_a_hosting_backup(pack, tmp_path, capsys, *, names, app, code):
     uploads_in_code = {WP[-1], FIXTURE[-1], f"web/{FIXTURE[-1]}"}
     assert list_sent(find_application_root(pack(names), app), tmp_path) == set(code) - uploads_in_code
-    assert f"becomes the site's code ({app.title}); not sent: " in capsys.readouterr().err
+    assert f"becomes the site's code ({app.title}); not used for that: " in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from webha.formats import normalized_tar
 from webha.formats.errors import ReleaseError
-from webha.formats.site_locator import SiteParts, locate_site_parts, require_single_candidate
+from webha.formats.site_locator import SiteParts, format_names, locate_site_parts, require_single_candidate
 from webha.formats.unsupported_sites import OLD_DRUPAL_SIGN
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.php_versions import PHP_VERSIONS
@@ -21,7 +21,7 @@ from webha.site.source.wp_content import find_lone_content
 from webha.site.transfer.dump_tables import describe_table_problem
 from webha.site.transfer.dumps import prepare_dump
 from webha.site.transfer.inputs import expand_path
-from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
+from webha.site.transfer.uploads import describe_filename_problems, has_signs_of_uploads, read_uploads_archive
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS, App
 from webha_node.site.transfer.table_prefix import find_prefixes
 
@@ -151,6 +151,12 @@ class InputCheck:
         uploads = read_uploads_archive(expand_path(path), private=title != "uploads")
         if not uploads.file_count:
             raise ReleaseError(f"{path} has no files: name the folder that has the {title}")
+        if title == "uploads" and self._app is not PHP and not has_signs_of_uploads(uploads.held):
+            top_level_names = sorted({name.partition("/")[0] for name in uploads.held.iter_names()})
+            self.notes.append(
+                f"{path} does not look like the site's uploads (its top has {format_names(top_level_names)}), and an "
+                "import would publish all of it: check that it is wp-content/uploads or sites/default/files"
+            )
         self._data_bytes += uploads.unpacked_bytes
         self.found.append(f"{_format_size(uploads.unpacked_bytes)} of {title}, file count {uploads.file_count}")
         self.notes += describe_filename_problems(uploads.held)

@@ -167,6 +167,11 @@ def _is_uploads_folder(contents: ArchiveContents) -> bool:
     return has_htaccess or any(map(_DATED_PATH.match, contents.iter_names()))
 
 
+def has_signs_of_uploads(contents: ArchiveContents) -> bool:
+    """Return True if the selected folder has the name or the layout of Drupal's or WordPress's uploads."""
+    return (contents.path / contents.top).resolve().name in UPLOAD_DIR_NAMES or _is_uploads_folder(contents)
+
+
 def _select_private_files(archive: ArchiveContents) -> ArchiveContents:
     if archive.path.is_dir() and archive.path.resolve().name == "private":
         return archive
