@@ -26,7 +26,7 @@ from pyinfra.context import state
 from webha.lock import commands, decisions
 from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock, decode_lock
-from webha.run import changes, fact_cache, inputs, outcome, pyinfra_patches, summary
+from webha.run import changes, fact_cache, inputs, login_errors, outcome, pyinfra_patches, summary
 from webha.run.current import get_run
 from webha.run.refusal import RunRefusedError, format_refusal, refuse_run
 from webha.run.remote import get_operation_privileges, query_fact, run_or_none, run_or_raise
@@ -143,7 +143,7 @@ class DeployLock(BaseStateCallback):
         if refusals and not status.unknown:
             raise LockHeldError(refusals, status.held[0])
         if refusals:
-            refuse_run(*refusals)
+            refuse_run(*refusals, *login_errors.get_advice(lock_states).values())
         self.existing_locks = {
             name: lock_state.lock
             for name, lock_state in lock_states.items()

@@ -1,15 +1,18 @@
 """The advice for a login that has failed, by its cause."""
 
+import os
 import re
 import shlex
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from pathlib import Path
 
 import gevent
 from paramiko import SSHException
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.api.host import Host
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.util import CommandOutput
 
 from webha.run.connection import get_ssh_transport
 from webha.run.current import get_run
@@ -52,6 +55,23 @@ def advise_on_error(node: str, error: str, port: object = None, known_hosts: str
     if "Authentication error" in error:
         return f"{node} {KEY_REFUSED}; check the user and the key in inventory.py, and the account's expiry"
     return ""
+
+
+def has_terminal() -> bool:
+    """Return True if a password prompt can reach the user. Like getpass, this first tries the controlling terminal."""
+    with suppress(OSError), Path("/dev/tty").open("rb"):
+        return True
+    return os.isatty(0)
+
+
+def run_without_sudo_prompt(
+    _run_with_prompt: object, host: Host, _arguments: object, execute: Callable[[], tuple[int, CommandOutput]]
+) -> tuple[int, CommandOutput]:
+    """Run a command once. If sudo wants a password, record the advice instead of asking for one."""
+    status, output = execute()
+    if status and (advice := advise_on_session(host.name, output.stderr)):
+        get_run().get_part(_AdviceByNode)[host.name] = advice
+    return status, output
 
 
 def examine_sessions(hosts: Iterable[Host]) -> None:

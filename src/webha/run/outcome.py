@@ -18,8 +18,10 @@ from pyinfra.api.state import State, StateOperationHostData, StateStage
 from pyinfra.context import ctx_host
 
 from webha.run import changes, failure, login_errors, pyinfra_patches, summary
+from webha.run.arguments import get_needed_nodes
 from webha.run.refusal import RunRefusedError
 from webha.settings.schema import Settings
+from webha_node.system.task_commands import NeededNodes
 
 
 def require_completion() -> None:
@@ -46,10 +48,12 @@ def has_reached_a_node(state: State) -> bool:
 def describe_failed_logins(state: State) -> str:
     names = ", ".join(sorted(host.name for host in state.failed_hosts))
     advice = login_errors.get_advice(sorted(host.name for host in state.failed_hosts))
+    is_partial = not state.failed_hosts.issuperset(list_nodes(state))
+    rule = " This command needs all nodes." if is_partial and get_needed_nodes() is NeededNodes.ALL else ""
     # For a refused key, the general advice is right, and shorter than one sentence for each node.
     if not all(login_errors.KEY_REFUSED in text for text in advice.values()):
         return f"cannot log in to {names}: {'; '.join(advice.values())}"
-    return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py."
+    return f"cannot log in to {names}. Check the machines, and their addresses and login in inventory.py.{rule}"
 
 
 def list_nodes(state: State) -> list[Host]:

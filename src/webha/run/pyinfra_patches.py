@@ -106,6 +106,9 @@ CHANGE_REPORTS = (
 )
 INCLUDE = Patch("pyinfra.local", "include", "(filename, data=None)")
 SSH_LOGIN = Patch("pyinfra.connectors.ssh", "connect", "(self)", "SSHConnector")
+SUDO_RETRY = Patch(
+    "pyinfra.connectors.ssh", "execute_command_with_sudo_retry", "(host, command_arguments, execute_command)"
+)
 FAIL_HOSTS = Patch("pyinfra.api.state", "fail_hosts", "(self, hosts_to_fail, activated_count=None)", "State")
 _COMMAND_LINE = Patch("pyinfra_cli.main", "cli", "(*args, **kwargs)")
 _HOST_METHODS = (

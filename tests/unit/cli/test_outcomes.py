@@ -68,6 +68,7 @@ def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_comman
         assert_ending(outcome, get_refusal_code(cell.program), SINGLE_SURVIVOR)
     else:
         assert_ending(outcome, 1, "cannot log in to nodoha3.")
+        assert ("needs all nodes" in outcome.last_line) == (read_promised_nodes(cell.command.name) == "all")
     assert outcome.has_reached_job == (outcome.exit_code == 0)
 
 
