@@ -8,6 +8,7 @@ from webha.patch.plan import PatchPlan
 from webha.run.fact_cache import operation
 from webha.run.remote import run_or_refuse
 from webha.run.summary import add_final_note
+from webha.run.undo import add_update_undo_note
 from webha.site.facts import SiteReleases
 
 
@@ -39,9 +40,14 @@ def store_updates(plan: PatchPlan) -> Commands:
 
         store_updates(plan=plan)
     """
+    site = plan.source.data.site
+    is_resumed = plan.base == plan.release.name  # then no activation in this run names the rollback
+    volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip) if is_resumed else None
 
     def store_and_report() -> None:
-        add_final_note(plan.source.data.site.message_prefix + plan.source.store(plan.patch))
+        add_final_note(site.message_prefix + plan.source.store(plan.patch))
         plan.patch.discard()
+        if volume and volume.before:
+            add_update_undo_note(site.name, volume.before, has_changed_database=volume.schema)
 
     yield from run_or_refuse(store_and_report)

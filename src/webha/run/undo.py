@@ -23,3 +23,9 @@ def add_undo_note(action: str, task: str, site: str, options: Mapping[str, str],
     other_overrides = ", ".join(sorted(overrides - {"backup_target"}))
     condition = f" (with the same {other_overrides} as in this run)" if other_overrides else ""
     summary.add_closing_note(f"To undo {action}{condition}: {hint}")
+
+
+def add_update_undo_note(site: str, former_release: str, *, has_changed_database: bool) -> None:
+    """End the run with the rollback that undoes an update."""
+    action = "the update, and discard all later writes" if has_changed_database else "the update"
+    add_undo_note(action, "rollback", site, {"release": former_release}, confirm=has_changed_database)

@@ -33,6 +33,7 @@ from webha_node.site.file_list import PROGRAM_DIGEST_KEY
 from webha_node.site.htaccess import METADATA_KEY
 from webha_node.site.journal import FILE_NAME, UNFINISHED_PHASES
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
+from webha_node.site.release_store import UNDONE_SUFFIX
 from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.site.web_server import SERVED_RELEASE_FILE
@@ -268,6 +269,7 @@ class SiteReleases(Probe[ReleaseState]):
                 for filename in filenames
                 if filename.endswith(".sql.gz") and filename[0] != "."
             ),
+            undone=tuple(name.removesuffix(UNDONE_SUFFIX) for name in filenames if name.endswith(UNDONE_SUFFIX)),
             before=journal.get("old")
             if journal.get("phase") == "done" and journal.get("why") != REASON_REQUESTED
             else None,

@@ -30,7 +30,7 @@ from webha.run.remote import (
     run_or_refuse,
 )
 from webha.run.summary import add_final_note
-from webha.run.undo import add_undo_note
+from webha.run.undo import add_undo_note, add_update_undo_note
 from webha.site import staging_notes
 from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -431,9 +431,7 @@ def _add_rollback_note(request: protocol.SiteRequest, result: dict[str, Any], wh
             "the rollback, and discard all later writes", "rollback", where.name, {"release": result["before"]}
         )
     elif isinstance(request, protocol.ActivateRelease):
-        has_changed_database = bool(result.get("schema"))
-        action = "the update, and discard all later writes" if has_changed_database else "the update"
-        add_undo_note(action, "rollback", where.name, {"release": result["before"]}, confirm=has_changed_database)
+        add_update_undo_note(where.name, result["before"], has_changed_database=bool(result.get("schema")))
 
 
 def _distribute_release(node_names: Iterable[str], release: str, all_nodes: NodeRunner) -> None:

@@ -258,8 +258,12 @@ def decide_replacement(volumes: Mapping[str, ReleaseState | None], site: SiteSta
 
 
 def select_releases_to_prune(volume: ReleaseState | None, keep: int) -> tuple[str, ...]:
-    """Return the inactive releases to delete: all but the ``keep`` newest and the previous one."""
+    """Return the inactive releases to delete: all but the ``keep`` newest and the previous one.
+
+    An undone release stays while it is among the newest, because of its dump, but it displaces none that has worked.
+    """
     if volume is None or volume.unfinished or volume.running is None:
         return ()
     inactive = [release for release in volume.placed if release != volume.running]
-    return tuple(release for release in inactive[keep:] if release != volume.before)
+    working = [release for release in inactive if release not in volume.undone]
+    return tuple(release for release in inactive[keep:] if release not in (volume.before, *working[:keep]))

@@ -10,6 +10,7 @@ request, so that what they write from then on is kept.
 """
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from subprocess import SubprocessError
@@ -19,7 +20,7 @@ from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
 from webha_node.site.page_checks import PageCheck
-from webha_node.site.release_store import UNDONE_DUMP_SUFFIX, differs_in_static_files_only
+from webha_node.site.release_store import UNDONE_DUMP_SUFFIX, UNDONE_SUFFIX, differs_in_static_files_only
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
@@ -97,6 +98,8 @@ def change_release(
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
         reverted = revert_change(application, entry)
+        with suppress(OSError):  # the volume may be full
+            (root / layout.RELEASES_DIR / f"{new}{UNDONE_SUFFIX}").touch()
         _refuse_if_dump_did_not_fit(root, error, entry, previous)
         return _add_aftermath(root, reverted, pages) if commands.check_paths and entry.phase != "begun" else reverted
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
@@ -142,6 +145,7 @@ def finish_change(application: Application, entry: Journal) -> Journal:
     if entry.closed:
         entry = _record_phase(application.root, entry, "opening")
         application.set_maintenance_mode(entry.new, False)
+    (application.root / layout.RELEASES_DIR / f"{entry.new}{UNDONE_SUFFIX}").unlink(missing_ok=True)
     return _record_phase(application.root, entry, "done")
 
 

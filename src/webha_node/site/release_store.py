@@ -17,6 +17,7 @@ from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
 from webha_node.trees.copying import PARALLEL_WRITERS
 
+UNDONE_SUFFIX = ".undone"  # of an empty file that exists if the last update to a release has failed
 UNDONE_DUMP_SUFFIX = ".undone.sql.gz"  # of the dump from before a failed update to a release
 COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
 
@@ -173,7 +174,8 @@ def remove_release(root: Path, release: str) -> None:
     if release == layout.get_current_release(root):
         raise LayoutError(f"the release {release} runs")
     release_dir = layout.get_release_dir(root, release)
-    for suffix in (".json", ".sql.gz", UNDONE_DUMP_SUFFIX, ".tar.gz", local_releases.CHANGES_SUFFIX, file_list.SUFFIX):
+    code_suffixes = (".tar.gz", local_releases.CHANGES_SUFFIX, file_list.SUFFIX)
+    for suffix in (".json", ".sql.gz", UNDONE_SUFFIX, UNDONE_DUMP_SUFFIX, *code_suffixes):
         (root / RELEASES_DIR / f"{release}{suffix}").unlink(missing_ok=True)
     if release.endswith(layout.LOCAL_SUFFIX):
         local_releases.remove_local_copies(root, [release])

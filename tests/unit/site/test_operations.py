@@ -4,13 +4,15 @@ import json
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from tests.unit.site.source.test_archive import write_release
 from webha import compat_operations
 from webha.machine.facts import Files
-from webha.run import context, remote
+from webha.patch.operations import store_updates
+from webha.run import context, remote, summary
 from webha.run.distribution import Distribution
 from webha.settings.schema import Settings
 from webha.site import operations as site
@@ -289,3 +291,13 @@ def test_site_update_reports_the_nodes_that_it_reached(monkeypatch: pytest.Monke
     monkeypatch.setattr(site, "add_final_note", notes.append)
     run_operation(site.activate_release, build_node_states(FLAT), REQUESTED, NAMES, LOCATION)
     assert notes == [f"the release {NEW} runs on nodoha, nodoha2, nodoha3; before: {OLD}"]
+
+
+def test_resumed_patch_names_the_rollback_that_undoes_it(monkeypatch: pytest.MonkeyPatch):
+    notes = []
+    monkeypatch.setattr(summary, "add_closing_note", notes.append)
+    plan = Mock(base=NEW, release=REQUESTED, source=Mock(data=Settings({}), store=lambda _: "stored"))
+    execute_operation(store_updates, plan, facts={SiteReleases: ACTIVE}).commands[0].function()
+    (note,) = notes
+    assert note.startswith("To undo the update: ")
+    assert OLD in note

@@ -190,3 +190,8 @@ def test_repeated_rollback_switches_a_node_that_still_serves_the_other_release()
     verdict = decide_rollback(states, SITE, None, confirmed=False)
     assert verdict.action == "follow"
     assert verdict.reason.startswith("nodoha runs another release")
+
+
+def test_undone_release_does_not_displace_a_working_one_from_site_keep():
+    volume = replace(ACTIVE, running="6", before="4", placed=("6", "5", "4", "3", "2", "1"), undone=("5", "3"))
+    assert select_releases_to_prune(volume, 2) == ("3", "1")

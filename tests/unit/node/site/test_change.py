@@ -261,3 +261,11 @@ def test_release_change_without_space_for_the_dump_is_refused_and_keeps_the_jour
         change.roll_back_with_database(site, OLD) if with_database else change.change_release(site, OLD, OLD, print)
     assert_release_is_active(root, NEW)
     assert (site.closed, journal.read_entry(root)) == (False, last_update)
+
+
+def test_release_is_marked_as_undone_until_an_update_to_it_succeeds(root):
+    marker = root / layout.RELEASES_DIR / f"{NEW}.undone"
+    update_site(FakeSite(root, fails="answers"))
+    assert marker.exists()
+    update_site(FakeSite(root))
+    assert not marker.exists()
