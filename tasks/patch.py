@@ -25,7 +25,7 @@ from webha.patch.operations import assert_same_release, store_updates
 from webha.patch.plan import plan_patch, select_sites
 from webha.patch.selection import Selection
 from webha.run import context
-from webha.site import operations, preflight, update_commands
+from webha.site import preflight, update_commands
 from webha.site.source.requested import resolve_release
 from webha.steps import site_update
 
@@ -41,7 +41,7 @@ if context.is_cluster_node():
         assert_same_release(name="Patch: no other update meanwhile", plan=plan)
 
         for data in host.loop(sites):  # type: ignore[no-untyped-call]
-            site, step = data.site, data.site.name_step("Patch")
+            step = data.site.name_step("Patch")
             release = plan.release if data is live else resolve_release(plan.release.release, local=True)
             commands = replace(
                 update_commands.read_update_commands(data),
@@ -49,19 +49,8 @@ if context.is_cluster_node():
                 check_paths=update_commands.list_check_paths(data),
             )
 
-            operations.unpack_release(
-                name=f"{step}: release unpacked", wanted=release, where=site, php_version=site.php_version
-            )
-
-            if update_commands.needs_wp_cli(commands):
-                site_update.supply_wp_cli(step, data, names, site, release.name)
-
-            operations.activate_release(
-                name=f"{step}: release active and pages checked",
-                wanted=release,
-                nodes=names,
-                where=site,
-                commands=commands,
+            site_update.unpack_and_activate(
+                step, data, names, release, commands, title="release active and pages checked"
             )
 
             if data is live:

@@ -38,19 +38,8 @@ if context.is_cluster_node():
         desired_release = plan_update(data)
         commands = update_commands.read_update_commands(data)
 
-        operations.unpack_release(
-            name=f"{step}: release unpacked", wanted=desired_release, where=site, php_version=site.php_version
-        )
-
-        if update_commands.needs_wp_cli(commands):
-            site_update.supply_wp_cli(step, data, names, site, desired_release.name)
-
-        operations.activate_release(
-            name=f"{step}: release active on all nodes",
-            wanted=desired_release,
-            nodes=names,
-            where=site,
-            commands=commands,
+        site_update.unpack_and_activate(
+            step, data, names, desired_release, commands, title="release active on all nodes"
         )
 
         site_update.run_after_commands_and_prune(step, data, names, commands)

@@ -9,9 +9,8 @@ from webha.ground import render, shell
 from webha.ground.conversions import to_tuple
 from webha.ground.scripts import load_script
 from webha.machine import apt
-from webha.machine.facts import Packages
-from webha.machine.operations import Commands, File, disable_package_service
-from webha.run.fact_cache import operation, read_or_refuse
+from webha.machine.operations import Commands, File, disable_package_service, read_package_state
+from webha.run.fact_cache import operation
 from webha.settings.schema import Settings
 
 REPOSITORY_SLUG = "webha-php"
@@ -91,11 +90,7 @@ def php_packages(
     """
     prefix = "php" if is_default else f"php{version}"
     suffix_by_name = {f"{prefix}-{suffix}": suffix for suffix in to_tuple(required)}
-    state = read_or_refuse(
-        Packages,
-        "cannot read from dpkg which packages are installed: run 'dpkg --audit' there",
-        names=(*suffix_by_name,),
-    )
+    state = read_package_state(tuple(suffix_by_name))
     if missing := [suffix for name, suffix in suffix_by_name.items() if name not in state.installed]:
         selection = load_script(
             "apache/select_php_packages",

@@ -32,7 +32,7 @@ from webha.ground.scripts import load_script
 from webha.machine import apt
 from webha.machine.decisions import is_masked
 from webha.machine.facts import INSTALLED_PACKAGES_FILE, Daemon, Files, ManagedPrograms, Packages, Units
-from webha.machine.state import FileState
+from webha.machine.state import FileState, PackageState
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.launcher import BYTECODE_CACHE_DIR
 
@@ -199,15 +199,19 @@ def packages(names: str | Iterable[str]) -> Commands:
         packages(names=["corosync", "pacemaker"])
     """
     desired = to_tuple(names)
-    state = read_or_refuse(
-        Packages, "cannot read from dpkg which packages are installed: run 'dpkg --audit' there", names=desired
-    )
+    state = read_package_state(desired)
     missing = [name for name in desired if name not in state.installed]
     if not missing and not state.interrupted and not state.start_blocked:
         host.noop("installed: " + " ".join(desired))
         return
     for transaction in apt.plan_transactions(missing):
         yield shell.build_script(apt.INSTALL_SCRIPT, *transaction)
+
+
+def read_package_state(names: tuple[str, ...]) -> PackageState:
+    """Return dpkg's state of these packages on the current host. Raises RefusedError."""
+    message = "cannot read from dpkg which packages are installed: run 'dpkg --audit' there"
+    return read_or_refuse(Packages, message, names=names)
 
 
 def disable_package_service(package: str) -> Commands:

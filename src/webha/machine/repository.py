@@ -1,6 +1,7 @@
 """The operation that adds a third-party apt repository."""
 
 from hashlib import sha256
+from os import PathLike
 from pathlib import Path
 
 from pyinfra.context import host
@@ -11,6 +12,19 @@ from webha.machine import openpgp
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.refusal import refuse_run
+
+
+def require_key_file(setting: str, key: str | PathLike[str] | None) -> None:
+    """Stop the run while it is planned if the key file that ``setting`` names is missing."""
+    if problem := _describe_missing_key(key):
+        refuse_run(f"{setting} is {problem}")
+
+
+def _describe_missing_key(key: str | PathLike[str] | None) -> str:
+    if key is not None and Path(key).expanduser().is_file():
+        return ""
+    return f"{key}: no such key file on the control machine; download the repository's signing key to it"
 
 
 def _describe_key_problem(file: bytes, fingerprint: str | None, setting: str) -> str:
@@ -61,11 +75,9 @@ def repository(
             fingerprint="177F 4010 FE56 CA33 3630 0305 F165 6F24 C74C D1D8",
         )
     """
-    path = None if key is None else Path(key).expanduser()
-    if path is None or not path.is_file():
-        raise shell.RefusedError(
-            f"{key}: no such key file on the control machine; download the repository's signing key to it"
-        )
+    if problem := _describe_missing_key(key):
+        raise shell.RefusedError(problem)
+    path = Path(str(key)).expanduser()
     keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()))
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
     source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {MANAGED_HEADER}.\n{stanza}")

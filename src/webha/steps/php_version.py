@@ -1,14 +1,13 @@
 """Install the sites' PHP versions and extensions, and move each site to its version."""
 
 from collections.abc import Sequence
-from pathlib import Path
 
 from webha.apache import manifest, php_packages
 from webha.apache.facts import WebConfiguration
 from webha.ground.inventory import Node
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine import operations as machine
-from webha.machine.repository import repository
+from webha.machine.repository import repository, require_key_file
 from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
@@ -36,10 +35,7 @@ def install_php_packages(step: str, data: Settings) -> None:
         )
 
     if data.php_repository:
-        if not Path(str(data.php_repository_key)).expanduser().is_file():
-            refuse_run(
-                f"php_repository_key: there is no file {data.php_repository_key}: download the signing key to it"
-            )
+        require_key_file("php_repository_key", data.php_repository_key)
         pin = php_packages.render_repository_pin(data.php_repository)
         machine.managed_files(name=f"{step}: Debian's PHP takes precedence", files=[pin])
 

@@ -2,6 +2,7 @@
 
 from webha.settings.schema import Settings
 from webha.site import operations, update_commands
+from webha.site.source.requested import RequestedRelease
 from webha_node.site.application import UpdateCommands
 from webha_node.site.model import Site
 
@@ -16,6 +17,21 @@ def supply_wp_cli(step: str, data: Settings, nodes: list[str], site: Site, relea
         nodes=nodes,
         where=site,
     )
+
+
+def unpack_and_activate(
+    step: str, data: Settings, nodes: list[str], release: RequestedRelease, commands: UpdateCommands, *, title: str
+) -> None:
+    """Add the operations that switch the site to ``release``. ``title`` names the last one."""
+    site = data.site
+    operations.unpack_release(
+        name=f"{step}: release unpacked", wanted=release, where=site, php_version=site.php_version
+    )
+
+    if update_commands.needs_wp_cli(commands):
+        supply_wp_cli(step, data, nodes, site, release.name)
+
+    operations.activate_release(name=f"{step}: {title}", wanted=release, nodes=nodes, where=site, commands=commands)
 
 
 def run_after_commands_and_prune(step: str, data: Settings, nodes: list[str], commands: UpdateCommands) -> None:

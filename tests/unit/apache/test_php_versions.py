@@ -111,6 +111,7 @@ def test_sites_php_is_the_pages_version_although_another_is_the_default(tmp_path
     assert account.build_php_command()[1] == f"PATH={account.bin_dir}:{os.environ['PATH']}"
 
 
-def test_missing_key_file_is_refused_before_any_change():
-    with pytest.raises(PyinfraError, match=r"(?s)nothing was changed.*there is no file missing\.pgp"):
-        prepare("deploy.py", php_repository="https://example.org/php", php_repository_key="missing.pgp")
+@pytest.mark.parametrize("setting", ["php_repository", "mariadb_repository"])
+def test_missing_key_file_is_refused_before_any_change(setting):
+    with pytest.raises(PyinfraError, match=rf"(?s)nothing was changed.*{setting}_key is missing\.pgp: no such key"):
+        prepare("deploy.py", **{setting: "https://example.org/debian", f"{setting}_key": "missing.pgp"})

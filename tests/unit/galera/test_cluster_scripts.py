@@ -12,7 +12,7 @@ from ..stubs import execute_operation
 
 
 def test_galera_step_adds_the_scripts_after_installing_mariadb_from_its_own_repository():
-    settings = {"mariadb_repository": "https://deb.mariadb.org/12.3/debian", "mariadb_repository_key": "mariadb.asc"}
+    settings = {"mariadb_repository": "https://deb.mariadb.org/12.3/debian", "mariadb_repository_key": __file__}
     planned = prepare("tasks/galera.py", **settings).operations
     assert planned[planned.index("Galera: packages") + 1] == "Galera: cluster scripts"
 

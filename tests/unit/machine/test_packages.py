@@ -72,7 +72,7 @@ def test_package_list_for_uninstalling_includes_the_packages_of_disabled_feature
 
 
 def test_mariadb_apt_repository_is_added_before_packages_are_installed():
-    settings = {"mariadb_repository": "https://deb.mariadb.org/11.8/debian", "mariadb_repository_key": "mariadb.asc"}
+    settings = {"mariadb_repository": "https://deb.mariadb.org/11.8/debian", "mariadb_repository_key": __file__}
     planned = prepare("deploy.py", **settings).operations
     assert planned.index("Packages: MariaDB's apt repository") < planned.index(COMBINED_OPERATION)
     assert "Galera: MariaDB's apt repository" in prepare("tasks/galera.py", **settings).operations
