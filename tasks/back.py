@@ -19,5 +19,5 @@ if context.is_cluster_node():
     eviction.end_eviction(name=f"Maintenance: {node} is not shut out", node=node)
 
     operations.return_to_service(
-        name=f"Maintenance: {node} is in service", node=node, nodes=names, _if=context.is_first_node
+        name=f"Maintenance: return {node} to service", node=node, nodes=names, _if=context.is_first_node
     )

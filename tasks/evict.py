@@ -28,7 +28,7 @@ if context.is_cluster_node():
         install_programs("Evict", nodes)
 
         eviction.evict_node(
-            name=f"Evict: {node} is shut out",
+            name=f"Evict: shut {node} out",
             node=node,
             others=[name for name in names if name != node],
             _if=context.is_first_node,

@@ -21,7 +21,7 @@ if context.is_cluster_node():
     install_programs("Maintenance", nodes)
 
     operations.take_out_of_service(
-        name=f"Maintenance: {node} is out of service",
+        name=f"Maintenance: take {node} out of service",
         node=node,
         nodes=names,
         reason=data.reason,

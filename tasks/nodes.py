@@ -54,12 +54,12 @@ if context.is_cluster_node():
     )
 
     if context.get_new_node_names() and keys.is_ca_key_missing(keys.SECRETS_DIR):
-        summary.add_closing_note(
+        summary.add_result_note(
             f"The new machines have no certificates of their own, because {keys.MISSING_CA_KEY_ADVICE}"
         )
 
     if (data.galera_tls or data.gluster_tls) and identity.has_former_machines(gluster_states):
-        summary.add_closing_note(
+        summary.add_result_note(
             "The certificate of a replaced or removed machine stays valid. Unless you have erased its disk, run "
             f"{TaskHint('rotate', part='ca').line}"
         )

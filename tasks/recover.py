@@ -115,7 +115,7 @@ if context.is_cluster_node():
     )
 
     if data.backup_target and data.accept_missing_files:
-        summary.add_final_note(
+        summary.add_result_note(
             "Files may be missing. The last restore point from before the recovery is kept: see docs/recovery.md."
         )
 

@@ -105,4 +105,4 @@ if context.is_cluster_node():
         deployment.remove_record_on_success()
         deploy_lock.remove_journal_on_success()
 
-    summary.add_final_note("The secrets in secrets/ are kept; remove that folder to have new ones made.")
+    summary.add_result_note("The secrets in secrets/ are kept; remove that folder to have new ones made.")

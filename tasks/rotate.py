@@ -57,7 +57,7 @@ if context.is_cluster_node():
         deployment.require_current_secrets()
 
         if part != "database" and data.https == "acme":
-            summary.add_final_note(
+            summary.add_result_note(
                 "The certificate that visitors get is not part of this rotation. To replace it, run "
                 f"{TaskHint('rotate', part='acme').line}"
             )

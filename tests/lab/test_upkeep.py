@@ -78,7 +78,7 @@ def test_active_node_enters_and_leaves_maintenance_without_a_failed_request() ->
     other = next(name for name in ADDRESSES if name != node)
     with under_client_load():
         run = converge("tasks/maintenance.py", "--data", f"node={node}", "--data", "reason=a new disk")
-        assert run.changed[f"Maintenance: {node} is out of service"]
+        assert run.changed[f"Maintenance: take {node} out of service"]
         assert find_active_node() != node
         assert on(node, "pgrep -x apache2 || :") == ""
         assert pyinfra("tasks/maintenance.py", "-y", "--data", f"node={node}").converged

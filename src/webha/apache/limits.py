@@ -17,6 +17,17 @@ _PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if 
 FPM_WAIT_SECONDS, MOD_PHP_WAIT_SECONDS = 5, 3
 # The paths to which passwords are posted: WordPress's, WooCommerce's and Drupal's.
 LOGIN_PATTERN = r"/(wp-login\.php|xmlrpc\.php|my-account/?$|user/login)"
+# The sizes that PHP reads without a warning (Zend/zend_ini.c, zend_ini_parse_quantity).
+_QUANTITY_PATTERN = re.compile(r"\s*([+-]?(\d+|0x[\da-f]+|0o[0-7]+|0b[01]+)\s*[kmg]?\s*)?", re.IGNORECASE)
+
+
+def find_size_problems(settings: Mapping[str, str | float | None]) -> list[str]:
+    """Return a message for each of the common sizes that PHP would reject. Unlike PHP's check, it runs with --dry."""
+    return [
+        f'php_settings: {name} is {value!r}: write a whole number, followed by K, M or G, such as "256M"'
+        for name in ("memory_limit", *_PHP_DEFAULTS)
+        if isinstance(value := settings.get(name), str) and not _QUANTITY_PATTERN.fullmatch(value)
+    ]
 
 
 def upload_limit_warning(settings: Mapping[str, str | float | None]) -> str:

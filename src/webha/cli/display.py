@@ -91,7 +91,7 @@ def print_error(message: str, is_refusal: bool) -> None:
     operation, lines = failure.get_failed_operation()
     is_about_host_count = failure.is_about_host_count(message)
     heading = "Refused" if is_refusal else "Failed"
-    place = f" in {operation.split(' | ')[-1]}" if operation else ""
+    place = f' in the operation "{operation.split(" | ")[-1]}"' if operation else ""
     details = [
         *(_merge_host_lines(lines) if operation or is_about_host_count else []),
         *([] if is_about_host_count else [escape_lines(message)]),

@@ -76,6 +76,12 @@ def has_refused(meta: OperationMeta) -> bool:
     )
 
 
+def has_gone_ahead(state: State) -> bool:
+    """Return True if the run has executed operations, and no check has stopped one of them."""
+    metas = [operation.operation_meta for operations in state.ops.values() for operation in operations.values()]
+    return any(meta.is_complete() for meta in metas) and not any(map(has_refused, metas))
+
+
 def get_operation_name(state: State, op_hash: str) -> str:
     """Return an operation's name without the deploy file's prefix."""
     return next(iter(state.get_op_meta(op_hash).names), "without a name").split(" | ")[-1]

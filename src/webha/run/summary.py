@@ -3,11 +3,11 @@
 import atexit
 import sys
 
-from pyinfra.api.state import StateStage
-from pyinfra.context import state
+from pyinfra.api.state import State, StateStage
+from pyinfra.context import host, state
 
 from webha.ground.text import escape_lines
-from webha.run import fact_cache
+from webha.run import changes, fact_cache
 from webha.run.arguments import get_scope
 from webha.run.current import get_run
 from webha_node.system.vip import MARKER_ADDRESS
@@ -24,9 +24,15 @@ class _Summary:
         self.notes: list[str] = []
         self.rows: dict[str, str] = {}
         self.sizes_by_node: dict[str, str] = {}
+        self.result_notes: dict[str, State] = {}  # with their run's state, because pyinfra's context is gone at exit
         atexit.register(self.print_all)
 
+    def drop_unfounded_notes(self) -> None:
+        unfounded = [note for note, run_state in self.result_notes.items() if not changes.has_gone_ahead(run_state)]
+        self.notes = [note for note in self.notes if note not in unfounded]
+
     def print_all(self) -> None:
+        self.drop_unfounded_notes()
         is_served = any(name in self.rows for name in _ACTIVE_NODE_ROWS)
         shown = [name for name in _ROW_ORDER if name in self.rows and (name in _ALWAYS_SHOWN_ROWS or is_served)]
         if self.notes or self.rows:
@@ -42,6 +48,12 @@ class _Closing(str):
 def add_closing_note(sentence: str) -> None:
     """Print ``sentence`` after all other final notes."""
     add_final_note(_Closing(sentence))
+
+
+def add_result_note(sentence: str) -> None:
+    """Add a closing note about the result of the planned operations. A dry, declined or refused run omits it."""
+    _get_summary().result_notes[sentence] = host.state
+    add_closing_note(sentence)
 
 
 def add_final_note(sentence: str) -> None:
@@ -107,6 +119,7 @@ def report_page_served(address: str, active_node: str) -> None:
 
 def end_failed_run() -> None:
     """Print the notes now, without the summary of a successful run, so that the error comes last."""
+    _get_summary().drop_unfounded_notes()
     if _get_summary().notes:
         _print_lines(["", *_get_summary().notes, _Closing()])
     _get_summary().notes.clear()

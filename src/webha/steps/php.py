@@ -15,6 +15,7 @@ from webha.machine.sizing import Sizes
 from webha.programs.values import build_program_files
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
+from webha.run.refusal import refuse_run
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
@@ -26,6 +27,9 @@ from webha_node.web.account import APACHE_ACCOUNT
 
 def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
     """Add the operations that configure and start PHP, before Apache sends requests to it."""
+    for settings in data.by_site.values():
+        if problems := limits.find_size_problems(settings.php_settings):
+            refuse_run(*(settings.site.message_prefix + problem for problem in problems))
     if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
         summary.add_deploy_note(warning)
     web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
@@ -139,7 +143,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
     for name in host.loop(tier.removed_sites):  # type: ignore[no-untyped-call]
         for _, part in host.loop(list_site_parts(name)):  # type: ignore[no-untyped-call]
             remove_part(name=f"Apache: {part.name} removed", part=part)
-        summary.add_final_note(
+        summary.add_result_note(
             f"The site {name} is no longer served. Its data stays until you run {TaskHint('erase_site', site=name)}"
         )
 

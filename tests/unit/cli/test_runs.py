@@ -1,5 +1,6 @@
 """The output and exit codes of real ``webha`` runs, against nodes that are local folders."""
 
+import fcntl
 import os
 import pty
 import signal
@@ -89,11 +90,11 @@ def test_webha_deploy_verbose_shows_pyinfras_full_output(control: Control) -> No
 @pytest.mark.parametrize(
     ("body", "expected_code", "message"),
     [
-        ('refuses(name="A check")', 3, f"Refused in A check:\n    [{ALL_NODES}] it is somebody's"),
+        ('refuses(name="A check")', 3, f'Refused in the operation "A check":\n    [{ALL_NODES}] it is somebody\'s'),
         (
             'says(name="A step", command="echo full >&2; false")',
             1,
-            f"Failed in A step:\n    [{ALL_NODES}] full",
+            f'Failed in the operation "A step":\n    [{ALL_NODES}] full',
         ),
     ],
 )
@@ -139,3 +140,35 @@ def test_webha_deploy_on_a_terminal_shows_the_current_step_and_then_erases_that_
     os.close(screen)
     os.close(terminal)
     assert b"[2/2] A change\r\x1b[Kchanged     A change" in output
+
+
+@pytest.mark.parametrize(
+    ("body", "arguments", "expected_code", "is_shown"),
+    [
+        (CHANGE, ["-y"], 0, True),
+        (CHANGE, ["--dry"], 0, False),
+        (CHANGE, [], 3, False),
+        ('refuses(name="A check")', ["-y"], 3, False),
+        ('from webha.run.refusal import refuse_run; refuse_run("no")', ["-y"], 3, False),
+    ],
+    ids=["applied", "dry", "declined", "refused by a node", "refused while planned"],
+)
+def test_advice_about_the_result_appears_only_if_the_run_has_gone_ahead(
+    control: Control, body: str, arguments: list[str], expected_code: int, is_shown: bool
+) -> None:
+    note = 'from webha.run import summary; summary.add_result_note("Now rotate the CA.")\n'
+    exit_code, output = run_deploy(control, note + body, *arguments)
+    assert (exit_code, "Now rotate the CA." in output) == (expected_code, is_shown), output
+
+
+def test_wait_option_also_waits_for_a_run_that_uses_the_cache(control: Control) -> None:
+    body = "import pathlib; from webha.site.source.git import lock_until_exit; lock_until_exit(pathlib.Path.cwd())\n"
+    descriptor = os.open(control.place, os.O_RDONLY)
+    fcntl.flock(descriptor, fcntl.LOCK_EX)
+    assert "wait until it has ended" in run_deploy(control, body + CHANGE, "-y", "--wait", "1")[1]
+    process = start_deploy(control, body + CHANGE, "-y", "--wait", "60")
+    assert any("Waiting up to 60 s" in line for line in process.stdout or ())
+    fcntl.flock(descriptor, fcntl.LOCK_UN)  # gevent may defer the close
+    os.close(descriptor)
+    output, _ = process.communicate(timeout=120)
+    assert (process.returncode, has_changed(control)) == (0, True), output

@@ -36,7 +36,7 @@ def test_validation_of_an_accepted_configuration_prints_nothing_and_leaves_no_fi
 def test_validation_of_a_rejected_configuration_fails_with_the_daemons_error_and_file_name(tmp_path):
     process = run_validator(FAKE_VALIDATOR, b"bad", tmp_path)
     assert process.returncode == 1
-    assert process.stderr == "Picky refuses this configuration, nothing was changed:\nread picky.conf twice\n"
+    assert process.stderr == "refused: Picky refuses this configuration, nothing was changed:\nread picky.conf twice\n"
     assert list(tmp_path.iterdir()) == []
 
 

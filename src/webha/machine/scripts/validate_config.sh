@@ -8,6 +8,6 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 base64 -d > "$folder/$name"
 if ! output=$(sh -euc "$validator" "$daemon" "$folder/$name" "$@" 2>&1 < /dev/null); then
-  printf '%s refuses this configuration, nothing was changed:\n%s\n' "$daemon" "$output" >&2
+  printf 'refused: %s refuses this configuration, nothing was changed:\n%s\n' "$daemon" "$output" >&2
   exit 1
 fi

@@ -5,13 +5,18 @@ import os
 import re
 import subprocess
 import sys
+import time
 from contextlib import suppress
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
+from pyinfra import logger
+
 from webha.formats.archive_reader import LFS_POINTER
 from webha.formats.errors import ReleaseError
+from webha.run.arguments import get_raw_cli_data
+from webha.run.pyinfra_patches import is_cli_loaded
 from webha.site.source.archive import GitOrigin
 
 _DEFAULT_BRANCH = "refs/webha/default"
@@ -176,13 +181,28 @@ def build_environment() -> dict[str, str]:
     }
 
 
-@cache
 def lock_until_exit(path: Path) -> None:
     """Keep other runs out of the checkout, whose files are read until the release has been sent."""
+    option = get_raw_cli_data().get("wait", "") if is_cli_loaded() else ""
+    seconds = int(option) if option.isdecimal() else 0
+    reason = f"another run on this machine is using {path}"
+    for waited in range(seconds + 1):
+        if waited == 1:
+            logger.info("Waiting up to %s s, because %s.", seconds, reason)
+        time.sleep(1 if waited else 0)
+        with suppress(BlockingIOError):
+            _lock_folder(path)
+            return
+    raise ReleaseError(f"{reason}: wait until it has ended")
+
+
+@cache
+def _lock_folder(path: Path) -> None:
+    """Lock a folder for the rest of this process's life. Raises BlockingIOError if another process has the lock."""
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(path, os.O_RDONLY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         os.close(descriptor)
-        raise ReleaseError(f"another run on this machine is using {path}: wait until it has ended") from None
+        raise
