@@ -1,4 +1,5 @@
 # Runs the linters, the type checker and the unit tests as an unprivileged user.
+# The unit tests also build the manual's website, and fail on a broken link.
 # The lab tests need root on a Debian machine; .ci/run runs them.
 name: Tests
 
