@@ -40,7 +40,7 @@ def configure() -> None:
     if get_needed_nodes() is NeededNodes.OTHERS:
         pyinfra_patches.SSH_LOGIN.wrap(login.connect_unless_evicted)
     pyinfra_patches.SSH_LOGIN.wrap(login_errors.connect_and_record_error)
-    if not login_errors.has_terminal():
+    if not login_errors.can_read_password():
         pyinfra_patches.SUDO_RETRY.wrap(login_errors.run_without_sudo_prompt)
     ignore_abandoned_channels()
     outcome.require_completion()

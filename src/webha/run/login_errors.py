@@ -2,6 +2,7 @@
 
 import os
 import re
+import select
 import shlex
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -57,11 +58,14 @@ def advise_on_error(node: str, error: str, port: object = None, known_hosts: str
     return ""
 
 
-def has_terminal() -> bool:
-    """Return True if a password prompt can reach the user. Like getpass, this first tries the controlling terminal."""
+def can_read_password() -> bool:
+    """Return True if getpass can get an answer: from the controlling terminal, or from a pipe or file on stdin."""
     with suppress(OSError), Path("/dev/tty").open("rb"):
         return True
-    return os.isatty(0)
+    poller, stdin = select.poll(), Path("/dev/stdin")
+    poller.register(0, select.POLLIN)
+    is_exhausted = poller.poll(0) == [(0, select.POLLHUP)]
+    return os.isatty(0) or stdin.is_file() or (stdin.is_fifo() and not is_exhausted)
 
 
 def run_without_sudo_prompt(
