@@ -22,7 +22,7 @@ def run_hook(data: Path, word: str, **variables: str) -> None:
     names = ("configuration", "started_with", "keys", "authorities", "keys_taken", "start_alone")
     unit = render("galera/mariadb.service.conf.j2", **dict.fromkeys(names, "unused"), data=data)
     (command,) = re.findall(rf"^Exec\w+=-(/bin/sh .*{word}.*)$", unit, re.MULTILINE)
-    subprocess.run(["sh", "-c", command.replace("$$", "$").replace("%%", "%")], check=True, env=os.environ | variables)
+    subprocess.run(["sh", "-c", command.replace("$$", "$")], check=True, env=os.environ | variables)
 
 
 @pytest.mark.parametrize(
