@@ -4,8 +4,7 @@
 # Each line of its standard input holds a kind ("site" or "conf"), its directory, a name and the base64-encoded content.
 
 apply() {
-  export APACHE_CONFDIR="$1" APACHE_STATEDIR="$1/.webha-state"
-  mkdir -p "$APACHE_STATEDIR"
+  export APACHE_CONFDIR="$1"
   for other in $3; do
     ! [ -e "$1/mods-enabled/$other.load" ] || a2dismod -q -f "$other" >/dev/null
   done
@@ -18,5 +17,4 @@ apply() {
     "a2en$kind" -q "$name" >/dev/null
   done
   ! [ -e "$1/sites-enabled/000-default.conf" ] || a2dissite -q 000-default >/dev/null
-  rm -rf "$APACHE_STATEDIR"
 }

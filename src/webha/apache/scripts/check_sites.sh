@@ -12,6 +12,8 @@
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cp -a /etc/apache2/. "$copy"
+# Without this variable, /usr/sbin/a2enmod records the changes to the copy in /var/lib/apache2.
+export APACHE_STATE_DIRECTORY="$copy/.webha-state"
 apply "$copy" "$2" "$3" < "$1"
 check() (
   # shellcheck source=/dev/null
