@@ -5,6 +5,7 @@ Hypothesis draws a few examples, the same on every run. A test that needs more s
 
 import gc
 import os
+import sys
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -14,9 +15,12 @@ from gevent import monkey, sleep
 from hypothesis import settings
 
 from tests import history
+from tests.unit import host_files
 from tests.unit.publisher import private_cache, publisher  # noqa: F401 (fixtures)
 from webha.run import summary
 from webha.secrets import credentials
+from webha_node.site import local_releases
+from webha_node.system import progress
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
@@ -24,6 +28,7 @@ settings.load_profile("unit")
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(history.Recorder(config.rootpath / "tests/unit", history.get_module_name))
+    sys.addaudithook(host_files.refuse_host_change)
 
 
 def pytest_collection_finish() -> None:
@@ -48,6 +53,22 @@ def _discard_final_notes():
 def _close_deferred_descriptors():
     """Let gevent's loop close what earlier modules have left, because select() takes no descriptor above 1023."""
     sleep(0.001)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _watch_host_files():
+    yield from host_files.watch_host_files()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _isolate_progress_files(tmp_path_factory):
+    """On a slow machine, any of a node's jobs can take long enough to report its progress."""
+    folder = tmp_path_factory.mktemp("progress")
+    with (
+        patch.multiple(progress, COMMAND_PROGRESS_FILE=folder / "command", SERVICE_PROGRESS_FILE=folder / "service"),
+        patch.object(local_releases, "PROGRESS_FILE", folder / "release"),
+    ):
+        yield
 
 
 @pytest.fixture

@@ -90,6 +90,7 @@ def test_release_and_its_archive_are_synced_before_their_markers_without_a_sync_
 import shutil
 from webha_node.site import layout, local_releases, release_store
 layout.LOCAL_RELEASES_DIR = path.parent / 'disk'
+local_releases.PROGRESS_FILE = path.parent / 'release.percent'
 release_store.add_release(path, path.parent / 'a.tar.gz', {release!r}, {{}})
 shutil.rmtree(layout.LOCAL_RELEASES_DIR)
 local_releases.ensure_local_copy(path, {release!r})"""

@@ -161,6 +161,7 @@ def on_disk(tmp_path):
             for old, new in (
                 ("/etc/systemd/system", units),
                 ("/run/webha", runtime_dir),
+                ("/run/webha/compiled", runtime_dir / "compiled"),
                 ("/etc/webha/node.json", values),
             ):
                 text = text.replace(f'"{old}"', f'"{new}"')

@@ -33,9 +33,10 @@ def root(tmp_path, monkeypatch):
     (tmp_path / "repo/Packages").touch()
     (tmp_path / "apt.conf").write_text(
         f'Dir "{tmp_path}"; Dir::State::status "{tmp_path}/var/lib/dpkg/status"; APT::Sandbox::User "root";\n'
-        f'DPkg::Options {{ "--log={tmp_path}/dpkg.log"; }}; Acquire::Retries::Delay "false"; '
-        'Acquire::http::Proxy "DIRECT";\n'
+        'Acquire::Retries::Delay "false"; Acquire::http::Proxy "DIRECT";\n'
     )
+    (tmp_path / ".dpkg.cfg").write_text(f"log {tmp_path}/dpkg.log\n")
+    monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv("DPKG_ROOT", str(tmp_path))
     monkeypatch.setenv("DPKG_ADMINDIR", str(tmp_path / "var/lib/dpkg"))
@@ -62,7 +63,7 @@ def publish_package(root: Path, name: str, depends: str = "", version: str = "1"
 def test_unpacked_but_unconfigured_package_is_listed_as_pending_and_configured_by_the_upgrade(root, depends):
     publish_package(root, "library")
     kernel = publish_package(root, "kernel", depends)
-    subprocess.run(["dpkg", f"--log={root}/dpkg.log", "--unpack", kernel], check=True, capture_output=True)
+    subprocess.run(["dpkg", "--unpack", kernel], check=True, capture_output=True)
     packages.refresh_lists()
     assert packages.list_pending_upgrades() == ["kernel", *depends.split()]
     packages.install_upgrades()
