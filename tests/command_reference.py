@@ -88,9 +88,9 @@ def render_options(command: click.Command) -> str:
 
 
 def render_command(command: click.Command) -> str:
-    usage = " ".join(command.collect_usage_pieces(click.Context(command)))
+    _, *argument_names = command.collect_usage_pieces(click.Context(command))  # the first piece is [OPTIONS]
     example = command.epilog.partition("Runs:")[0].replace("Example:", " " * len("Example:")).lstrip("\b\n")
-    facts = [f"- Usage: `webha {command.name} {usage}`"]
+    facts = [f"- Arguments: `{' '.join(argument_names)}`"] if argument_names else []
     if common := [f"`{option.opts[0]}`" for option in list_options(command) if is_common(option)]:
         facts.append(f"- [Common options](#common-options): {', '.join(common)}")
     if task := TASKS.get(command.name):

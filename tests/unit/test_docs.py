@@ -10,7 +10,7 @@ import pytest
 
 from tests.differential.documented import RULES
 from webha.settings.names import ALIASES
-from webha.settings.schema import Settings
+from webha.settings.schema import TASK_OPTION_NAMES, Settings
 from webha_node.monitor.alerts.events import ALERT_DELAY_SECONDS, DEFAULT_DELAY_SECONDS
 
 from .stubs import ROOT
@@ -127,7 +127,7 @@ def test_every_setting_assigned_in_the_docs_exists(page):
     """A name that is not a setting must be a daemon's option that a template sets."""
     text = extract_code(page)
     templates = "\n".join(path.read_text() for path in ROOT.glob("templates/**/*.j2"))
-    options = re.findall(r"--data (\w+)=", text)
+    options = set(re.findall(r"--data (\w+)=", text)) - {*TASK_OPTION_NAMES, "KEY"}
     assigned = re.findall(r"^(?:echo ')?([a-z]+(?:_[a-z]+)+) = ", text, re.MULTILINE)
     assert (
         sorted(

@@ -92,7 +92,7 @@ def test_webha_drush_runs_its_task_if_the_inventory_logs_in_with_a_password(tran
 
 
 def test_every_webha_command_line_in_the_documentation_is_valid(translate: Translate) -> None:
-    text = "\n".join(page.read_text() for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")])
+    text = "\n".join(page.read_text() for page in [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")]).replace("\\\n", "")
     lines = re.findall(r"^(?:\$ )?webha ((?:'[^'\n]*'|[^#&|<>\n])+)", text, re.MULTILINE)
     lines += re.findall(r"`webha (\w+ [^`]+)`", text)
     task_lines = {line for line in lines if line.split()[0] not in ("init", "refresh", "settings", "COMMAND")}
