@@ -1,9 +1,10 @@
 """The advice for a login that has failed, by its cause."""
 
-import os
+import fcntl
 import re
 import select
 import shlex
+import termios
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -62,10 +63,10 @@ def can_read_password() -> bool:
     """Return True if getpass can get an answer: from the controlling terminal, or from a pipe or file on stdin."""
     with suppress(OSError), Path("/dev/tty").open("rb"):
         return True
-    poller, stdin = select.poll(), Path("/dev/stdin")
-    poller.register(0, select.POLLIN)
-    is_exhausted = poller.poll(0) == [(0, select.POLLHUP)]
-    return os.isatty(0) or stdin.is_file() or (stdin.is_fifo() and not is_exhausted)
+    with suppress(OSError):  # raised for /dev/null
+        is_awaiting_input = not select.select([0], [], [], 0)[0]
+        return is_awaiting_input or any(fcntl.ioctl(0, termios.FIONREAD, bytes(4)))
+    return False
 
 
 def run_without_sudo_prompt(
