@@ -84,6 +84,7 @@ def test_save_of_an_overlay_keeps_the_synchronous_flag(node: Node, monkeypatch: 
     with monkeypatch.context() as patch:
         patch.setattr(layout, "STATE_DIR", host_dir)
         patch.setattr("lab.node.STATE_DIR", host_dir)
+        patch.setattr("lab.node.Path", lambda path: Path(f"{host_dir}{path}" if path.startswith("/run/") else path))
         patch.setattr(saves, "SAVES_DIR", host_dir / "saves")
         patch.setattr(saves, "SECRETS_DIR", host_dir / "secrets")
         patch.setattr(saves, "NODES", [saved])
