@@ -73,6 +73,7 @@ def assert_same_work(outcome: Outcome, expected: Outcome) -> None:
 @pytest.mark.parametrize("cell", list(list_cells(*SECOND_FOLDERS)), ids=str)
 def test_command_from_an_outdated_folder_changes_nothing_outside_its_job(parent, run_from_current_folder, cell: Cell):
     outcome = cell.run(parent)
+    secrets = {path.name for path in parent.glob("second/secrets/*")}  # before the next run replaces that folder
     refused_commands, advice = REFUSALS[cell.column]
     if cell.command.name in refused_commands:
         assert_ending(outcome, get_refusal_code(cell.program), advice)
@@ -80,9 +81,7 @@ def test_command_from_an_outdated_folder_changes_nothing_outside_its_job(parent,
     else:
         assert_same_work(outcome, run_from_current_folder(cell.command))
     if cell.column == "no secrets" and cell.command.name != "clean":  # a generated one would later pass for a change
-        assert not {"ca.pem", "drupal_db_password", "drupal_admin_password", "backup_password"} & {
-            path.name for path in parent.glob("second/secrets/*")
-        }
+        assert not {"ca.pem", "drupal_db_password", "drupal_admin_password", "backup_password"} & secrets
     if cell.column == "stale settings" and cell.command is not DEPLOY:
         assert "This folder differs from the cluster in " in outcome.output
 
