@@ -106,6 +106,16 @@ def test_a_restore_of_the_database_empties_the_cache() -> None:
     assert read_entry() == "none"
 
 
+@pytest.mark.usefixtures("page")
+def test_resized_cache_is_restarted_on_every_node_without_a_failed_request() -> None:
+    assert read_entry("set=old") == "old"
+    with Client(path="/entry.php") as visitor:
+        nodes.converge("tasks/apache.py", *OPTIONS, "--data", "object_cache_mb=77")
+    assert visitor.failed == 0
+    query = f"$(command -v valkey-cli || command -v redis-cli) -s {SOCKET} config get maxmemory | tail -1"
+    assert set(everywhere(query).values()) == {str(77 << 20)}
+
+
 def test_turning_the_cache_off_removes_it_and_fails_no_request() -> None:
     with Client() as visitor:
         nodes.converge("deploy.py", *TARGET_OPTIONS)

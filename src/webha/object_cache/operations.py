@@ -1,16 +1,15 @@
-"""The facts and operations that run the sites' object caches, and connect the sites to them."""
+"""The operations that run the sites' object caches, and connect the sites to them."""
 
 from collections.abc import Iterable
-from shlex import quote
 
 from pyinfra.context import host
 
-from webha.ground import probe, render, shell
+from webha.ground import render, shell
 from webha.ground.conversions import to_tuple
-from webha.ground.fact import Probe
 from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, disable_package_service
+from webha.object_cache.facts import OutdatedCaches
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
@@ -57,30 +56,6 @@ def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool =
         eviction_policy="volatile-lru" if site.app is DRUPAL else "allkeys-lru",
     )
     return File(f"{UNIT_DIR}/{add_label(object_cache.UNIT, site.name)}", text)
-
-
-class OutdatedCaches(Probe[tuple[str, ...]]):
-    """The sites whose object cache is stopped, disabled, or older than its unit file.
-
-    + sites: names of the sites to check
-
-    Example::
-
-        host.get_fact(OutdatedCaches, sites=("main", "shop"))
-        # ("shop",)
-    """
-
-    def command(self, sites: tuple[str, ...]) -> str:
-        checks = [
-            f"[ -S {socket} ] && [ -e {UNIT_DIR}/multi-user.target.wants/{unit} ] && "
-            f'[ -z "$(find {UNIT_DIR}/{unit} -newer {socket})" ] || echo {quote(site)}'
-            for site in sites
-            for unit, socket in [(add_label(object_cache.UNIT, site), object_cache.get_socket_path(site))]
-        ]
-        return probe.build_script({"outdated caches": "; ".join(checks) or "true"})
-
-    def answer(self, answers: probe.Answers) -> tuple[str, ...]:
-        return tuple(answers["outdated caches"].lines)
 
 
 @operation()

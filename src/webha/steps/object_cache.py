@@ -9,6 +9,7 @@ from webha.object_cache.operations import cache_connection, cache_servers, rende
 from webha.reset.operations import remove_part
 from webha.run import context
 from webha.settings.schema import Settings
+from webha.upkeep.site_restarts import restart_running_caches
 
 
 def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
@@ -28,6 +29,13 @@ def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
             )
             for cached in data.cached_sites
         ],
+    )
+
+    restart_running_caches(
+        name="Apache: object caches restart one node at a time",
+        sites=list(sizes.object_cache_mb),
+        nodes=[node.name for node in context.get_run_hosts()],
+        _if=context.is_first_node,
     )
 
     cache_servers(name="Apache: object caches run", sites=list(sizes.object_cache_mb), package=SERVER_PACKAGES[debian])

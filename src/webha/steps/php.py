@@ -20,7 +20,7 @@ from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
 from webha.steps import php_version
-from webha.upkeep import php_switch
+from webha.upkeep import site_restarts
 from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
@@ -162,7 +162,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
 
     php_version.set_starting_versions(debian)
 
-    php_switch.restart_running_masters(
+    site_restarts.restart_running_masters(
         name="Apache: PHP-FPM restarts one node at a time",
         sites=[site.name for site in data.sites],
         nodes=[node.name for node in context.get_run_hosts()],

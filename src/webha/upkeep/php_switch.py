@@ -1,4 +1,4 @@
-"""Restart a site's PHP-FPM or change its version, one node at a time (docs/decisions/0053-php-versions.md)."""
+"""Move a site to another PHP version, one node at a time (docs/decisions/0053-php-versions.md)."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -7,14 +7,12 @@ from pyinfra.context import host
 
 from webha.apache.facts import UNREADABLE_CONFIGURATION, WebConfiguration
 from webha.apache.handler import WebNode
-from webha.apache.site_services import SiteServices
 from webha.cluster.facts import Cluster
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands, File, build_write_command
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
-from webha.run.summary import add_final_note
 from webha.upkeep import jobs
 from webha.upkeep.decisions import find_active_nodes, find_out_of_service_nodes, sort_nodes_for_update
 from webha.upkeep.operations import wait_until_healthy
@@ -119,51 +117,3 @@ def php_version(
             wait_until_healthy(runner, names, absent)
 
     yield from run_or_refuse(switch_all_nodes)
-
-
-@operation()
-def restart_running_masters(sites: Iterable[str], nodes: Iterable[str]) -> Commands:
-    """Restart each running PHP-FPM whose unit has changed, without failing a request. Run this on one node only.
-
-    The passive nodes go first, and the virtual IP leaves the active node before its turn. If the cluster is not healthy
-    enough for that, PHP-FPM restarts in place.
-
-    + sites: names of the sites
-    + nodes: names of all nodes in the cluster
-
-    Example::
-
-        restart_running_masters(sites=["main", "shop"], nodes=["web1", "web2", "web3"])
-    """
-    names = to_tuple(nodes)
-    outdated = _find_outdated_masters(to_tuple(sites), names)
-    if not outdated:
-        host.noop("no running PHP-FPM needs a restart")
-        return
-    runner = NodeRunner()
-    peers = get_fact_from_hosts(Cluster, names)
-    absent, active = find_out_of_service_nodes(peers), find_active_nodes(peers)
-
-    def restart_on_all_nodes() -> None:
-        for name in sort_nodes_for_update(list(outdated), absent, active):
-            if name in active:
-                try:
-                    wait_until_healthy(runner, names, [name, *absent])
-                    jobs.run_job(runner, name, protocol.DrainAddress())
-                except PyinfraError as error:  # this deploy may be the one that repairs the cluster
-                    add_final_note(f"PHP-FPM restarted on {name} while it served, as no other node took over: {error}")
-            jobs.run_job(runner, name, protocol.RestartPhp(outdated[name]))
-
-    yield from run_or_refuse(restart_on_all_nodes)
-
-
-def _find_outdated_masters(sites: Sequence[str], names: Sequence[str]) -> dict[str, list[str]]:
-    """Return the sites whose PHP-FPM runs and needs a restart, for each node that has any."""
-    outdated: dict[str, list[str]] = {}
-    for name, services in get_fact_from_hosts(SiteServices, names).items():
-        for site in sites:
-            if services is not None and services.due.get(site) == "restart":
-                node = get_fact_from_hosts(WebConfiguration, [name])[name]
-                if node is not None and site in node.running_php:
-                    outdated.setdefault(name, []).append(site)
-    return outdated
