@@ -14,6 +14,7 @@ from webha.backup.facts import RepositoryListing
 from webha.fencing.sbd import Sbd
 from webha.ground.fact import Probe
 from webha.machine.resources import NodeResources
+from webha.object_cache.facts import OutdatedCaches
 from webha.programs.facts import ProgramValues
 from webha.recover.facts import Survivor
 from webha.replace.facts import ClusterMembership, HealthPage, Readiness
@@ -39,6 +40,7 @@ def list_fact_classes():
 FACTS_WITHOUT_CAPTURE = {WebConfiguration, NodeResources} | {
     HealthPage,
     ClusterMembership,
+    OutdatedCaches,  # prints only the site names that it was given
     PythonWorks,
     Readiness,
     ReleaseUpgradeReadiness,
