@@ -73,7 +73,8 @@ def find_nodes() -> tuple[str, str]:
 
 
 def freeze_node(name: str, seconds: float) -> None:
-    node.pause_node(BY_NAME[name])
+    cgroup = node.get_machine_cgroup(BY_NAME[name])
+    cgroup.freeze(timeout=0)  # waiting for the kernel's confirmation could lengthen the pause by a second
     try:
         time.sleep(seconds)
     finally:
