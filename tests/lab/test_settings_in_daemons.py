@@ -14,6 +14,7 @@ from tests.unit.cluster.test_cib import EMPTY
 from tests.unit.prepared import prepare
 from tests.unit.settings.drawn_data import valid_settings
 from tests.unit.settings.test_data_rendered import DEFAULTS, HOSTILE
+from webha.apache.limits import find_size_problems
 from webha.cluster.cib import DesiredCib, merge_desired_objects
 from webha.gluster.state import get_mount_unit_name
 from webha.settings.schema import VALIDATORS, find_invalid_value_problems
@@ -62,6 +63,10 @@ def generate_settings() -> list[dict[str, Any]]:
         data["proxy_protocol_checks"] &= data["proxy_protocol"]
         data["render_on_all_nodes"] &= data["galera_tls"]
         data["drupal_root"] = "/srv" + data["drupal_root"]  # it also refuses a folder that has files, such as /var
+        data["php_settings"] = {  # a malformed size is refused too, so its text moves to a name that PHP does not check
+            (f"webha.{name}" if find_size_problems({name: value}) else name): value
+            for name, value in data["php_settings"].items()
+        }
         examples.append(DEFAULTS | data)
 
     collect()
