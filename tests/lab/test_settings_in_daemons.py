@@ -33,6 +33,7 @@ EXCLUDED_SETTINGS = {
 }
 # prepare() has its own values for these, with which it does not ask drupal.org.
 RELEASE_SETTINGS = {"drupal_archive", "drupal_feed", "drupal_releases"}
+APACHE_PORTS = ("health_port", "active_port", "render_port")  # the deploy refuses equal ones
 BROKEN = "broken"  # every file in this case has a syntax error, which proves that the file is parsed
 PARSED_FILES = {
     *("agent.sh", "corosync.conf", "firewall.nft", "galera.cnf", "php.ini", "commands.ini", "cib.xml"),
@@ -63,6 +64,8 @@ def generate_settings() -> list[dict[str, Any]]:
         data["proxy_protocol_checks"] &= data["proxy_protocol"]
         data["render_on_all_nodes"] &= data["galera_tls"]
         data["drupal_root"] = "/srv" + data["drupal_root"]  # it also refuses a folder that has files, such as /var
+        if len({data[key] for key in APACHE_PORTS}) < len(APACHE_PORTS):
+            data |= {key: DEFAULTS[key] for key in APACHE_PORTS}
         data["php_settings"] = {  # a malformed size is refused too, so its text moves to a name that PHP does not check
             (f"webha.{name}" if find_size_problems({name: value}) else name): value
             for name, value in data["php_settings"].items()
