@@ -1,6 +1,7 @@
 """Settings with special characters, read by the real daemons: a valid setting is only ever treated as a value."""
 
 import json
+import re
 import shutil
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -85,6 +86,8 @@ def render_files(data: dict[str, Any]) -> dict[str, str]:
             texts[PurePosixPath(template).name.removesuffix(".j2")] = text
     texts[get_mount_unit_name(data["drupal_root"])] = texts.pop("docroot.mount")
     texts.pop("webha-proxy.service", None)  # it contains no setting, and systemd rejects it on a node without HAProxy
+    if unit := texts.get("block-outbound.service"):  # systemd wants its program, which only a quiet site's node has
+        texts["block-outbound.service"] = re.sub(r"(?m)^ExecStart=[\w/-]+$", "ExecStart=/bin/true", unit)
     configuration, _ = merge_desired_objects(EMPTY, DesiredCib(data["cluster_properties"], data["resource_defaults"]))
     texts["cib.xml"] = (
         '<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">'
