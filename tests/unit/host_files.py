@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 PROTECTED_FOLDERS = ("/etc/", "/run/", "/var/")
+# These folders are only compared with paths; no temporary file is created here.
 _OWN_FOLDERS = ("/var/tmp", tempfile.gettempdir(), Path.home(), Path(__file__).parents[2], sys.prefix)  # noqa: S108
 ALLOWED_FOLDERS = tuple(f"{folder}/" for folder in _OWN_FOLDERS)
 # Other programs write to the protected folders too, so only these paths are watched for a child process's changes.

@@ -124,7 +124,8 @@ def _describe_settings(cluster: Cluster, newest: Record) -> list[str]:
     for path in flat.list_differences(newest.values, own):
         author = f" (changed by {newest.authors[path]})" if path in newest.authors else ""
         deployed = flat.format_value(newest.values, path)
-        lines.append(f"    {path}: {flat.format_value(own, path)} here, {deployed} on the cluster{author}")
+        local = flat.format_value(own, path)
+        lines.append(f"    {flat.format_path(path)}: {local} here, {deployed} on the cluster{author}")
     if not lines:
         return ["The inventory and the settings are the deployed ones."]
     return ["These settings differ, and were left as they are:", *lines]

@@ -44,7 +44,7 @@ class Comparison:
         old, new = flat.format_value(self.record.values, path), flat.format_value(self.folder, path)
         if old == new:
             new = "another hidden part"
-        text = f"{path}: {old} -> {new}"
+        text = f"{flat.format_path(path)}: {old} -> {new}"
         author = self.find_replacement(path)
         return f"{text} (this undoes a change by {author})" if author else text
 
@@ -197,12 +197,14 @@ def describe_outdated_package(own_version: str, cluster_versions: Collection[str
 
 
 def describe_risks(risks: Mapping[str, str]) -> list[str]:
-    lines = [f"undoing another folder's change of {name} would {risk}" for name, risk in risks.items()]
+    lines = [
+        f"undoing another folder's change of {flat.format_path(path)} would {risk}" for path, risk in risks.items()
+    ]
     return [*lines, describe_way_out(risks)]
 
 
 def describe_way_out(outdated: Collection[str]) -> str:
     return (
         "If this folder is out of date, update it, for example with git pull. If you do want to go back, add "
-        f"{OptionHint('revert', ','.join(outdated))}"
+        f"{OptionHint('revert', ','.join(map(flat.format_path, outdated)))}"
     )

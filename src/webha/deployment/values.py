@@ -13,6 +13,7 @@ from typing import Any
 
 from webha.deployment.redaction import hide_secrets
 from webha.settings.declaration import Setting, Trait
+from webha.settings.names import ALIASES, get_preferred_name
 from webha.settings.schema import VALIDATORS, Settings
 from webha.settings.tables import CONTROL_KEYS, DECLARATIONS, FILE_KEYS, INVENTORY_FIELDS, has_trait
 from webha_node.system.sites import FIRST_SITE
@@ -25,6 +26,18 @@ DEFAULT_DIGEST = "default"
 
 def get_key(path: str) -> str:
     return path.rpartition("/")[2]
+
+
+def format_path(path: str) -> str:
+    """Return the path with the setting's name from the manual, such as ``site_title`` for ``drupal_site_name``."""
+    key = get_key(path)
+    return path.removesuffix(key) + get_preferred_name(key)
+
+
+def parse_path(text: str) -> str:
+    """Return the path that a user has typed with either name of the setting."""
+    key = get_key(text)
+    return text.removesuffix(key) + ALIASES.get(key, key)
 
 
 def get_declaration(path: str) -> Setting:

@@ -55,7 +55,7 @@ def _describe_database_obstacle(site: SiteState, database: str, user: str, passw
     if site.password_hash == NO_NATIVE_PASSWORD:
         return (
             f"MariaDB's account {user}@localhost does not log in with a native password (SHOW CREATE USER): "
-            "name another drupal_db_user, or give it mysql_native_password"
+            "name another site_database_user, or give it mysql_native_password"
         )
     known_hashes = (None, site.password_hash, *site.other_hashes)
     if site.password_hash is not None and password_hash not in known_hashes and not site.is_managed:

@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.deployment import review
-from webha.deployment.decisions import Comparison, describe_outdated_package
+from webha.deployment.decisions import Comparison, describe_outdated_package, describe_risks
 from webha.deployment.record import format_files, parse_files
 from webha.deployment.scopes import MAIN_STEPS, list_requested_steps
 from webha.deployment.values import compute_digest
@@ -37,6 +37,18 @@ def compare(folder, *deploys):
 def test_only_undoing_another_folders_protection_or_site_needs_a_confirmation(old, new, names):
     assert list(compare(old, (LAPTOP, old), (CI, new)).find_risks()) == names
     assert compare(old, (LAPTOP, old), (LAPTOP, new)).find_risks() == {}
+
+
+def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_either_name(monkeypatch):
+    shop = {"shop": SHOP["shop"] | {"site_cron_minutes": 5}}
+    deployed = {"site_trusted_hosts": ["^a$"], "further_sites": shop}
+    comparison = compare({"further_sites": SHOP}, (LAPTOP, {"further_sites": SHOP}), (CI, deployed))
+    shown = {comparison.describe_change(path).partition(":")[0] for path in comparison.list_deploy_changes()}
+    assert shown == {"site_trusted_hosts", "further_sites/shop/site_cron_minutes"}
+    assert describe_risks(comparison.find_risks())[-1].endswith("site_trusted_hosts")
+    for name in ("site_trusted_hosts", "drupal_trusted_hosts"):
+        monkeypatch.setattr(review.context, "get_command_line_data", {"revert": name}.copy)
+        assert review.list_confirmed_names() == list(comparison.find_risks())
 
 
 def test_folder_that_is_older_than_the_record_or_than_a_long_history_is_still_outdated():
