@@ -1,6 +1,7 @@
 """The status page on real nodes: access control, a failover with its cause, and turning the page off."""
 
 import json
+import time
 from pathlib import Path
 
 import pytest
@@ -19,6 +20,7 @@ from tests.lab.nodes import (
 )
 from webha.secrets import status_page
 from webha.secrets.keys import SECRETS_DIR
+from webha_node.monitor.watch.failovers import HISTORY_PATH, parse_failovers
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.long]
 STATUS_PAGE_OPTIONS = ("--data", "status_page=true")
@@ -73,3 +75,19 @@ def test_status_task_can_write_its_report_as_an_html_page(tmp_path: Path) -> Non
     assert json.loads(report.read_text())["healthy"]
     assert f"The site is served by {find_active_node()}" in html_file.read_text()
     assert "Nothing is wrong." in html_file.read_text()
+
+
+def test_moves_of_the_virtual_ip_during_a_deploy_are_recorded_as_planned_work() -> None:
+    start = time.time()
+
+    def list_causes() -> list[str]:
+        history = parse_failovers(on(find_active_node(), f"cat {HISTORY_PATH}", check=False))
+        return [failover.code for failover in history if failover.at > start]
+
+    try:
+        converge("deploy.py", "--data", "galera_binlog=true")  # restarts MariaDB on one node at a time
+    finally:
+        converge("deploy.py")
+    wait_for_healthy_cluster()
+    wait_until(lambda: len(list_causes()) >= 2, 30, "a recorded move for each deploy")
+    assert set(list_causes()) == {"planned"}

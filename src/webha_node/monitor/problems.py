@@ -155,7 +155,7 @@ def _find_cluster_problems(facts: MonitorSnapshot, now: float) -> Iterator[Probl
         >= FLAPPING_FAILOVER_COUNT
     ):
         message = f"the virtual IP has moved {FLAPPING_FAILOVER_COUNT} times within an hour"
-        yield create_problem("address-restless", message, _STATUS_COMMAND)
+        yield create_problem("address-restless", message, TaskHint("status", html="status.html").line)
     if facts.answering is not None and len(facts.answering) > 1:
         message = (
             f"more than one machine answers for the virtual IP ({', '.join(facts.answering)}): "

@@ -152,7 +152,8 @@ def list_overloaded_sites(now: float) -> tuple[str, ...]:
 def find_failing_sites(active_address: str) -> Iterator[Problem]:
     """Yield a problem for each further site that fails. Only the active node checks them."""
     for site in list_further_sites() if is_vip_local(active_address) else ():
-        if (failure := _describe_failure(site)) and _has_data(site):
+        # If the address has left during the request, this node's database may have stopped, and not the site.
+        if (failure := _describe_failure(site)) and is_vip_local(active_address) and _has_data(site):
             text = f"the site {site.name} fails: {failure}"
             yield create_problem("site-failing", text, f"webha logs php --site {site.name}", site.name)
 

@@ -10,6 +10,7 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from webha_node.monitor.alerts.events import NODE_DELAY_SECONDS, NODE_DOWN_CODES, NodeReport
+from webha_node.monitor.alerts.silence import RunningCommand
 from webha_node.monitor.state import Failover, Problem
 from webha_node.system import files
 
@@ -31,16 +32,25 @@ def merge_failovers(*histories: Iterable[Failover]) -> tuple[Failover, ...]:
 
 
 def find_failover_cause(
-    former: str, problems: Iterable[Problem], reports: Mapping[str, NodeReport], planned: Collection[str]
+    failover: Failover,
+    problems: Iterable[Problem],
+    reports: Mapping[str, NodeReport],
+    planned: Collection[str],
+    command: RunningCommand | None,
 ) -> tuple[str, str]:
-    """Return the problem code and message that explain why the virtual IP left the node ``former``.
+    """Return the problem code and message that explain why the virtual IP has moved.
 
     Both are empty if the cause is unknown.
     """
+    former = failover.former
     if former in planned:
         return "planned", f"{former} was taken out of service"
-    reported_problems = reports[former].problems if former in reports else ()
     absence_problems = [problem for problem in problems if problem.about == former and problem.code in NODE_DOWN_CODES]
+    if command and command.since <= failover.at and not absence_problems:
+        # Commands restart services. A node that has died can still count as a member, but it reports no handover.
+        has_handed_over = former in reports and not reports[former].holds
+        return ("planned", f"{command.name} was running") if has_handed_over else ("", "")
+    reported_problems = reports[former].problems if former in reports else ()
     return next(
         (
             (problem.code, problem.text)
@@ -75,29 +85,30 @@ class FailoverHistory:
     def update_history(
         self,
         reports: Mapping[str, NodeReport],
-        problems: Iterable[Problem],
+        problems: Collection[Problem],
         planned: Collection[str],
         *,
         holds: bool,
         now: float,
+        command: RunningCommand | None = None,
     ) -> tuple[Failover, ...]:
         """Merge the other members' histories, record a failover to this node, and return the result.
 
         ``reports`` are the other members' reports, and ``planned`` are the nodes that are out of service. ``holds`` is
-        True if this node holds the virtual IP.
+        True if this node holds the virtual IP. ``command`` is the administrator's command that holds the lock.
         """
+
+        def add_cause(failover: Failover) -> Failover:
+            if failover.to != self.name or failover.code or now - failover.at >= CAUSE_SEARCH_SECONDS:
+                return failover
+            code, text = find_failover_cause(failover, problems, reports, planned, command)
+            return replace(failover, code=code, text=text)
+
         history = merge_failovers(self.entries, *(report.failovers for report in reports.values()))
         former = history[-1].to if history else self._last_active_node
         if holds and not self._was_active and former not in ("", self.name):
             history = merge_failovers(history, [Failover(round(now, 1), self.name, former)])
-        if (
-            history
-            and history[-1].to == self.name
-            and not history[-1].code
-            and now - history[-1].at < CAUSE_SEARCH_SECONDS
-        ):
-            code, text = find_failover_cause(history[-1].former, problems, reports, planned)
-            history = (*history[:-1], replace(history[-1], code=code, text=text))
+        history = tuple(map(add_cause, history))
         self._was_active = holds
         self._last_active_node = next(
             (name for name, report in reports.items() if report.holds), self._last_active_node

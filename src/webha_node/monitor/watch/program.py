@@ -4,7 +4,7 @@ import json
 import os
 import socket
 import time
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -16,6 +16,7 @@ from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import capacity, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
 from webha_node.monitor.alerts.notifier import Notifier
+from webha_node.monitor.alerts.silence import find_running_command
 from webha_node.monitor.backup_problems import compute_record_age
 from webha_node.monitor.fencing import FencingState, query_fencing_state
 from webha_node.monitor.node_checks import CHECKS, PATH_CHECK, Check, Values
@@ -210,10 +211,12 @@ class NodeMonitor:
         } | current
         return [*self.known_problems.values()]
 
-    def report_status(self, facts: MonitorSnapshot, problems: Iterable[Problem], now: float) -> None:
+    def report_status(self, facts: MonitorSnapshot, problems: Collection[Problem], now: float) -> None:
         """Publish this node's report, send alerts, and write the status page if it is enabled."""
         values, planned, holds = self.values, maintenance.read_out_of_service_nodes(), bool(facts.seen.holds_vip)
-        failovers = self.failovers.update_history(self.notifier.reports, problems, planned, holds=holds, now=now)
+        failovers = self.failovers.update_history(
+            self.notifier.reports, problems, planned, holds=holds, now=now, command=find_running_command()
+        )
         own_report = NodeReport(
             holds=holds, ready=can_serve_site(facts.findings), failovers=failovers, unverified=facts.unverified
         )

@@ -117,6 +117,18 @@ def test_cluster_lock_silences_alerts_for_at_most_an_hour():
     assert silence.get_silence_reason() == ""
 
 
+def test_only_a_control_machines_recent_lock_counts_as_a_running_command():
+    holder = lock.LockHolder("0" * 32, "admin@laptop", "/cluster", "deploy.py", "0.7.0", 1, 0)
+    assert silence.find_running_command() is None
+    lock.LOCK_PATH.write_bytes(replace(holder, flock=True).file_content)
+    assert silence.find_running_command() is None
+    lock.LOCK_PATH.write_bytes(holder.file_content)
+    command = silence.find_running_command()
+    assert ("deploy" in command.name, command.since) == (True, lock.LOCK_PATH.stat().st_mtime)
+    os.utime(lock.LOCK_PATH, (time.time() - 3700,) * 2)
+    assert silence.find_running_command() is None
+
+
 def test_alerts_are_silenced_on_a_freshly_booted_node(monkeypatch):
     monkeypatch.setattr(silence, "get_uptime_seconds", lambda: 20.0)
     assert silence.get_silence_reason() == "this node has just started"

@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 
@@ -151,3 +152,12 @@ def test_mac_addresses_answering_for_the_vip_are_parsed_from_arping(tmp_path, mo
     fake_program(tmp_path, "arping", arping)
     monkeypatch.setenv("PATH", str(tmp_path))
     assert checks.find_vip_mac_addresses("10.0.0.250") == addresses
+
+
+@pytest.mark.parametrize(("is_still_active", "failing"), [(True, ["shop"]), (False, [])])
+def test_site_is_not_reported_if_the_vip_left_during_its_failed_request(monkeypatch, is_still_active, failing):
+    answers = iter((True, is_still_active))
+    monkeypatch.setattr(checks, "is_vip_local", lambda _address: next(answers))
+    monkeypatch.setattr(checks, "list_further_sites", lambda: [SimpleNamespace(name="shop")])
+    monkeypatch.setattr(checks, "_describe_failure", lambda _site: "its front page answers 500")
+    assert [problem.about for problem in checks.find_failing_sites("10.0.0.250")] == failing

@@ -7,12 +7,14 @@ from pathlib import Path
 import pytest
 
 from webha_node.monitor.alerts.events import NodeReport
+from webha_node.monitor.alerts.silence import RunningCommand
 from webha_node.monitor.state import Failover, Problem
 from webha_node.monitor.watch import failovers
 from webha_node.monitor.watch.failovers import FailoverHistory, merge_failovers
 
 AWAY = Problem("node-away", "cluster", "a is not in the cluster", "ping a", "a")
 DATABASE = Problem("database", "galera", "database: gone", "journalctl")
+DEPLOY = RunningCommand("webha deploy", since=2.0)
 HistoryFactory = Callable[[str], FailoverHistory]
 
 
@@ -35,8 +37,9 @@ def update_history(
     reports: dict[str, NodeReport] | None = None,
     problems: tuple[Problem, ...] = (),
     planned: tuple[str, ...] = (),
+    command: RunningCommand | None = None,
 ) -> list[tuple[str, str, str]]:
-    entries = history.update_history(reports or {}, problems, planned, holds=holds, now=now)
+    entries = history.update_history(reports or {}, problems, planned, holds=holds, now=now, command=command)
     return [(entry.former, entry.to, entry.code) for entry in entries]
 
 
@@ -71,6 +74,34 @@ def test_failover_cause_is_the_previous_active_nodes_problem_or_planned_work(
     history_b = create_history("b")
     update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)})
     assert update_history(history_b, True, 6.0, reports=reports, planned=planned) == [("a", "b", code)]
+
+
+@pytest.mark.parametrize(
+    ("command", "problems", "code"),
+    [(DEPLOY, (), "planned"), (DEPLOY, (AWAY,), "node-away"), (DEPLOY._replace(since=8.0), (), "database")],
+    ids=["a restart", "the node has left", "the command began after the move"],
+)
+def test_move_during_a_command_is_planned_work_unless_the_node_has_left(
+    create_history: HistoryFactory, command: RunningCommand, problems: tuple[Problem, ...], code: str
+) -> None:
+    history_b, active = create_history("b"), {"a": NodeReport(holds=True)}
+    update_history(history_b, False, 1.0, reports=active)
+    assert update_history(history_b, True, 6.0, reports=active, command=command) == [("a", "b", "")]
+    reports = {"a": NodeReport((DATABASE,))}
+    assert update_history(history_b, True, 11.0, reports=reports, problems=problems, command=command) == [
+        ("a", "b", code)
+    ]
+
+
+def test_failover_gets_its_cause_even_if_the_vip_has_moved_on(create_history: HistoryFactory) -> None:
+    history_b = create_history("b")
+    update_history(history_b, False, 1.0, reports={"a": NodeReport(holds=True)})
+    update_history(history_b, True, 6.0, command=DEPLOY)
+    reports = {"a": NodeReport(), "c": NodeReport(holds=True, failovers=(Failover(9.0, "c", "b"),))}
+    assert update_history(history_b, False, 11.0, reports=reports, command=DEPLOY) == [
+        ("a", "b", "planned"),
+        ("b", "c", ""),
+    ]
 
 
 def test_failover_history_spreads_to_other_nodes_and_survives_a_reboot(create_history: HistoryFactory) -> None:
