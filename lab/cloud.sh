@@ -44,7 +44,9 @@ set_in /etc/neutron/neutron.conf "$(database neutron)" \
 set_in /etc/neutron/plugins/ml2/ml2_conf.ini ml2/type_drivers/flat,vxlan ml2/tenant_network_types/vxlan \
     ml2/mechanism_drivers/openvswitch ml2/extension_drivers/port_security ml2_type_flat/flat_networks/external \
     ml2_type_vxlan/vni_ranges/1:1000
-sed -i 's/^processes = .*/processes = 2/' /etc/keystone/keystone-uwsgi.ini /etc/neutron/neutron-api-uwsgi.ini
+sed -i 's/^processes = .*/processes = 2/' /etc/neutron/neutron-api-uwsgi.ini
+# Keystone's cache is in the memory of its process. A second process would keep serving an outdated service catalog.
+sed -i 's/^processes = .*/processes = 1/' /etc/keystone/keystone-uwsgi.ini
 
 su -s /bin/sh keystone -c 'keystone-manage db_sync'
 keystone-manage fernet_setup --keystone-user keystone --keystone-group keystone

@@ -38,7 +38,7 @@ def render_clouds_yaml() -> str:
 def _connect_as_admin() -> Connection:
     """Connect to the cloud as its administrator, with retries.
 
-    Keystone's workers load one at a time, and uwsgi resets connections that arrive too early.
+    uwsgi resets connections that arrive before Keystone has loaded.
     """
     return openstack.connect(cloud="lab-admin", connect_retries=5)
 
