@@ -101,14 +101,27 @@ def describe_current_holder() -> str | None:
     Raises OSError if the lock file cannot be read.
     """
     try:
-        descriptor = os.open(LOCK_PATH, os.O_RDONLY | os.O_NOFOLLOW)
+        file = _open_for_reading()
     except FileNotFoundError:
         return None
-    with open(descriptor, "rb") as file:  # noqa: PTH123 (a file descriptor)
+    with file:
         lock_holder = parse_lock_file(file.read(MAX_LOCK_BYTES))
         if lock_holder is None:
             return f"{LOCK_PATH} is not a valid lock file; the cluster counts as locked"
         return None if lock_holder.flock and _try_flock(file, LOCK_SH) else lock_holder.describe_lock(time.time())
+
+
+def read_holder() -> LockHolder | None:
+    """Return the holder that this node's lock file names, even if it has ended, or None if the file is invalid.
+
+    Raises OSError if the lock file is missing or cannot be read.
+    """
+    with _open_for_reading() as file:
+        return parse_lock_file(file.read(MAX_LOCK_BYTES))
+
+
+def _open_for_reading() -> IO[bytes]:
+    return os.fdopen(os.open(LOCK_PATH, os.O_RDONLY | os.O_NOFOLLOW), "rb")
 
 
 def _try_flock(file: IO[Any] | int, kind: int) -> bool:

@@ -22,7 +22,7 @@ class RunningCommand(NamedTuple):
 def find_running_command() -> RunningCommand | None:
     """Return the command that a control machine is running. The nodes' own jobs and an old lock do not count."""
     try:
-        holder, since = lock.parse_lock_file(lock.LOCK_PATH.read_bytes()), lock.LOCK_PATH.lstat().st_mtime
+        holder, since = lock.read_holder(), lock.LOCK_PATH.lstat().st_mtime
     except OSError:
         return None
     if holder is None or holder.flock or not _is_recent(since):
