@@ -85,6 +85,7 @@ class Recorder:
         self._outstanding: Counter[str] = Counter()
         self._seconds: Counter[str] = Counter()
         self._incomplete: set[str] = set()
+        self._executed: set[str] = set()  # the names with at least one test that did not skip itself
 
     @pytest.hookimpl(wrapper=True)  # so that it sees the tests that -k and -m leave out
     def pytest_collection_modifyitems(self, config: pytest.Config, items: Iterable[pytest.Item]) -> Iterator[None]:
@@ -105,11 +106,13 @@ class Recorder:
             _append_entry(replace(read_entries().get(name, Entry(name)), has_failed=True))
         elif report.skipped and NO_TIME_LEFT in report.longreprtext:
             self._incomplete.add(name)
+        elif report.when == "call" and report.passed:
+            self._executed.add(name)
         elif report.when == "teardown":
             self._outstanding[name] -= 1
             if not self._outstanding[name]:
-                commit = self._commit if self._commit and self._commit == find_clean_commit() else ""
-                _append_entry(Entry(name, round(self._seconds[name], 1), commit=commit))
+                is_pass = name in self._executed and self._commit and self._commit == find_clean_commit()
+                _append_entry(Entry(name, round(self._seconds[name], 1), commit=self._commit if is_pass else ""))
 
 
 def _append_entry(entry: Entry) -> None:

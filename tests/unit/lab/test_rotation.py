@@ -94,6 +94,13 @@ def test_a_module_counts_as_passed_only_if_all_its_tests_ran_at_that_commit_or_a
     assert list_not_passed(folder, "HEAD") == NAMES
 
 
+def test_a_module_whose_tests_all_skip_themselves_does_not_count_as_passed(folder: Path) -> None:
+    (folder / f"tests/lab/{NAMES[0]}.py").write_text(f"import pytest\npytestmark = pytest.mark.skip\n{MODULE}")
+    commit_files(folder)
+    assert [run_next_tests(folder) for _ in NAMES[1:]] == [[name] for name in NAMES[1:]]
+    assert list_not_passed(folder, "HEAD") == NAMES[:1]
+
+
 def test_the_debian_releases_take_turns_unless_a_module_has_failed() -> None:
     entries = {"a.py on trixie": Entry("", at=2), "a.py on bookworm": Entry("", at=1)}
     assert order_suites(entries | {"a.py core on bookworm": Entry("", at=3)}) == [BOOKWORM, TRIXIE]
