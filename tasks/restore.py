@@ -100,7 +100,7 @@ if context.is_cluster_node():
 if is_full_restore:
     include_steps(list_steps(needs_site=True))
 
-if context.is_cluster_node():
+if context.is_cluster_node() and data.part != "settings":  # that part is a separate copy, and the site is unchanged
     for settings in context.iterate_sites(requested_site):
         operations.clear_site_caches(
             name=f"{settings.site.name_step('Restore')}: clear the site's caches",

@@ -49,6 +49,12 @@ def test_a_full_restore_runs_every_operation_of_a_deploy():
     assert sorted(name for name in restore if not name.startswith("Restore: ")) == sorted(plan.operations)
 
 
+@pytest.mark.parametrize(("part", "changes_site"), [("database", True), ("settings", False)])
+def test_a_restore_clears_the_caches_only_if_it_changes_the_site(part, changes_site):
+    operations = prepare("tasks/restore.py", part=part, **BACKUPS).operations
+    assert ("Restore: clear the site's caches" in operations) == changes_site
+
+
 @pytest.mark.parametrize(("app", "title"), [("wordpress", "WordPress"), ("php", "PHP")])
 def test_site_operations_are_named_after_the_configured_application(tmp_path, app, title):
     (tmp_path / "index.php").write_text("<?php")
