@@ -36,10 +36,12 @@ class TestReboot:
         time.sleep(1)
         wait_for_healthy_cluster(60)
 
-    def test_mariadb_returns_after_an_interrupted_start_has_left_a_blank_tc_log(self) -> None:
+    def test_mariadb_starts_at_the_first_attempt_after_an_interrupted_start_has_left_a_blank_tc_log(self) -> None:
         wait_for_healthy_cluster()
+        since = on("nodoha3", "date +%s")
         on("nodoha3", "systemctl stop mariadb && runuser -u mysql -- truncate -s 12288 /var/lib/mysql/tc.log")
-        assert on("nodoha3", "systemctl start mariadb 2>/dev/null || echo failed") == "failed"
+        assert on("nodoha3", "systemctl start mariadb && echo started") == "started"
+        assert "removed 'tc.log'" in on("nodoha3", f"journalctl --sync; journalctl --since @{since} --grep tc.log")
         wait_for_healthy_cluster()
 
     @pytest.mark.long
