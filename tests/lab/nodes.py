@@ -21,6 +21,7 @@ from testinfra.host import Host
 from lab import access, disk, lifecycle, network, topology
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
+from webha_node.system.attributes import MAX_READY_SCORE
 from webha_node.system.vip import MARKER_ADDRESS
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
@@ -300,11 +301,19 @@ def wait_for_healthy_cluster(seconds: float = 120) -> float:
     return time.monotonic() - start_time
 
 
+def wait_after_boot(seconds: float = 120) -> None:
+    """Wait until all nodes are ready. Until then, the virtual IP can still move to the node that is ready first."""
+    wait_for_healthy_cluster(seconds)
+    query = f"attrd_updater -QA -n webha-ready | grep -c 'value=.{MAX_READY_SCORE}' || :"
+    wait_until(lambda: int(on("nodoha", query)) == len(ADDRESSES), 60, "all nodes are ready")
+    on("nodoha", "crm_resource --wait")
+
+
 def use_own_disks(file_system: str | None = None) -> None:
     """Make the deployed cluster's power cuts lose unsynced data. By default, nodes keep a disk that they have."""
     with lifecycle.lock_lab():
         lifecycle.ensure_own_disks(file_system)
-    wait_for_healthy_cluster(240)
+    wait_after_boot(240)
     disk.sync_disks(*NODES)
 
 

@@ -9,7 +9,6 @@ from lab import lifecycle, saves
 from lab.layout import NODES, RUN_DIR
 from lab.node import is_on
 from tests.lab import nodes
-from webha_node.system.attributes import MAX_READY_SCORE
 
 BARE, DEPLOYED = "bare", "deployed"
 CLUSTER = "cluster"  # any healthy deployed cluster, whatever its site and settings
@@ -67,7 +66,7 @@ class Machines:
         elif self.save in saves.list_saves():
             shutil.rmtree(saves.SECRETS_DIR, ignore_errors=True)  # earlier tests may have changed them
             nodes.lab("load", self.save)
-            _wait_after_boot()
+            nodes.wait_after_boot()
         else:
             self.ensure_state(BARE)
             self.install_pacemaker_on_one_node()
@@ -102,13 +101,5 @@ class Machines:
         """
         nodes.on("nodoha", "crm_attribute --type crm_config --name dc-deadtime --update 5s")
         nodes.lab("save", self.save)
-        _wait_after_boot()
+        nodes.wait_after_boot()
         self.state = DEPLOYED
-
-
-def _wait_after_boot() -> None:
-    """Wait until all nodes are ready. Until then, the virtual IP can still move to the node that is ready first."""
-    nodes.wait_for_healthy_cluster()
-    query = f"attrd_updater -QA -n webha-ready | grep -c 'value=.{MAX_READY_SCORE}' || :"
-    nodes.wait_until(lambda: int(nodes.on("nodoha", query)) == len(nodes.ADDRESSES), 60, "all nodes are ready")
-    nodes.on("nodoha", "crm_resource --wait")
