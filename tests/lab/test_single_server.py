@@ -165,7 +165,10 @@ class TestWordPress:
         run_sql("ALTER TABLE split ENGINE=InnoDB; CREATE TABLE counts (a INT) ENGINE=MEMORY")
         # A table that has just changed is compared only if nothing is written meanwhile.
         (problem,) = next(filter(None, (read_layer(tmp_path, "drupal")["problems"] for _ in range(10))))
-        on(find_active_node(), problem.partition("with the right rows: ")[2])
+        command = problem.partition("where NODE has the right rows: ")[2]
+        assert command, problem
+        dump = quote(str(tmp_path / "table.sql"))
+        lab("run", "sh", "-c", command.replace("NODE", find_active_node()).replace("table.sql", dump))
         assert set(everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT COUNT(*) FROM drupal.split'").values()) == {
             "3"
         }
