@@ -227,7 +227,9 @@ def back_up_during_deploy() -> dict[str, Any]:
     """Start a backup during a deploy."""
     with ThreadPoolExecutor(1) as pool:
         deploy = pool.submit(pyinfra, "deploy.py", *TARGET_OPTIONS, "-y")
-        time.sleep(8)
+        wait_until(
+            lambda: "deploy.py" in on("nodoha3", "cat /var/lib/webha/lock", check=False), 60, "the deploy's lock"
+        )
         message = extract_message(run_backup())
         code = deploy.result().code
     return {"said": message, "deploy": code, "again": extract_message(run_backup())}
