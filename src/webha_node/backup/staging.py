@@ -23,8 +23,8 @@ from webha_node.backup.repository import BackupError, LocalBackupError
 from webha_node.bricks import site_check
 from webha_node.bricks.model import EXCHANGE_DIR_NAME
 from webha_node.gluster import healing
-from webha_node.gluster.brick_changes import PROBE_PREFIX, BrickChanges, watch_brick
-from webha_node.gluster.verification import HEARTBEAT_PREFIX, UNFILLED_MARKER_PATH
+from webha_node.gluster.brick_changes import BrickChanges, watch_brick
+from webha_node.gluster.verification import HEARTBEAT_PREFIX, PROBE_PREFIX, UNFILLED_MARKER_PATH
 from webha_node.site import apps, journal, layout, ownership, state_folders
 from webha_node.sql import database, dumping
 from webha_node.system import sites

@@ -14,10 +14,10 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from stat import S_ISDIR
 
+from webha_node.gluster.verification import PROBE_PREFIX
 from webha_node.system.inotify import NameWatcher
 from webha_node.trees.paths import TOP, Exclusions, join_path, read_status, scan_folder
 
-PROBE_PREFIX = ".webha-probe."
 _DIRTY_INDEX, _HEAL_INDEX = ".glusterfs/indices/dirty", ".glusterfs/indices/xattrop"
 _RECHECK_SECONDS = 10.0  # the chmod that follows an upload causes no event
 

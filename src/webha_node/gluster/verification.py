@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 HEARTBEAT_PREFIX = ".webha-ready."  # followed by the node's name; the file has the time, then the heal report
+PROBE_PREFIX = ".webha-probe."  # of files that exist only during a trial write
 HEAL_REPORT_PATH = Path("/run/webha/pending-heals.json")  # written by the docroot keeper
 # Exists from the moment that an empty brick joins the volume until the other nodes report that it is filled.
 UNFILLED_MARKER_PATH = Path("/var/lib/webha/gluster-unfilled")
