@@ -112,3 +112,23 @@ def test_uploads_fail_before_the_database_runs_out_of_space(sites: HostedSites) 
         nodes.everywhere(f"rm -f {BALLAST}")
         nodes.on("nodoha", f"rm -f {filler}*")
     nodes.wait_for_healthy_cluster(300)
+
+
+def test_volume_counts_as_full_only_when_two_bricks_are_full(sites: HostedSites) -> None:
+    nodes.use_own_disks()  # the host's disk must never be filled
+    sites.run("deploy", "--step", "gluster")
+    upload = f"{sites.locate_uploads('test')}/upload"
+    code = f"""echo @file_put_contents("{upload}" . uniqid(), 'x') ? 'stored' : 'refused';"""
+    passive_nodes = [name for name in nodes.ADDRESSES if name != nodes.find_active_node()]
+    try:
+        for name, expected in zip(passive_nodes, ("stored", "refused"), strict=True):
+            nodes.on(name, f"fallocate -l $(($(df -m --output=avail / | tail -1) - 500))M {BALLAST}")
+            time.sleep(10)  # Gluster checks the space every five seconds
+            assert nodes.on("nodoha", f"stat -f -c %a {sites.locate_uploads('test')}") == "0"
+            assert run_php("test", code) == expected
+            status = " ".join(sites.run("status", code=None).split())
+            assert ("the volume is full" in status) == (expected == "refused"), status
+    finally:
+        nodes.everywhere(f"rm -f {BALLAST}")
+        nodes.on("nodoha", f"rm -f {upload}*")
+    nodes.wait_for_healthy_cluster(300)

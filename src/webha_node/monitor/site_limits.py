@@ -6,7 +6,9 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from uuid import uuid4
 
+from webha_node.gluster.verification import PROBE_PREFIX
 from webha_node.monitor.space_users import describe_site_sizes
 from webha_node.monitor.state import Problem, create_problem
 from webha_node.site.closure import get_local_marker
@@ -23,6 +25,7 @@ CGROUP_DIR, EVENTS_PATH = Path("/sys/fs/cgroup", SITES_SLICE), Path("/run/webha/
 SOCKETS_PATH = Path("/proc/net/unix")
 REPORTED_SECONDS = 600
 _MAX_QUEUED_REQUESTS = 10
+_WRITE_SCRIPT = """trap 'rm -f "$1"' EXIT; dd if=/dev/zero of="$1" bs=4k count=1 conv=fsync"""
 _FULL_ACCOUNTS_QUERY = (
     "SELECT a.User FROM mysql.user a JOIN information_schema.processlist p ON BINARY p.user = a.User "
     "WHERE a.Host = 'localhost' AND a.max_user_connections > 0 GROUP BY a.User "
@@ -45,9 +48,16 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
                 command,
                 name,
             )
-    if capture_stdout("stat", "-f", "-c", "%a %t", volume, seconds=2) == "0 65735546\n":  # that is FUSE's type
+    if _is_volume_full(volume):
         text = "the volume is full, so uploads fail" + (f". Its sites: {describe_site_sizes(brick)}" if names else "")
         yield create_problem("volume-full", text, f"du -hd 4 -t 100M --exclude=.glusterfs {brick}")
+
+
+def _is_volume_full(volume: str) -> bool:
+    """Gluster reports the space of the fullest brick, but two bricks accept a write without it. So a write decides."""
+    if capture_stdout("stat", "-f", "-c", "%a %t", volume, seconds=2) != "0 65735546\n":  # that is FUSE's type
+        return False
+    return capture_stdout("sh", "-c", _WRITE_SCRIPT, "sh", f"{volume}/{PROBE_PREFIX}{uuid4().hex}", seconds=3) is None
 
 
 def _list_recent_events(names: list[str]) -> list[str]:
