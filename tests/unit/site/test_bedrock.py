@@ -21,7 +21,7 @@ from webha_node.site import first_release, layout, release_store
 from webha_node.site.apps import BEDROCK, PHP, WORDPRESS, App
 from webha_node.site.transfer import exporter, local_settings
 
-from ..apache.real_server import run_apache
+from ..apache.real_server import needs_apache, run_apache
 from ..prepared import prepare
 from .archives import prefix_names, write_tar
 from .test_apps import RELEASE_SETTINGS
@@ -192,6 +192,7 @@ def test_bedrock_defines_the_imported_salts_itself(tmp_path):
     assert run_bedrock(tmp_path, local, "<?php echo AUTH_KEY, ' ', COOKIEHASH;") == "old cookie"
 
 
+@needs_apache
 def test_apache_runs_only_wordpress_entry_points_in_a_bedrock_site():
     allowed = ("wp/wp-login.php", "wp/wp-admin/index.php", "wp/wp-admin/network/index.php", "app/uploads/a.jpg")
     denied = (
