@@ -107,7 +107,7 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
         ADDRESSES, 0
     )
     # A mount shows a file that any brick has, so look at the VM's own copy, and at its content.
-    on_brick = on(VM, "cat /gluster/.webha-faults/*/*").split()
+    on_brick = on(VM, "cat /gluster/.webha-faults/*/[0-9]*").split()
     assert site.acknowledged <= set(map(int, on_brick))
     wait_until_healthy(cluster)
     assert describe_damage(site.ledger.check_bricks() | compare_whole_bricks()) == []
