@@ -8,7 +8,17 @@ import time
 import pytest
 
 from lab.patience import scale_timeout
-from tests.lab.nodes import DOCROOT, converge, everywhere, lab, list_node_files, on, start, wait_for_healthy_cluster
+from tests.lab.nodes import (
+    DOCROOT,
+    converge,
+    everywhere,
+    lab,
+    list_node_files,
+    on,
+    start,
+    wait_for_healthy_cluster,
+    wait_until,
+)
 from tests.lab.states import CLUSTER, Machines
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]
@@ -89,8 +99,12 @@ class TestResetAndInterruptedDeploys:
     @pytest.mark.long
     def test_deploy_fails_and_names_the_node_that_loses_power_during_the_run(self) -> None:
         run = start("deploy.py", "-y")
-        time.sleep(6)
+        wait_until(
+            lambda: "deploy.py" in on("nodoha3", "cat /var/lib/webha/lock", check=False), 60, "the deploy's lock"
+        )
+        os.killpg(run.pid, signal.SIGSTOP)  # a deploy that changes nothing could end before the cut
         lab("cut", "nodoha3")
+        os.killpg(run.pid, signal.SIGCONT)
         _, output = run.communicate(timeout=scale_timeout(90))
         assert run.returncode == 1
         assert "nodoha3" in output
