@@ -88,6 +88,7 @@ drain_vip() {{ echo '{DrainAddress().encode()}' | {build_program_command(DrainAd
 release_vip() {{ {build_program_command("departure")}; }}
 {load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE, STATUS_COMMAND=TaskHint("status"))}
 """
+_QUERY_VOLUME_SCRIPT = 'timeout 25 gluster --mode=script volume info "$1" 2>&1 || :'
 _STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """
 pid=$(pgrep -U0 -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
@@ -140,7 +141,21 @@ class RollingRestart:
 
     def start_volume_processes(self, name: str) -> None:
         """Start the volume's processes that are not running on the node (``volume start force``)."""
-        self.run_on_node(name, f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume start "$1" force', self.volume)
+        script = f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume start "$1" force'
+        try:
+            self.run_on_node(name, script, self.volume)
+        except PyinfraError:
+            # The command can make a glusterd forget the volume (see webha_node.gluster.docroot).
+            answers = self.run_on_nodes(_QUERY_VOLUME_SCRIPT, self.volume)
+            if not (forgetful_nodes := [node for node, answer in answers.items() if "does not exist" in answer]):
+                raise
+            for node in forgetful_nodes:
+                self.restart_glusterd(node)
+            self.run_on_node(name, script, self.volume)
+
+    def restart_glusterd(self, name: str) -> None:
+        self.run_on_node(name, "systemctl restart glusterd.service")
+        self.wait_for_peers()
 
     def wait_for_peers(self) -> None:
         """Wait until each glusterd is connected to all others."""
@@ -252,8 +267,7 @@ class RollingRestart:
             for name in self._sort_active_last(list(stale)):  # so that the virtual IP moves only once
                 processes = stale[name]
                 if "glusterd" in processes:
-                    self.run_on_node(name, "systemctl restart glusterd.service")
-                    self.wait_for_peers()
+                    self.restart_glusterd(name)
                 if "brick" in processes:
                     self.restart_brick(name)
                 self.remount_clients([name])

@@ -10,6 +10,8 @@ webha-docroot.timer runs the keeper (through :mod:`webha_node.site.docroot_servi
   start a brick twice at once and then never to know its port ("Online Y", "TCP Port N/A"). Clients that had already
   found the brick stay connected, but no other client finds it. `gluster volume start force` does not help until the
   process has exited.
+- It restarts a glusterd that has forgotten the volume although its files are intact. Gluster 11.1 sometimes does that
+  when `gluster volume start force` cannot reach the self-heal daemon.
 - It stops a brick whose directory has lost the volume ID, because the directory was emptied or the disk replaced.
   Otherwise the brick would keep running on a broken directory.
 - It keeps a restarted brick's former port answering (:mod:`webha_node.gluster.former_port`).
@@ -203,6 +205,20 @@ class DocrootKeeper:
             marker.write_text(brick_pid)
         return "<port>N/A</port>" in status_xml
 
+    def is_volume_forgotten(self) -> bool:
+        """Return True if glusterd has the volume's files, but says that the volume does not exist."""
+        has_files = (GLUSTERD_VOLUMES_DIR / self.values.volume / "info").exists()
+        return has_files and "does not exist" in self.run_gluster("volume", "info", self.values.volume).stderr
+
+    def reload_volume(self) -> None:
+        """Restart glusterd, unless a peer is missing: the others could lose their quorum and stop their bricks."""
+        if "Disconnected" in self.run_gluster("peer", "status").stdout:
+            print("glusterd has forgotten the volume, and is restarted when all of its peers are connected")
+            return
+        print("glusterd has forgotten the volume, so it is restarted")
+        update_failure_counter("volume", failed=False)
+        sys.stderr.write(self.run_command("systemctl", "restart", "glusterd", seconds=80).stderr)
+
     def force_start_volume(self, reason: str) -> None:
         """Make glusterd start those processes of the volume that are not running on this node."""
         if REPLACEMENT_MARKER_PATH.exists():
@@ -278,6 +294,9 @@ class DocrootKeeper:
             self.remount_docroot("its client has died")
         if self.run_command("systemctl", "is-active", "-q", "glusterd").returncode != 0:
             return
+        is_forgotten = self.is_volume_forgotten()
+        if update_failure_counter("volume", is_forgotten) >= FAILED_CHECK_LIMIT:
+            self.reload_volume()
         if not is_only_copy_down and not self.is_mounted():
             self.remount_docroot("it was not")
         has_id = self.has_volume_id()
@@ -294,7 +313,7 @@ class DocrootKeeper:
         if update_failure_counter("brick", not brick_pids and bool(has_id) and volume_exists) >= FAILED_CHECK_LIMIT:
             self.force_start_volume("this node's brick does not run")
         clients = self.restart_stuck_clients()
-        if brick_pids and has_id and not lacks_port and len(clients) == len(self.client_patterns):
+        if brick_pids and has_id and not (lacks_port or is_forgotten) and len(clients) == len(self.client_patterns):
             self._healthy_clients, self._brick_pid = clients, brick_pids[-1]
 
 

@@ -31,6 +31,7 @@ class FakeCluster:
     client: dict[str, dict[str, str]] = field(default_factory=dict)
     saved_quorum: dict[str, str] = field(default_factory=dict)
     stopped: set[str] = field(default_factory=set)
+    forgot_volume: set[str] = field(default_factory=set)
     fewest_reachable_bricks: int = 3
     had_tls_brick_without_tls_management: bool = False
 
@@ -77,7 +78,13 @@ class FakeCluster:
                 self.bricks[name] = None
         elif text == rolling_restart._STOP_BRICK_SCRIPT:
             self.bricks[name] = None
+        elif text == rolling_restart._QUERY_VOLUME_SCRIPT and name in self.forgot_volume:
+            return "Volume fs_ha does not exist"
+        elif "restart glusterd" in text:
+            self.forgot_volume.discard(name)
         elif "volume start" in text:
+            if self.forgot_volume:
+                raise PyinfraError("Volume fs_ha does not exist")
             self.bricks[name] = self.bricks[name] or self.ssl
         elif text == rolling_restart._PROBE_BRICK_TLS_SCRIPT:
             return self.bricks[name] or "down"
@@ -186,3 +193,11 @@ def test_glusterd_keeps_tls_until_no_brick_uses_it():
     switch_tls(cluster, build_tls_options(NODES, tls=False), tls=False)
     assert is_fully_switched(cluster, "off")
     assert not cluster.had_tls_brick_without_tls_management
+
+
+@pytest.mark.parametrize("name", NODES)
+def test_glusterd_that_forgets_the_volume_during_a_switch_is_restarted(name):
+    cluster = FakeCluster("off", forgot_volume={name})
+    switch_tls(cluster, TLS_OPTIONS, tls=True)
+    assert is_fully_switched(cluster, "on")
+    assert not cluster.forgot_volume

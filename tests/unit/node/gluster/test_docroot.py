@@ -34,7 +34,7 @@ class FakeNode:
         self.keeper, self.sockets = keeper, sockets
         self.commands = []
         self.mounted, self.dead, self.brick_online, self.glusterd = True, False, True, 0
-        self.port = "57664"
+        self.port, self.knows_volume, self.peer_state = "57664", True, "Connected"
         self.processes = {"shd": [SHD], "mount": [MOUNT], "brick": [BRICK]}
         keeper.run_command, keeper.run_gluster, keeper.find_pids = self.run, self.run_gluster, self.find_pids
         keeper.is_mounted = lambda: self.mounted
@@ -59,6 +59,10 @@ class FakeNode:
         return self.build_result()
 
     def run_gluster(self, *args):
+        if args[0] == "peer":
+            return self.build_result(f"State: Peer in Cluster ({self.peer_state})")
+        if args[1] == "info":
+            return SimpleNamespace(stderr="" if self.knows_volume else "Volume fs_ha does not exist")
         if args[1] == "status":
             number = 1 if self.brick_online else 0
             return self.build_result(
@@ -92,6 +96,19 @@ def node(tmp_path, monkeypatch):
 
 def test_gluster_repair_does_nothing_on_a_healthy_node(node):
     assert node.run_checks(10) == []
+
+
+def test_glusterd_that_forgot_the_volume_is_restarted_once_its_peers_are_connected(node, tmp_path):
+    node.knows_volume = False
+    assert node.run_checks(3) == []  # without the volume's files, glusterd is right
+    (tmp_path / "fs_ha/info").touch()
+    node.peer_state = "Disconnected"
+    assert node.run_checks(3) == []
+    assert not node.keeper.is_still_healthy()
+    node.peer_state = "Connected"
+    assert node.run_checks(2) == ["systemctl restart glusterd"]
+    node.knows_volume = True
+    assert node.run_checks(3) == ["systemctl restart glusterd"]
 
 
 def test_docroot_stays_unmounted_while_the_only_brick_with_data_is_down(node, tmp_path, monkeypatch):
