@@ -30,6 +30,7 @@ from tests.lab.nodes import (
     on,
     pyinfra,
     use_own_disks,
+    wait_for_deploy_lock,
     wait_for_healthy_cluster,
     wait_until,
 )
@@ -227,9 +228,7 @@ def back_up_during_deploy() -> dict[str, Any]:
     """Start a backup during a deploy."""
     with ThreadPoolExecutor(1) as pool:
         deploy = pool.submit(pyinfra, "deploy.py", *TARGET_OPTIONS, "-y")
-        wait_until(
-            lambda: "deploy.py" in on("nodoha3", "cat /var/lib/webha/lock", check=False), 60, "the deploy's lock"
-        )
+        wait_for_deploy_lock()
         message = extract_message(run_backup())
         code = deploy.result().code
     return {"said": message, "deploy": code, "again": extract_message(run_backup())}

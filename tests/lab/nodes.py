@@ -215,6 +215,11 @@ def wait_until(condition: Callable[[], bool], seconds: float, description: str, 
     return time.monotonic() - start_time
 
 
+def wait_for_deploy_lock() -> None:
+    """Wait until a deploy that was started in the background holds the cluster's lock."""
+    wait_until(lambda: "deploy.py" in on("nodoha3", "cat /var/lib/webha/lock", check=False), 60, "the deploy's lock")
+
+
 def page() -> str:
     if topology.get_topology() == topology.PUBLIC:
         outside = ("ip", "netns", "exec", topology.OUTSIDE_NAMESPACE)

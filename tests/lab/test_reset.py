@@ -16,8 +16,8 @@ from tests.lab.nodes import (
     list_node_files,
     on,
     start,
+    wait_for_deploy_lock,
     wait_for_healthy_cluster,
-    wait_until,
 )
 from tests.lab.states import CLUSTER, Machines
 
@@ -99,9 +99,7 @@ class TestResetAndInterruptedDeploys:
     @pytest.mark.long
     def test_deploy_fails_and_names_the_node_that_loses_power_during_the_run(self) -> None:
         run = start("deploy.py", "-y")
-        wait_until(
-            lambda: "deploy.py" in on("nodoha3", "cat /var/lib/webha/lock", check=False), 60, "the deploy's lock"
-        )
+        wait_for_deploy_lock()
         os.killpg(run.pid, signal.SIGSTOP)  # a deploy that changes nothing could end before the cut
         lab("cut", "nodoha3")
         os.killpg(run.pid, signal.SIGCONT)
