@@ -8,6 +8,7 @@ from webha.deployment import values as flat
 from webha.deployment.record import Author, Progress, Record
 from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
+from webha.ground.inventory import CHANGE_NODES_COMMAND
 from webha.ground.version import is_newer
 from webha.settings.declaration import Trait
 from webha.settings.schema import Settings
@@ -204,7 +205,11 @@ def describe_risks(risks: Mapping[str, str]) -> list[str]:
 
 
 def describe_way_out(outdated: Collection[str]) -> str:
-    return (
+    advice = (
         "If this folder is out of date, update it, for example with git pull. If you do want to go back, add "
         f"{OptionHint('revert', ','.join(map(flat.format_path, outdated)))}"
     )
+    # The record cannot tell a folder that has never had a node from one whose owner has removed that node.
+    if any(flat.get_key(path) == "address" for path in outdated):
+        return f"If you have removed or replaced a node in the inventory, run {CHANGE_NODES_COMMAND}. {advice}"
+    return advice

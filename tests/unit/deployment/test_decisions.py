@@ -51,6 +51,13 @@ def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_eithe
         assert review.list_confirmed_names() == list(comparison.find_risks())
 
 
+def test_colleague_who_has_removed_a_node_of_the_first_deploy_is_told_the_command_for_that():
+    comparison = compare({}, (CI, {}))
+    folder = {path: value for path, value in comparison.folder.items() if "/nodoha2/" not in path}
+    assert "run tasks/nodes.py." in describe_risks(replace(comparison, folder=folder).find_risks())[-1]
+    assert "nodes.py" not in describe_risks(compare({}, (CI, {"backup_target": "/srv/a"})).find_risks())[-1]
+
+
 def test_folder_that_is_older_than_the_record_or_than_a_long_history_is_still_outdated():
     deploys = [(CI, {"backup_target": f"/srv/{number}"}) for number in range(60)]
     assert list(compare({}, *deploys).find_risks()) == ["backup_target"]
