@@ -52,7 +52,10 @@ def parse_restore_point_id(run: Run) -> str:
 
 def hash_site_files() -> str:
     """Return the checksum of every file on the volume that a restore must reproduce."""
-    exclusions = "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz'"
+    exclusions = (
+        "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz' "
+        "! -path './.webha-bricks/*'"  # the comparisons of the bricks describe the machines, not the site
+    )
     return on("nodoha", f"cd {DOCROOT}; find . -type f {exclusions} -print0 | sort -z | xargs -0 sha256sum")
 
 
