@@ -114,6 +114,22 @@ def enable_backups(uploads: Uploads) -> tuple[str, ...]:
     return options
 
 
+def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: Uploads) -> None:
+    """Immutable folders stand for a disk whose last inode the file itself has taken."""
+    node, handle_dirs = prepare_passive_node().name, f"{BRICK}/.glusterfs/??"
+    nodes.on(node, f"chattr +i {handle_dirs}")
+    try:
+        uploads.change("for name in d e f; do echo photo > $name; done")
+        list_pending = "gluster volume heal fs_ha > /dev/null; gluster volume heal fs_ha info"
+        folder = uploads.mounted.removeprefix(nodes.DOCROOT)
+        nodes.wait_until(lambda: folder not in nodes.on(node, list_pending).split(), 90, "the folder is healed", 3)
+    finally:
+        nodes.on(node, f"chattr -i {handle_dirs}")
+    assert nodes.on(node, f"find {uploads.stored} -type f -links 1")
+    nodes.wait_for_healthy_cluster(200)
+    uploads.assert_everywhere("a:photo b:photo c:photo d:photo e:photo f:photo")
+
+
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
     options = enable_backups(uploads)
     uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))
