@@ -17,7 +17,7 @@ from webha_node.system.refusal import ChangeError
 HEAL_TIMEOUT_SECONDS = 900.0  # time to wait for pending heals to finish
 RECONNECT_TIMEOUT_SECONDS = 60.0  # time to wait for this node's brick to reconnect
 _BRIEF_TIMEOUT_SECONDS = 15.0
-_MAX_INSPECTED_FILES = 2000
+MAX_INSPECTED_FILES = 2000
 _POLL_SECONDS = 2.0
 _SPLIT_BRAIN = "files of the volume are in split-brain"
 
@@ -144,7 +144,7 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
     pending_counts = parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout)
     if not pending_counts:
         reported = [count for heartbeat in brick.read_heartbeats() for count in heartbeat.pending.values()]
-        if max(reported, default=0) > _MAX_INSPECTED_FILES:  # the summary would take many minutes
+        if max(reported, default=0) > MAX_INSPECTED_FILES:  # the summary would take many minutes
             return "glusterd does not report how many files need healing"
     if pending_counts and local_brick not in pending_counts:
         raise LocalBrickError(
@@ -157,7 +157,7 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
         )
     backlog = max((count or 0 for count in pending_counts.values()), default=0)
     is_confirmed = bool(backlog) and _is_confirmed_complete(brick, pending_counts, since)
-    if backlog > _MAX_INSPECTED_FILES:
+    if backlog > MAX_INSPECTED_FILES:
         return "" if is_confirmed else _describe_pending_heals(pending_counts)
     result = run_heal_command(volume, "info", "summary")
     summary = parse_heal_summary(result.stdout) if result.returncode == 0 else {}

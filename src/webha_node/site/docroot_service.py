@@ -6,7 +6,7 @@ It also starts the comparisons of the bricks.
 
 import threading
 
-from webha_node.bricks import model, schedule
+from webha_node.bricks import handles, model, schedule
 from webha_node.gluster import docroot
 from webha_node.gluster.docroot import Values
 from webha_node.site import fetch, layout, local_releases, web_server
@@ -15,8 +15,9 @@ __all__ = ["Values", "main"]
 
 
 def main(values: Values) -> None:
-    scheduler = schedule.Scheduler(model.Values(values.name, values.volume, values.brick, values.root))
-    threading.Thread(target=scheduler.run_forever, daemon=True).start()
+    brick_values = model.Values(values.name, values.volume, values.brick, values.root)
+    threading.Thread(target=schedule.Scheduler(brick_values).run_forever, daemon=True).start()
+    threading.Thread(target=handles.watch_forever, args=(brick_values,), daemon=True).start()
     docroot.run_checks(values, after_check=switch_to_current_release)
 
 
