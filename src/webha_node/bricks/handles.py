@@ -27,8 +27,7 @@ def watch_forever(values: Values) -> None:
     brick, backlog = LocalBrick(values.name, values.brick, values.volume), 0
     while True:
         time.sleep(INTERVAL_SECONDS)
-        previous = backlog
-        backlog = max((heartbeat.pending.get(values.name, 0) for heartbeat in brick.read_heartbeats()), default=0)
+        previous, backlog = backlog, brick.read_backlog()
         if 0 < previous <= backlog <= MAX_INSPECTED_FILES and not maintenance.is_enabled():
             for path in parse_pending_paths(run_heal_command(values.volume, "info").stdout):
                 restore_handle(Path(values.brick), path)

@@ -22,8 +22,7 @@ def answer_question(values: Values, question: str) -> None:
 
 
 def summarize_brick(values: Values, top: str, skipped: str, with_contents: bool) -> dict[str, object]:
-    brick, heartbeats = Path(values.brick), LocalBrick(values.name, values.brick, values.volume).read_heartbeats()
-    backlog = max((heartbeat.pending.get(values.name, 0) for heartbeat in heartbeats), default=0)
+    brick, backlog = Path(values.brick), LocalBrick(values.name, values.brick, values.volume).read_backlog()
     if backlog > _MAX_PENDING_HEALS or verification.UNFILLED_MARKER_PATH.exists():
         raise ChangeError("it is still being filled")
     for path in (*brick.glob(".webha-*"), *values.local_exchange_dir.glob("*")):  # the nodes' messages are not compared

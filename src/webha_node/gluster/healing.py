@@ -91,10 +91,13 @@ class LocalBrick:
             return [beat for beat in heartbeats if beat.node != self.name and beat.written_at > since]
         return []
 
+    def read_backlog(self) -> int:
+        """Return the highest number of files that this brick lacks according to another node."""
+        return max((heartbeat.pending.get(self.name, 0) for heartbeat in self.read_heartbeats()), default=0)
+
     def is_catching_up(self) -> bool:
         """Return True if the brick is new, or another node reports files that it lacks."""
-        is_new = verification.UNFILLED_MARKER_PATH.exists()
-        return is_new or any(heartbeat.pending.get(self.name) for heartbeat in self.read_heartbeats())
+        return verification.UNFILLED_MARKER_PATH.exists() or self.read_backlog() > 0
 
 
 def find_readable_copy(brick: LocalBrick, root: Path) -> Path:

@@ -1,7 +1,7 @@
 """The program of webha-docroot.service: it keeps the volume mounted, and this node on the current release.
 
 It fetches the release if this node's disk lacks it, and reloads Apache if an interrupted release switch did not.
-It also starts the comparisons of the bricks.
+It also starts the comparisons of the bricks, and restores the missing handles of files on its brick.
 """
 
 import threading
