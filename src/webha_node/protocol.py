@@ -523,6 +523,10 @@ class RunScheduledComparison(BrickRequest, verb="scheduled"):
     """Run the comparison that is due."""
 
 
+class ResumeHealing(BrickRequest, verb="resume-healing"):
+    """Remove what keeps Gluster from healing this node's brick."""
+
+
 class RequireEqualBricks(BrickRequest, verb="require-equal"):
     """Refuse if the bricks differ, apart from those of the nodes ``without``."""
 

@@ -130,6 +130,16 @@ def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: U
     uploads.assert_everywhere("a:photo b:photo c:photo d:photo e:photo f:photo")
 
 
+def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:
+    node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
+    remove_from_brick = f"find {BRICK}/.glusterfs/?? -lname '*/new' -delete && rmdir {stored}"
+    nodes.on(node, f"cd {uploads.mounted} && mkdir new && cd new && {remove_from_brick} && echo photo > d")
+    nodes.on(node, f"gluster volume heal fs_ha && sleep 10 && test ! -e {stored}")  # Gluster alone does not create it
+    nodes.wait_for_healthy_cluster(200)
+    assert nodes.everywhere(f"cat {stored}/d") == dict.fromkeys(nodes.ADDRESSES, "photo")
+    assert "a lookup created" in nodes.on(node, "journalctl -t webha-bricks --since -5min")
+
+
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
     options = enable_backups(uploads)
     uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))

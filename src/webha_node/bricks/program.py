@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
-from webha_node.bricks import comparison, durability, record, refill, repair, schedule, worker
+from webha_node.bricks import comparison, durability, record, refill, repair, schedule, stalled_heals, worker
 from webha_node.bricks.model import Values
 from webha_node.gluster import counters
 from webha_node.system.hints import TaskHint
@@ -89,4 +89,5 @@ ACTIONS: dict[type[protocol.BrickRequest], Callable[..., None]] = {
     protocol.RequireEqualBricks: require_equal_bricks,
     protocol.RepairBricks: repair_bricks,
     protocol.RunScheduledComparison: run_scheduled_comparison,
+    protocol.ResumeHealing: stalled_heals.resume_healing,
 }

@@ -48,7 +48,7 @@ def remove_copies(brick: Path, copies: Mapping[str, Copy], kept_dir: Path) -> No
 
 def delete_files(values: Values, copies: Mapping[str, Copy]) -> None:
     """Delete kept files through the volume, so that the clients drop them from their caches."""
-    with _mount_without_cache(values) as mount:
+    with mount_without_cache(values) as mount:
         for path, _ in iterate_unchanged(Path(values.brick), copies):
             with suppress(OSError), listing.pin_path(mount, path) as target:  # remove_copies handles what is left
                 target.unlink()
@@ -109,7 +109,7 @@ def spread_copies(values: Values, copies: Mapping[str, Copy]) -> None:
     A lookup makes Gluster create a missing name (afr-self-heal-name.c). A file is also written again under a new ID and
     time, so that no node, browser or staged backup keeps the wrong content.
     """
-    with _mount_without_cache(values) as mount:
+    with mount_without_cache(values) as mount:
         folder = mount / values.exchange_dir.name
         for path, source in iterate_unchanged(Path(values.brick), copies):
             with exchange.reserve_prefix(folder) as prefix, listing.pin_path(mount, path) as target:
@@ -122,8 +122,8 @@ def spread_copies(values: Values, copies: Mapping[str, Copy]) -> None:
 
 
 @contextmanager
-def _mount_without_cache(values: Values) -> Iterator[Path]:
-    """Mount the volume with a new client. The worker's unit has its own mounts, and ends the client in any case."""
+def mount_without_cache(values: Values) -> Iterator[Path]:
+    """Mount the volume with a new client. The caller's unit has its own mounts, and ends the client in any case."""
     MOUNT_DIR.mkdir(mode=0o700, exist_ok=True)
     result = run("glusterfs", "--volfile-server=localhost", f"--volfile-id={values.volume}", str(MOUNT_DIR), seconds=60)
     try:

@@ -1,4 +1,4 @@
-"""The docroot keeper's thread that starts workers and the regular comparisons, each in a unit of its own."""
+"""The docroot keeper's thread that starts workers, comparisons and help for healing, each in a unit of its own."""
 
 import base64
 import fcntl
@@ -11,6 +11,7 @@ from webha_node import protocol
 from webha_node.bricks import comparison, decisions, durability, exchange, record, repair
 from webha_node.bricks.model import Values
 from webha_node.gluster import docroot, verification
+from webha_node.gluster.healing import MAX_INSPECTED_FILES, LocalBrick
 from webha_node.system import files, maintenance
 from webha_node.system.boot import read_boot_id
 from webha_node.system.commands import run
@@ -18,6 +19,7 @@ from webha_node.system.commands import run
 NAMES_INTERVAL_SECONDS, CONTENTS_INTERVAL_SECONDS, RECHECK_INTERVAL_SECONDS = 86400, 7 * 86400, 3600
 MAX_INTERRUPTED_PATHS = 100  # more differences cannot come from the changes that were under way at a power cut
 _POLL_SECONDS, _RESTART_SECONDS, _SCHEDULE_SECONDS = 0.5, 5.0, 15.0
+_STALL_SECONDS = 45.0  # longer than the time between two attempts to heal
 _PAUSE_FACTOR = 3  # an incomplete comparison is repeated after this many times its duration
 _UNIT_PROPERTIES = (
     *(f"PartOf={docroot.TIMER_UNIT}", "SyslogIdentifier=webha-bricks", "StandardInput=data"),
@@ -34,10 +36,11 @@ class Scheduler:
         self._started_at: dict[str, float] = {}  # by question
         self._record, self._record_versions = record.Record(), list[Path]()
         self._next_check_at = 0.0
+        self._backlog, self._next_backlog_at = 0, 0.0
 
     def run_forever(self) -> None:
         while True:
-            for step in (self.start_workers, self.follow_record, self.start_due_check):
+            for step in (self.start_workers, self.follow_record, self.start_due_check, self.resume_stalled_healing):
                 with suppress(OSError):  # this node has no brick, or its disk fails
                     step()
             time.sleep(_POLL_SECONDS)
@@ -75,6 +78,15 @@ class Scheduler:
             _start_unit("check", protocol.MakeBrickSynchronous())
         elif is_due and not comparison.find_offline_nodes(values.read_brick_nodes().values()):
             _start_unit("check", protocol.RunScheduledComparison())
+
+    def resume_stalled_healing(self) -> None:
+        """Help Gluster whenever the number of files that this brick lacks has stopped falling."""
+        if time.monotonic() < self._next_backlog_at:
+            return
+        self._next_backlog_at, values = time.monotonic() + _STALL_SECONDS, self.values
+        previous, self._backlog = self._backlog, LocalBrick(values.name, values.brick, values.volume).read_backlog()
+        if 0 < previous <= self._backlog <= MAX_INSPECTED_FILES and not maintenance.is_enabled():
+            _start_unit("heal", protocol.ResumeHealing())
 
 
 def are_names_due(stored: record.Record, node: str) -> bool:
@@ -123,7 +135,7 @@ def _start_unit(name: str, request: protocol.BrickRequest) -> None:
     """Run the request in a transient unit. systemd refuses that while a unit of this name runs."""
     standard_input = base64.b64encode(request.encode().encode()).decode()
     result = run(
-        *("systemd-run", "--quiet", "--collect", f"--unit=webha-bricks-{name}", "--description=Compare the bricks"),
+        *("systemd-run", "--quiet", "--collect", f"--unit=webha-bricks-{name}", "--description=Check the bricks"),
         *(f"--property={setting}" for setting in (*_UNIT_PROPERTIES, f"StandardInputData={standard_input}")),
         *(sys.executable, "-Iu", sys.argv[0], request.program),
         seconds=30,

@@ -1,12 +1,12 @@
 """The program of webha-docroot.service: it keeps the volume mounted, and this node on the current release.
 
 It fetches the release if this node's disk lacks it, and reloads Apache if an interrupted release switch did not.
-It also starts the comparisons of the bricks, and restores the missing handles of files on its brick.
+It also starts the comparisons of the bricks, and resumes the healing of its brick if that has stalled.
 """
 
 import threading
 
-from webha_node.bricks import handles, model, schedule
+from webha_node.bricks import model, schedule
 from webha_node.gluster import docroot
 from webha_node.gluster.docroot import Values
 from webha_node.site import fetch, layout, local_releases, web_server
@@ -17,7 +17,6 @@ __all__ = ["Values", "main"]
 def main(values: Values) -> None:
     brick_values = model.Values(values.name, values.volume, values.brick, values.root)
     threading.Thread(target=schedule.Scheduler(brick_values).run_forever, daemon=True).start()
-    threading.Thread(target=handles.watch_forever, args=(brick_values,), daemon=True).start()
     docroot.run_checks(values, after_check=switch_to_current_release)
 
 

@@ -1,4 +1,4 @@
-"""Which nodes start a comparison of the bricks."""
+"""Which nodes start a comparison of the bricks, and when a node helps Gluster to heal."""
 
 import pytest
 
@@ -21,3 +21,22 @@ def test_only_one_node_starts_the_comparison_that_creates_the_shared_folder(tmp_
         monkeypatch.setattr(scheduler, "_record", stored)
         scheduler.start_due_check()
     assert "".join(started) == expected
+
+
+@pytest.mark.parametrize(
+    ("backlogs", "in_maintenance", "expected"),
+    [
+        *(([0, 0], False, 0), ([0, 5], False, 0), ([9, 5, 1], False, 0), ([9000, 9000], False, 0)),
+        *(([5, 5], False, 1), ([5, 6, 7], False, 2), ([5, 5], True, 0)),
+    ],
+)
+def test_only_a_short_backlog_that_does_not_fall_gets_help(tmp_path, monkeypatch, backlogs, in_maintenance, expected):
+    started = []
+    monkeypatch.setattr(schedule, "_STALL_SECONDS", 0)
+    monkeypatch.setattr(schedule, "_start_unit", lambda name, _: started.append(name))
+    monkeypatch.setattr(maintenance, "is_enabled", lambda: in_maintenance)
+    scheduler = schedule.Scheduler(Values("a", "volume", str(tmp_path), str(tmp_path)))
+    for backlog in backlogs:
+        monkeypatch.setattr(schedule.LocalBrick, "read_backlog", lambda _, backlog=backlog: backlog)
+        scheduler.resume_stalled_healing()
+    assert started == ["heal"] * expected

@@ -15,7 +15,6 @@ from .test_docroot import VALUES
 def _skip_heal_reports(monkeypatch):
     monkeypatch.setattr(docroot, "start_background_checks", lambda _: None)
     monkeypatch.setattr(docroot_service.schedule.Scheduler, "run_forever", lambda _: None)
-    monkeypatch.setattr(docroot_service.handles, "watch_forever", lambda _: None)
 
 
 @pytest.mark.parametrize("in_maintenance", [True, False])

@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from webha_node.bricks import handles, listing, unfinished
+from webha_node.bricks import listing, stalled_heals, unfinished
 
 HEAL_INFO = """Brick a:/gluster
 /files/a photo.jpg\x20
@@ -34,9 +34,9 @@ def list_handles(brick):
 
 
 def test_listed_file_gets_one_handle_under_its_id(brick):
-    (path,) = handles.parse_pending_paths(HEAL_INFO)
+    (path,) = stalled_heals.parse_pending_paths(HEAL_INFO)
     for _ in range(2):
-        handles.restore_handle(brick, path)
+        stalled_heals.restore_handle(brick, path)
     gfid = str(uuid.UUID(listing.read_copy(brick / path).gfid))
     assert list_handles(brick) == [brick / ".glusterfs" / gfid[:2] / gfid[2:4] / gfid]
     assert list_handles(brick)[0].samefile(brick / path)
@@ -44,7 +44,7 @@ def test_listed_file_gets_one_handle_under_its_id(brick):
 
 def test_file_that_gluster_may_be_creating_or_deleting_gets_no_handle(brick, monkeypatch):
     monkeypatch.setattr(unfinished, "MIN_AGE_SECONDS", 3600)
-    handles.restore_handle(brick, "files/a photo.jpg")
+    stalled_heals.restore_handle(brick, "files/a photo.jpg")
     assert list_handles(brick) == []
 
 
@@ -59,5 +59,10 @@ def test_other_paths_get_no_handle(brick, path):
     (brick / "no id").touch()
     (brick / "link").symlink_to("files/a photo.jpg")
     (brick / "linked folder").symlink_to(brick.with_name("b") / "files")
-    handles.restore_handle(brick, path)
+    stalled_heals.restore_handle(brick, path)
     assert list_handles(brick) == []
+
+
+@pytest.mark.parametrize("status", ["", " ", " - Is in split-brain", " - Possibly undergoing heal"])
+def test_status_is_no_part_of_a_pending_path(status):
+    assert stalled_heals.parse_pending_paths(f"Brick a:/gluster\n/{status}\n/files/a - b{status}\n") == {"files/a - b"}
