@@ -15,8 +15,9 @@ from tests.faults.ledger import BRICK
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.test_power_cuts import FOLDER, prepare_passive_node
-from webha_node.bricks.model import KEPT_DIR
+from webha_node.bricks.model import EXCHANGE_DIR_NAME, KEPT_DIR
 from webha_node.gluster.counters import read_counters
+from webha_node.system.boot import BOOT_ID_FILE
 
 pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils]
 
@@ -132,6 +133,9 @@ def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: U
 
 def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:
     node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
+    # The comparison after a boot would create the folder too.
+    count_records = f"grep -lf {BOOT_ID_FILE} {BRICK}/{EXCHANGE_DIR_NAME}/record.*.json | wc -l"
+    nodes.wait_until(lambda: "0" not in nodes.everywhere(count_records).values(), 200, "the bricks are compared", 3)
     remove_from_brick = f"find {BRICK}/.glusterfs/?? -lname '*/new' -delete && rmdir {stored}"
     nodes.on(node, f"cd {uploads.mounted} && mkdir new && cd new && {remove_from_brick} && echo photo > d")
     nodes.on(node, f"gluster volume heal fs_ha && sleep 10 && test ! -e {stored}")  # Gluster alone does not create it
