@@ -131,17 +131,39 @@ def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: U
     uploads.assert_everywhere("a:photo b:photo c:photo d:photo e:photo f:photo")
 
 
-def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:
-    node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
-    # The comparison after a boot would create the folder too.
+def wait_for_comparison_after_boot() -> None:
+    """That comparison would also repair what the following tests damage."""
     count_records = f"grep -lf {BOOT_ID_FILE} {BRICK}/{EXCHANGE_DIR_NAME}/record.*.json | wc -l"
     nodes.wait_until(lambda: "0" not in nodes.everywhere(count_records).values(), 200, "the bricks are compared", 3)
+
+
+def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:
+    node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
+    wait_for_comparison_after_boot()
     remove_from_brick = f"find {BRICK}/.glusterfs/?? -lname '*/new' -delete && rmdir {stored}"
     nodes.on(node, f"cd {uploads.mounted} && mkdir new && cd new && {remove_from_brick} && echo photo > d")
     nodes.on(node, f"gluster volume heal fs_ha && sleep 10 && test ! -e {stored}")  # Gluster alone does not create it
     nodes.wait_for_healthy_cluster(200)
     assert nodes.everywhere(f"cat {stored}/d") == dict.fromkeys(nodes.ADDRESSES, "photo")
     assert "a lookup created" in nodes.on(node, "journalctl -t webha-bricks --since -5min")
+
+
+def test_folder_is_healed_although_a_failed_upload_left_a_file_without_a_handle_on_one_brick(uploads: Uploads) -> None:
+    """The failure leaves the folder dirty. Gluster then merges its copies, and cannot spread that file."""
+    create_file = "import os, uuid; open('d', 'x').close(); os.setxattr('d', 'trusted.gfid', uuid.uuid4().bytes)"
+    node = prepare_passive_node().name
+    wait_for_comparison_after_boot()
+    uploads.damage(f'python3 -c "{create_file}"', node)
+    others = set(nodes.ADDRESSES) - {node}
+    uploads.damage("chattr +i .", *others)
+    try:
+        uploads.change("! echo photo > e")
+    finally:
+        uploads.damage("chattr -i .", *others)
+    list_pending = "gluster volume heal fs_ha info | grep ^/ || true"
+    assert uploads.mounted.removeprefix(nodes.DOCROOT) in nodes.on(node, list_pending)
+    nodes.wait_until(lambda: not nodes.on(node, list_pending), 200, "the folder is healed", 3)
+    uploads.assert_everywhere("a:photo b:photo c:photo d: e:")
 
 
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:

@@ -8,10 +8,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node import protocol
-from webha_node.bricks import comparison, decisions, durability, exchange, record, repair
+from webha_node.bricks import comparison, decisions, durability, exchange, record, repair, stalled_heals
 from webha_node.bricks.model import Values
 from webha_node.gluster import docroot, verification
-from webha_node.gluster.healing import MAX_INSPECTED_FILES, LocalBrick
+from webha_node.gluster.healing import LocalBrick
 from webha_node.system import files, maintenance
 from webha_node.system.boot import read_boot_id
 from webha_node.system.commands import run
@@ -35,8 +35,8 @@ class Scheduler:
         self.values = values
         self._started_at: dict[str, float] = {}  # by question
         self._record, self._record_versions = record.Record(), list[Path]()
-        self._next_check_at = 0.0
-        self._backlog, self._next_backlog_at = 0, 0.0
+        self._next_check_at = self._next_stall_check_at = 0.0
+        self._stall_detector = stalled_heals.StallDetector(LocalBrick(values.name, values.brick, values.volume))
 
     def run_forever(self) -> None:
         while True:
@@ -80,12 +80,11 @@ class Scheduler:
             _start_unit("check", protocol.RunScheduledComparison())
 
     def resume_stalled_healing(self) -> None:
-        """Help Gluster whenever the number of files that this brick lacks has stopped falling."""
-        if time.monotonic() < self._next_backlog_at:
+        if time.monotonic() < self._next_stall_check_at:
             return
-        self._next_backlog_at, values = time.monotonic() + _STALL_SECONDS, self.values
-        previous, self._backlog = self._backlog, LocalBrick(values.name, values.brick, values.volume).read_backlog()
-        if 0 < previous <= self._backlog <= MAX_INSPECTED_FILES and not maintenance.is_enabled():
+        self._next_stall_check_at = time.monotonic() + _STALL_SECONDS
+        is_due = self._stall_detector.detect_stall() and not maintenance.is_enabled()
+        if is_due and not comparison.find_offline_nodes(self.values.read_brick_nodes().values()):
             _start_unit("heal", protocol.ResumeHealing())
 
 

@@ -1,8 +1,8 @@
 """Remove the two obstacles that a full disk can leave for Gluster's self-heal.
 
 A file may lack its handle, the hard link in ``.glusterfs`` by which a brick finds a file from its ID. If the disk has
-room for a new file but not for its handle, the brick reports an error and keeps the file (posix_create). Self-heal then
-sees the name and considers the folder healed, but can never open the file.
+room for a new file but not for its handle, the brick reports an error and keeps the file (posix_create). Self-heal can
+never open that file. If the other bricks lack it, self-heal also gives up on the whole folder (afr_selfheal_entry_do).
 
 A name may be missing without a note on its folder, because the other bricks had no room for that note. Self-heal looks
 only for the ID, and fails forever. A lookup by name makes Gluster create the entry (afr_lookup_entry_heal).
@@ -19,25 +19,48 @@ from uuid import UUID
 
 from webha_node.bricks import listing, replacement, unfinished
 from webha_node.bricks.model import Values
-from webha_node.gluster.healing import run_heal_command
-from webha_node.trees.paths import open_folder
+from webha_node.gluster.healing import MAX_INSPECTED_FILES, LocalBrick, run_heal_command
+from webha_node.trees.paths import join_path, open_folder, read_status, scan_folder
 
 _HANDLES_DIR = ".glusterfs"
 _PENDING_PATH = re.compile(r"^/(.*?)(?: | - Is in split-brain| - Possibly undergoing heal)?$", re.MULTILINE)
+
+
+class StallDetector:
+    """Compares what needs healing with the previous reading."""
+
+    def __init__(self, brick: LocalBrick) -> None:
+        self._brick, self._backlog, self._folder_ids = brick, 0, set[str]()
+
+    def detect_stall(self) -> bool:
+        """Return True if this brick lacks no fewer files, or one of its folders still needs healing."""
+        previous_backlog, self._backlog = self._backlog, self._brick.read_backlog()
+        previous_ids, self._folder_ids = self._folder_ids, _list_unhealed_folder_ids(Path(self._brick.brick))
+        is_stalled = 0 < previous_backlog <= self._backlog or bool(previous_ids & self._folder_ids)
+        return is_stalled and self._backlog <= MAX_INSPECTED_FILES
+
+
+def _list_unhealed_folder_ids(brick: Path) -> set[str]:
+    """Return the IDs of the folders in the brick's heal indices, unless those are too long to inspect."""
+    handles = brick / _HANDLES_DIR
+    gfids = {path.name for index in ("xattrop", "dirty") for path in handles.glob(f"indices/{index}/*")}
+    if len(gfids) > MAX_INSPECTED_FILES:
+        return set()
+    return {gfid for gfid in gfids if (handles / gfid[:2] / gfid[2:4] / gfid).is_symlink()}
 
 
 def resume_healing(values: Values) -> None:
     """Make the paths that need healing reachable on this brick. Raises OSError or ChangeError."""
     brick, paths = Path(values.brick), parse_pending_paths(run_heal_command(values.volume, "info").stdout)
     for path in paths:
-        restore_handle(brick, path)
+        restore_handles(brick, path)
     if missing_paths := sorted(path for path in paths if not os.path.lexists(brick / path)):
         _look_up_paths(values, missing_paths)
 
 
 def parse_pending_paths(text: str) -> set[str]:
     """Return the paths that ``gluster volume heal VOLUME info`` lists, without their first slash."""
-    return set(_PENDING_PATH.findall(text)) - {""}  # the top folder always exists
+    return set(_PENDING_PATH.findall(text))
 
 
 def _look_up_paths(values: Values, paths: Collection[str]) -> None:
@@ -49,7 +72,14 @@ def _look_up_paths(values: Values, paths: Collection[str]) -> None:
     print(f"healing had stalled, and a lookup created {created_count} of the {len(paths)} paths that this brick lacked")
 
 
-def restore_handle(brick: Path, path: str) -> None:
+def restore_handles(brick: Path, path: str) -> None:
+    """Restore the missing handle of a file, or those of the files in a folder."""
+    for name in [path, *(join_path(path, entry.name) for entry in scan_folder(brick, path))]:
+        if (status := read_status(brick, name)) and stat.S_ISREG(status.st_mode) and status.st_nlink == 1:
+            _restore_handle(brick, name)
+
+
+def _restore_handle(brick: Path, path: str) -> None:
     """Link a regular file that has an ID but only one name, unless Gluster may be creating or deleting it."""
     if _HANDLES_DIR in path.split("/"):  # a name with a line break can put any text on the list
         return

@@ -2,7 +2,7 @@
 
 import pytest
 
-from webha_node.bricks import comparison, durability, record, schedule
+from webha_node.bricks import comparison, durability, record, schedule, stalled_heals
 from webha_node.bricks.model import Values
 from webha_node.system import maintenance
 
@@ -24,19 +24,16 @@ def test_only_one_node_starts_the_comparison_that_creates_the_shared_folder(tmp_
 
 
 @pytest.mark.parametrize(
-    ("backlogs", "in_maintenance", "expected"),
-    [
-        *(([0, 0], False, 0), ([0, 5], False, 0), ([9, 5, 1], False, 0), ([9000, 9000], False, 0)),
-        *(([5, 5], False, 1), ([5, 6, 7], False, 2), ([5, 5], True, 0)),
-    ],
+    ("in_maintenance", "offline", "expected"), [(False, [], ["heal"]), (True, [], []), (False, ["b"], [])]
 )
-def test_only_a_short_backlog_that_does_not_fall_gets_help(tmp_path, monkeypatch, backlogs, in_maintenance, expected):
+def test_stalled_heal_gets_help_only_if_it_can_finish(tmp_path, monkeypatch, in_maintenance, offline, expected):
     started = []
-    monkeypatch.setattr(schedule, "_STALL_SECONDS", 0)
     monkeypatch.setattr(schedule, "_start_unit", lambda name, _: started.append(name))
+    monkeypatch.setattr(stalled_heals.StallDetector, "detect_stall", lambda _: True)
+    monkeypatch.setattr(Values, "read_brick_nodes", lambda _: {"0": "a", "1": "b"})
     monkeypatch.setattr(maintenance, "is_enabled", lambda: in_maintenance)
+    monkeypatch.setattr(comparison, "find_offline_nodes", lambda _: offline)
     scheduler = schedule.Scheduler(Values("a", "volume", str(tmp_path), str(tmp_path)))
-    for backlog in backlogs:
-        monkeypatch.setattr(schedule.LocalBrick, "read_backlog", lambda _, backlog=backlog: backlog)
+    for _ in range(2):  # the second call comes too early
         scheduler.resume_stalled_healing()
-    assert started == ["heal"] * expected
+    assert started == expected

@@ -1,10 +1,11 @@
-"""A file without a handle gets one, and nothing else is linked."""
+"""A stalled heal is noticed, a file without a handle gets one, and nothing else is linked."""
 
 import uuid
 
 import pytest
 
 from webha_node.bricks import listing, stalled_heals, unfinished
+from webha_node.gluster.healing import LocalBrick
 
 HEAL_INFO = """Brick a:/gluster
 /files/a photo.jpg\x20
@@ -33,10 +34,11 @@ def list_handles(brick):
     return list(brick.glob(".glusterfs/??/??/*"))
 
 
-def test_listed_file_gets_one_handle_under_its_id(brick):
+@pytest.mark.parametrize("is_folder_listed", [False, True])
+def test_file_gets_one_handle_under_its_id(brick, is_folder_listed):
     (path,) = stalled_heals.parse_pending_paths(HEAL_INFO)
     for _ in range(2):
-        stalled_heals.restore_handle(brick, path)
+        stalled_heals.restore_handles(brick, "files" if is_folder_listed else path)
     gfid = str(uuid.UUID(listing.read_copy(brick / path).gfid))
     assert list_handles(brick) == [brick / ".glusterfs" / gfid[:2] / gfid[2:4] / gfid]
     assert list_handles(brick)[0].samefile(brick / path)
@@ -44,14 +46,15 @@ def test_listed_file_gets_one_handle_under_its_id(brick):
 
 def test_file_that_gluster_may_be_creating_or_deleting_gets_no_handle(brick, monkeypatch):
     monkeypatch.setattr(unfinished, "MIN_AGE_SECONDS", 3600)
-    stalled_heals.restore_handle(brick, "files/a photo.jpg")
+    stalled_heals.restore_handles(brick, "files/a photo.jpg")
     assert list_handles(brick) == []
 
 
 @pytest.mark.parametrize(
     "path",
     [
-        *("", "files", "gone", "no id", "link", "linked folder/a photo.jpg", "../b/files/a photo.jpg"),
+        *("", "gone", "no id", "link", "linked folder", "linked folder/a photo.jpg"),
+        *("../b/files", "../b/files/a photo.jpg", ".glusterfs/webha/kept"),
         *(".glusterfs/webha/kept/old", "./.glusterfs/webha/kept/old"),
     ],
 )
@@ -59,10 +62,39 @@ def test_other_paths_get_no_handle(brick, path):
     (brick / "no id").touch()
     (brick / "link").symlink_to("files/a photo.jpg")
     (brick / "linked folder").symlink_to(brick.with_name("b") / "files")
-    stalled_heals.restore_handle(brick, path)
+    stalled_heals.restore_handles(brick, path)
     assert list_handles(brick) == []
 
 
 @pytest.mark.parametrize("status", ["", " ", " - Is in split-brain", " - Possibly undergoing heal"])
 def test_status_is_no_part_of_a_pending_path(status):
-    assert stalled_heals.parse_pending_paths(f"Brick a:/gluster\n/{status}\n/files/a - b{status}\n") == {"files/a - b"}
+    text = f"Brick a:/gluster\n/{status}\n/files/a - b{status}\n"
+    assert stalled_heals.parse_pending_paths(text) == {"", "files/a - b"}
+
+
+@pytest.mark.parametrize(
+    ("previous", "backlog", "expected"),
+    [(0, 0, False), (0, 5, False), (9, 5, False), (9000, 9000, False), (5, 5, True), (5, 6, True)],
+)
+def test_only_a_short_backlog_that_does_not_fall_is_a_stall(tmp_path, monkeypatch, previous, backlog, expected):
+    readings = iter((previous, backlog))
+    monkeypatch.setattr(LocalBrick, "read_backlog", lambda _: next(readings))
+    detector = stalled_heals.StallDetector(LocalBrick("a", str(tmp_path), "volume"))
+    assert [detector.detect_stall(), detector.detect_stall()] == [False, expected]
+
+
+@pytest.mark.parametrize("index", ["xattrop", "dirty"])
+@pytest.mark.parametrize("is_folder", [False, True])
+def test_folder_that_stays_in_an_index_is_a_stall_but_a_busy_file_is_not(tmp_path, index, is_folder):
+    gfid = "0b9c1a52-6f0e-4f6b-9d55-1c1f0c6e7a10"
+    entry, handle = tmp_path / ".glusterfs/indices" / index / gfid, tmp_path / ".glusterfs/0b/9c" / gfid
+    for path in (entry, handle):
+        path.parent.mkdir(parents=True)
+        path.touch()
+    if is_folder:
+        handle.unlink()
+        handle.symlink_to("../../00/00/parent/files")
+    detector = stalled_heals.StallDetector(LocalBrick("a", str(tmp_path), "volume"))
+    assert [detector.detect_stall(), detector.detect_stall()] == [False, is_folder]
+    entry.unlink()
+    assert not detector.detect_stall()
