@@ -150,20 +150,19 @@ def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(u
 
 def test_folder_is_healed_although_a_failed_upload_left_a_file_without_a_handle_on_one_brick(uploads: Uploads) -> None:
     """The failure leaves the folder dirty. Gluster then merges its copies, and cannot spread that file."""
-    create_file = "import os, uuid; open('d', 'x').close(); os.setxattr('d', 'trusted.gfid', uuid.uuid4().bytes)"
     node = prepare_passive_node().name
-    wait_for_comparison_after_boot()
-    uploads.damage(f'python3 -c "{create_file}"', node)
     others = set(nodes.ADDRESSES) - {node}
+    wait_for_comparison_after_boot()
     uploads.damage("chattr +i .", *others)
     try:
-        uploads.change("! echo photo > e")
+        uploads.change("! echo photo > d")
+        uploads.damage(f"find {BRICK}/.glusterfs/?? -samefile d -delete", node)
     finally:
         uploads.damage("chattr -i .", *others)
-    list_pending = "gluster volume heal fs_ha info | grep ^/ || true"
-    assert uploads.mounted.removeprefix(nodes.DOCROOT) in nodes.on(node, list_pending)
+    list_pending = "gluster volume heal fs_ha > /dev/null; sleep 4; gluster volume heal fs_ha info | grep ^/ || true"
+    assert uploads.mounted.removeprefix(nodes.DOCROOT) in nodes.on(node, list_pending).split()
     nodes.wait_until(lambda: not nodes.on(node, list_pending), 200, "the folder is healed", 3)
-    uploads.assert_everywhere("a:photo b:photo c:photo d: e:")
+    uploads.assert_everywhere("a:photo b:photo c:photo d:")
 
 
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
