@@ -13,6 +13,7 @@ from pathlib import Path
 
 from webha_node.bricks import exchange, listing
 from webha_node.bricks.model import FILE, FOLDER, LINK, MISSING, Copy, Values
+from webha_node.gluster.handles import format_handle_path
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.disk_space import require_free_space
@@ -66,7 +67,7 @@ def _remove_entry(brick: Path, path: str, pinned: Path, kept_dir: Path) -> None:
     else:
         pinned.unlink()
     if copy.gfid:  # Gluster finds a file by its ID through this link
-        handle = brick / ".glusterfs" / copy.gfid[:2] / copy.gfid[2:4] / str(uuid.UUID(copy.gfid))
+        handle = brick / format_handle_path(str(uuid.UUID(copy.gfid)))
         with suppress(FileNotFoundError):
             if handle.lstat().st_nlink == 1:
                 handle.unlink()

@@ -19,10 +19,10 @@ from uuid import UUID
 
 from webha_node.bricks import listing, replacement, unfinished
 from webha_node.bricks.model import Values
+from webha_node.gluster.handles import HANDLES_DIR, format_handle_path
 from webha_node.gluster.healing import MAX_INSPECTED_FILES, LocalBrick, run_heal_command
 from webha_node.trees.paths import join_path, open_folder, read_status, scan_folder
 
-_HANDLES_DIR = ".glusterfs"
 _PENDING_PATH = re.compile(r"^/(.*?)(?: | - Is in split-brain| - Possibly undergoing heal)?$", re.MULTILINE)
 
 
@@ -42,11 +42,11 @@ class StallDetector:
 
 def _list_unhealed_folder_ids(brick: Path) -> set[str]:
     """Return the IDs of the folders in the brick's heal indices, unless those are too long to inspect."""
-    handles = brick / _HANDLES_DIR
-    gfids = {path.name for index in ("xattrop", "dirty") for path in handles.glob(f"indices/{index}/*")}
+    indices = brick / HANDLES_DIR / "indices"
+    gfids = {path.name for index in ("xattrop", "dirty") for path in indices.glob(f"{index}/*")}
     if len(gfids) > MAX_INSPECTED_FILES:
         return set()
-    return {gfid for gfid in gfids if (handles / gfid[:2] / gfid[2:4] / gfid).is_symlink()}
+    return {gfid for gfid in gfids if (brick / format_handle_path(gfid)).is_symlink()}
 
 
 def resume_healing(values: Values) -> None:
@@ -81,15 +81,15 @@ def restore_handles(brick: Path, path: str) -> None:
 
 def _restore_handle(brick: Path, path: str) -> None:
     """Link a regular file that has an ID but only one name, unless Gluster may be creating or deleting it."""
-    if _HANDLES_DIR in path.split("/"):  # a name with a line break can put any text on the list
+    if HANDLES_DIR in path.split("/"):  # a name with a line break can put any text on the list
         return
     # The file may be gone or have no ID, and the disk may still be full.
     with suppress(OSError, ValueError), listing.pin_path(brick, path) as pinned, listing.open_file(pinned) as file:
         status, gfid = os.fstat(file.fileno()), os.getxattr(file.fileno(), listing.GFID_ATTRIBUTE).hex()
         is_settled = abs(time.time() - status.st_ctime) >= unfinished.MIN_AGE_SECONDS
         if stat.S_ISREG(status.st_mode) and status.st_nlink == 1 and is_settled:
-            folder = f"{_HANDLES_DIR}/{gfid[:2]}/{gfid[2:4]}"
+            folder, name = os.path.split(format_handle_path(str(UUID(gfid))))
             (brick / folder).mkdir(mode=0o700, exist_ok=True)
             with open_folder(brick, folder) as descriptor:
-                os.link(f"/proc/self/fd/{file.fileno()}", str(UUID(gfid)), dst_dir_fd=descriptor)
+                os.link(f"/proc/self/fd/{file.fileno()}", name, dst_dir_fd=descriptor)
             print(f"restored the handle of {path!r}, because Gluster cannot heal a file without one", flush=True)

@@ -14,6 +14,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from stat import S_ISDIR
 
+from webha_node.gluster.handles import format_handle_path
 from webha_node.gluster.verification import PROBE_PREFIX
 from webha_node.system.inotify import NameWatcher
 from webha_node.trees.paths import TOP, Exclusions, join_path, read_status, scan_folder
@@ -85,7 +86,7 @@ class BrickChanges:
 
     def _find_written_inodes(self, events: set[tuple[int, str]], further_gfids: Iterable[str] = ()) -> set[int]:
         gfids = {name for watch, name in events if watch in self._index_watches}.union(further_gfids)
-        statuses = (read_status(self._brick, f".glusterfs/{gfid[:2]}/{gfid[2:4]}/{gfid}") for gfid in gfids)
+        statuses = (read_status(self._brick, format_handle_path(gfid)) for gfid in gfids)
         return {status.st_ino for status in statuses if status}
 
     def _add_path(self, path: str) -> None:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.gluster import counters, verification
+from webha_node.gluster.handles import format_handle_path
 from webha_node.system import files
 
 INTERVAL_SECONDS = 2.0
@@ -38,7 +39,7 @@ def count_pending_heals(brick: Path, node_by_brick_id: dict[str, str]) -> dict[s
             break
         seen |= gfids
         for gfid in gfids:
-            path = brick / ".glusterfs" / gfid[:2] / gfid[2:4] / gfid
+            path = brick / format_handle_path(gfid)
             with suppress(FileNotFoundError):  # deleted since
                 for attribute in os.listxattr(path):
                     node = node_by_brick_id.get(attribute.removeprefix("trusted.afr."))
