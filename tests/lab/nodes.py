@@ -21,6 +21,7 @@ from testinfra.host import Host
 from lab import access, disk, lifecycle, network, topology
 from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
+from lab.variant import PACKAGED, get_current_variant
 from webha_node.system.attributes import MAX_READY_SCORE
 from webha_node.system.vip import MARKER_ADDRESS
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
@@ -159,7 +160,10 @@ def everywhere(command: str) -> dict[str, str]:
 
 def boot_packaged_nodes(suite: str) -> None:
     """Replace the nodes with unconfigured ones that already have the packages, which saves installing them."""
-    lab("up", "--suite", suite, "--variant", "packaged", timeout=900)
+    if (lifecycle.get_running_suite(), get_current_variant().name) == (suite, PACKAGED):
+        lab("reset")  # `up` would keep the current nodes
+    else:
+        lab("up", "--suite", suite, "--variant", PACKAGED, timeout=900)
     everywhere("systemctl stop mariadb")  # Debian starts it at boot, and the deploy refuses to stop it
 
 
