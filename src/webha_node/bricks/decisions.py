@@ -62,7 +62,28 @@ def _choose_winner(copies: CopyByNode) -> str | None:
     longest = copies[node]
     others = [copy for copy in copies.values() if copy.version != longest.version]
     has_majority = 2 * len(others) < len(copies)
-    return node if all(_is_inferior(other, longest, has_majority=has_majority) for other in others) else None
+    if all(_is_inferior(other, longest, has_majority=has_majority) for other in others):
+        return node
+    return _find_newer_majority(copies)
+
+
+def _find_newer_majority(copies: CopyByNode) -> str | None:
+    """Return a node of the majority if its file has content, and was written after all other copies."""
+    node = _find_majority(copies)
+    if node is None or not copies[node].size or {copy.kind for copy in copies.values()} - {FILE, MISSING}:
+        return None
+    others = [copy for copy in copies.values() if copy.version != copies[node].version]
+    return node if all(_is_newer(copies[node], other) for other in others) else None
+
+
+def _find_majority(copies: CopyByNode) -> str | None:
+    """Return a node whose copy exists, is readable, and is equal on most bricks."""
+    votes = Counter(copy.version for copy in copies.values() if copy.kind != MISSING and copy.content != UNREADABLE)
+    return next((node for node in sorted(copies) if 2 * votes[copies[node].version] > len(copies)), None)
+
+
+def _is_newer(copy: Copy, other: Copy) -> bool:
+    return copy.mtime_ns > other.mtime_ns + _CLOCK_TOLERANCE_NS
 
 
 def _is_inferior(copy: Copy, longest: Copy, *, has_majority: bool) -> bool:
@@ -70,8 +91,10 @@ def _is_inferior(copy: Copy, longest: Copy, *, has_majority: bool) -> bool:
         return has_majority
     if copy.kind != longest.kind or copy.kind not in (FILE, LINK):
         return False
-    if not copy.size or (copy.content == UNREADABLE and copy.size <= longest.size):
+    if copy.content == UNREADABLE and copy.size <= longest.size:
         return True
+    if not copy.size:  # unless most bricks have emptied the file on purpose
+        return has_majority or not _is_newer(copy, longest)
     tolerance = _CLOCK_TOLERANCE_NS if copy.gfid == longest.gfid else 0
     return has_majority and copy.size <= longest.size and copy.mtime_ns <= longest.mtime_ns + tolerance
 
@@ -90,14 +113,40 @@ def find_longest_copy(copies: CopyByNode) -> str:
 def choose_after_interruption(differences: Differences) -> dict[str, str]:
     """Return a winner for each creation, rename or deletion that a power cut has left on only some bricks.
 
-    Nobody was told that such a change had succeeded, so either outcome is right. This holds only for synchronous bricks
-    that were equal before the cut. Folders with entries that differ are left to the owner.
+    Nobody was told that such a change had succeeded, but the site may have rewritten the file since. Gluster confirms
+    only what most bricks have written, so their copy wins, and otherwise the newest. This holds only for synchronous
+    bricks that were equal before the cut. Folders with entries that differ are left to the owner.
     """
     parents = {str(PurePosixPath(path).parent) for path in differences}
     return {
-        path: find_longest_copy(select_current_copies(copies))
+        path: _find_majority(current := select_current_copies(copies)) or _find_newest_copy(current)
         for path, copies in differences.items()
         if not is_same_file(copies) and path not in parents and str(PurePosixPath(path).parent) not in differences
+    }
+
+
+def _find_newest_copy(copies: CopyByNode) -> str:
+    def rank_node(node: str) -> tuple[int, ...]:
+        copy = copies[node]
+        return copy.kind != MISSING, copy.content != UNREADABLE, copy.mtime_ns, copy.size
+
+    return max(sorted(copies), key=rank_node)
+
+
+def choose_against_damaged_copies(differences: Differences) -> dict[str, str]:
+    """Return a winner for each file that is shorter on a minority of the bricks, although Gluster noted no write.
+
+    A confirmed write is on most bricks, so that copy was damaged on its disk, whatever its date. This holds only for
+    synchronous bricks.
+    """
+    return {
+        path: node
+        for path, copies in differences.items()
+        if is_same_file(copies)
+        and not any(copy.stale_contents for copy in copies.values())
+        and (node := _find_majority(copies))
+        and all(copy.version == copies[node].version or copy.size < copies[node].size for copy in copies.values())
+        and copies[node].kind == FILE
     }
 
 

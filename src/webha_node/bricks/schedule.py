@@ -16,8 +16,10 @@ from webha_node.system import files, maintenance
 from webha_node.system.boot import read_boot_id
 from webha_node.system.commands import run
 
-NAMES_INTERVAL_SECONDS, CONTENTS_INTERVAL_SECONDS, RECHECK_INTERVAL_SECONDS = 86400, 7 * 86400, 3600
-MAX_INTERRUPTED_PATHS = 100  # more differences cannot come from the changes that were under way at a power cut
+CONTENTS_INTERVAL_SECONDS, RECHECK_INTERVAL_SECONDS = 7 * 86400, 3600
+# Names and sizes are compared as often as these limits allow while that takes 1% of the time.
+MIN_NAMES_INTERVAL_SECONDS, MAX_NAMES_INTERVAL_SECONDS, _IDLE_FACTOR = 900, 86400, 100
+MAX_REPAIRED_PATHS = 100  # more differences come neither from interrupted changes nor from a local fault
 _POLL_SECONDS, _RESTART_SECONDS, _SCHEDULE_SECONDS = 0.5, 5.0, 15.0
 _STALL_SECONDS = 45.0  # longer than the time between two attempts to heal
 _PAUSE_FACTOR = 3  # an incomplete comparison is repeated after this many times its duration
@@ -89,7 +91,8 @@ class Scheduler:
 
 
 def are_names_due(stored: record.Record, node: str) -> bool:
-    interval = RECHECK_INTERVAL_SECONDS if stored.differences else NAMES_INTERVAL_SECONDS
+    longest = RECHECK_INTERVAL_SECONDS if stored.differences else MAX_NAMES_INTERVAL_SECONDS
+    interval = min(max(_IDLE_FACTOR * stored.comparison_seconds, MIN_NAMES_INTERVAL_SECONDS), longest)
     return stored.boots.get(node) != read_boot_id() or abs(time.time() - stored.compared_at) > interval
 
 
@@ -103,7 +106,7 @@ def run_scheduled_comparison(values: Values) -> None:
         exchange.remove_abandoned_files(values.exchange_dir)
         stored, started_at = record.read_record(values.exchange_dir), time.monotonic()
         if are_names_due(stored, values.name):
-            result = _compare_and_finish_changes(values)
+            result = _compare_and_repair(values)
         elif are_contents_due(stored):
             result = comparison.compare_bricks(values)
             if not result.absent:  # otherwise, all files would be read in vain
@@ -115,19 +118,31 @@ def run_scheduled_comparison(values: Values) -> None:
             time.sleep(min(_PAUSE_FACTOR * (time.monotonic() - started_at), RECHECK_INTERVAL_SECONDS))
 
 
-def _compare_and_finish_changes(values: Values) -> comparison.Comparison:
-    """Compare names and sizes. After a boot, also settle the changes that a power cut has interrupted."""
+def _compare_and_repair(values: Values) -> comparison.Comparison:
+    """Compare names and sizes, and settle the cases that need no choice by the owner."""
     with exchange.hold_lock(values.exchange_dir, "repair"):
-        stored, result = record.read_record(values.exchange_dir), comparison.compare_bricks(values)
-        if stored.was_equal and result.is_durable and not result.absent and result.boots != stored.boots:
-            winners = decisions.choose_after_interruption(result.differences)
-            if 0 < len(winners) <= MAX_INTERRUPTED_PATHS:
-                repair.replace_losers(values, result.differences, winners)
-                result = comparison.compare_bricks(values)
+        stored, started_at = record.read_record(values.exchange_dir), time.monotonic()
+        result = comparison.compare_bricks(values)
+        seconds = time.monotonic() - started_at
+        if winners := _choose_automatic_winners(stored, result):
+            repair.replace_losers(values, result.differences, winners)
+            result = comparison.compare_bricks(values)
         if result.is_complete:
             with record.edit_record(values.exchange_dir) as stored:
                 stored.boots, stored.was_equal = result.boots, not result.differences
+                stored.comparison_seconds = round(seconds, 1)
     return result
+
+
+def _choose_automatic_winners(stored: record.Record, result: comparison.Comparison) -> dict[str, str]:
+    if result.absent:
+        return {}
+    winners = decisions.choose_winners(result.differences)
+    if result.is_durable:
+        winners |= decisions.choose_against_damaged_copies(result.differences)
+        if stored.was_equal and result.boots != stored.boots:
+            winners |= decisions.choose_after_interruption(result.differences)
+    return winners if len(winners) <= MAX_REPAIRED_PATHS else {}
 
 
 def _start_unit(name: str, request: protocol.BrickRequest) -> None:
