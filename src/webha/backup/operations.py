@@ -38,6 +38,7 @@ from webha_node.backup import restore
 from webha_node.backup.consistency import list_final_messages
 from webha_node.backup.record import fingerprint_password
 from webha_node.backup.repository import BackupRefusedError
+from webha_node.backup.undo import SAVED_PREFIX
 from webha_node.site.model import Site
 
 # Retry, because a file server's clients may cache for half a minute that a file does not exist.
@@ -279,7 +280,7 @@ def restore_backup(
             raise
         _report_restore(output, where, request)
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
-        if replaces_data and restore.SAVED_PREFIX not in output:
+        if replaces_data and SAVED_PREFIX not in output and restore.NOTHING_REPLACED not in output:
             add_closing_note(f"{where.message_prefix}The previous state was not saved, so this cannot be undone.")
 
     yield from run_or_refuse(save_and_restore)
@@ -290,8 +291,8 @@ def _report_restore(output: str, where: Site, request: protocol.Restore) -> None
     lines = list_final_messages(output)
     for line in lines:
         add_final_note(where.message_prefix + line)
-        if line.startswith(restore.SAVED_PREFIX) and restore.NOTHING_REPLACED not in lines:
-            options = {"point": line.removeprefix(restore.SAVED_PREFIX), **request.selection}
+        if line.startswith(SAVED_PREFIX):
+            options = {"point": line.removeprefix(SAVED_PREFIX), **request.selection}
             if not context.is_restore_run() and not any(request.selection.values()):
                 options["part"] = "all"  # as in this run, which does not deploy
             add_undo_note("the restore", "restore", where.name, options)

@@ -12,7 +12,14 @@ from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
-from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.run.remote import (
+    CommandError,
+    NodeRefusedError,
+    NodeRunner,
+    get_fact_from_hosts,
+    needs_action,
+    run_or_refuse,
+)
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
 from webha.site import copy_decisions, staging_notes
@@ -22,6 +29,7 @@ from webha.site.release_decisions import decide_activation
 from webha.site.state import ReleaseState
 from webha_node import protocol
 from webha_node.backup.consistency import list_final_messages
+from webha_node.backup.undo import SAVED_PREFIX
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.site.model import Site
@@ -80,26 +88,27 @@ def copy_site(
         release = _copy_release(all_nodes, volumes, request)
         if release.endswith(LOCAL_SUFFIX):
             all_nodes.call_program_on_all(volumes, protocol.FetchRelease(release))
-        point = _save_target(all_nodes, active_node, target, is_staging, earlier) if save_first and not is_empty else ""
         data_request = protocol.CopyData(
-            request.source, request.release, release, commands.url, commands.wp_cli, command, point
+            *(request.source, request.release, release, commands.url, commands.wp_cli, command, earlier),
+            save_first=save_first and not is_empty,
+            must_save=not is_staging,
         )
         try:
             output = call_with_progress(all_nodes, active_node, data_request)
         except NodeRefusedError:
             raise
-        except PyinfraError:
+        except PyinfraError as error:
+            _report_copy(error.stdout if isinstance(error, CommandError) else "", target)
             add_final_note(f"If the copy is incomplete, {target.name} answers 503 until you run {command}")
             raise
         all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
-        for line in list_final_messages(output):
-            add_final_note(line)
+        _report_copy(output, target)
         # A staging site asks for a password, so even a self-signed certificate is better than plain HTTP.
         url = commands.url if context.get_settings().https == "off" else commands.url.replace("http:", "https:", 1)
         add_final_note(f"{target.name} is a copy of {origin.name}, with the release {release}: {url}")
         add_final_note(f"Keys that are stored in the database, such as payment keys, are now those of {origin.name}.")
         staging_notes.report_identical_settings(target, origin.name, all_nodes)
-        if not point and not is_empty:
+        if SAVED_PREFIX not in output and not is_empty:
             add_closing_note(f"The previous state of {target.name} was not saved, so this cannot be undone.")
 
     yield from run_or_refuse(copy_on_nodes)
@@ -121,19 +130,15 @@ def _read_saved_point(all_nodes: NodeRunner, node: str, target: Site) -> str:
     return marker.saved_point if marker else ""
 
 
-def _save_target(all_nodes: NodeRunner, node: str, target: Site, is_optional: bool, earlier_point: str) -> str:
-    """Save the site that a copy overwrites, and return the restore point, or an empty string."""
-    try:
-        point = "".join(list_final_messages(call_with_progress(all_nodes, node, protocol.SaveBeforeCopy())))
-    except PyinfraError as error:
-        if not is_optional:
-            raise
-        add_final_note(f"{target.name} could not be saved first: {error}")
-        return ""
-    if point := earlier_point or point:
-        add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
-        add_undo_note("the copy", "restore", target.name, {"point": point})
-    return point
+def _report_copy(output: str, target: Site) -> None:
+    """Show the node's messages at the end of the run, and the command that undoes the copy."""
+    for line in list_final_messages(output):
+        if line.startswith(SAVED_PREFIX):
+            point = line.removeprefix(SAVED_PREFIX)
+            add_final_note(f"the previous state of {target.name} is saved as the restore point {point}")
+            add_undo_note("the copy", "restore", target.name, {"point": point})
+        else:
+            add_final_note(line)
 
 
 @operation()

@@ -15,7 +15,7 @@ from webha_node.backup.staging import StagingArea
 from webha_node.gluster.healing import LocalBrick, LocalBrickError
 from webha_node.site import replacement
 from webha_node.site.model import Site, select_site
-from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE, is_importing
+from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
 from webha_node.system import sites, vip
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
@@ -202,21 +202,6 @@ def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
     if repository.BEFORE_RESTORE_TAG not in tags:  # such a point must not hide that regular ones are missing
         locks.update_backup_state(Path(values.root), last=summary, failed=None)
     return str(summary["point"])
-
-
-def save_current_state(values: Values, tag: str) -> str:
-    """Save a site whose data is about to be replaced, and return the restore point that undoes the replacement.
-
-    After an interrupted replacement, that is the point which the first attempt saved, or an empty string if it saved
-    none. The caller must hold the backup lock and the site's release lock.
-    """
-    if unfinished := replacement.read_marker(values.staging_area.root):
-        with suppress(BackupError):  # the site has been closed since, and its repair must not depend on this
-            create_restore_point(values, (repository.BEFORE_RESTORE_TAG,))
-        return unfinished.saved_point
-    _, unfinished_update = values.staging_area.read_release_state()
-    is_incomplete = unfinished_update or is_importing(values.database)
-    return create_restore_point(values, (repository.BEFORE_RESTORE_TAG if is_incomplete else tag,))
 
 
 def _prepare_repository(control_dir: Path) -> None:

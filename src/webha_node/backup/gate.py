@@ -52,6 +52,12 @@ def close_gate(timeout: float, label: str = "") -> ClosedGate | None:
     return closed_gate
 
 
+def wait_until_empty(timeout: float, label: str = "") -> bool:
+    """Wait for a moment at which no request or command of the site runs. Return False on timeout."""
+    with _open_lock_file(INSIDE_LOCK_FILE, label) as inside:
+        return _acquire_lock(inside, time.monotonic() + timeout)
+
+
 def _open_lock_file(path: Path, label: str = "") -> IO[str]:
     if label:  # the site's PHP-FPM unit has created it, for that site alone
         return add_label(path, label).open()

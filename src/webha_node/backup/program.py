@@ -8,15 +8,15 @@ import json
 import sys
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
-from webha_node.backup import binlog, coordinator, drill, gate, locks, record, repository, restore
+from webha_node.backup import binlog, coordinator, drill, gate, locks, record, repository, restore, undo
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.backup.coordinator import Values
 from webha_node.site import replacement
-from webha_node.site.application import Application, block_pages_during_restore
 from webha_node.site.layout import LayoutError
 from webha_node.site.model import list_further_sites
 from webha_node.site.program import lock_releases
@@ -53,24 +53,19 @@ def run_immediate_backup(values: Values, tags: list[str]) -> None:
         print(coordinator.create_restore_point(values, tuple(tags)))
 
 
-def save_before_copy(values: Values) -> None:
-    """Save a site that a copy is about to overwrite, and print the ID of the restore point that undoes the copy."""
-    with coordinator.hold_backup_lock(values), lock_releases(values.staging_area.root):
-        print(coordinator.save_current_state(values, repository.BEFORE_COPY_TAG))
-
-
 def close_for_import(values: Values, parts: str, command: str, has_data: bool) -> None:
     """Close the site, save it, and print the point's ID. It stays closed only if it has been saved.
 
     After an interrupted replacement, the point with the site's last complete state is the one that was saved then.
     """
     root = values.staging_area.root
-    with coordinator.hold_backup_lock(values), lock_releases(root), block_pages_during_restore(root):
+    with coordinator.hold_backup_lock(values), lock_releases(root), ExitStack() as stack:
         earlier = replacement.read_marker(root)
         point = earlier.saved_point if earlier else ""
         try:
-            Application(values.site).wait_for_open_requests()
-            if has_data and not point:
+            if has_data and not earlier:
+                point = stack.enter_context(undo.close_and_save(values, repository.BEFORE_RESTORE_TAG))
+            elif has_data and not point:
                 point = coordinator.create_restore_point(values, (repository.BEFORE_RESTORE_TAG,))
         except (repository.BackupError, ChangeError) as error:
             raise ChangeRefusedError(f"nothing was imported, because the site could not be saved: {error}") from error
@@ -140,7 +135,6 @@ def run_immediate_drill(values: Values) -> None:
 ACTIONS: dict[type[protocol.BackupRequest], Callable[..., None]] = {
     protocol.RunScheduledBackup: run_scheduled_backup,
     protocol.CreateRestorePoint: run_immediate_backup,
-    protocol.SaveBeforeCopy: save_before_copy,
     protocol.CloseForImport: close_for_import,
     protocol.InitializeRepository: initialize_repository,
     protocol.CheckRepository: print_repository_exists,

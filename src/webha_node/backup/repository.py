@@ -45,6 +45,9 @@ BEFORE_COPY_TAG = "before-copy"  # marks the backup of a working site that a cop
 UNVERIFIED_TAG = "unverified"  # marks a restore point that may lack files, such as the first after a recovery
 DOUBTED_TAG = "bricks-in-doubt"  # accompanies that tag if a comparison of the bricks is the reason
 MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
+# Followed by the at= of an incomplete snapshot that could not be deleted. Neither of the two is a restore point.
+_REVOKES_TAG = "revokes-"
+_EXIT_INCOMPLETE = 3  # restic-backup(1)
 _SMALL_FILE_BYTES = 4096
 _MIN_ID_LENGTH = 8  # hexadecimal digits
 _LOW_PRIORITY_PREFIX = ("nice", "-n", "15", "ionice", "-c", "3")  # not for commands that a user waits for
@@ -62,6 +65,10 @@ class BackupRefusedError(BackupError, RefusedError):
 
 class LocalBackupError(BackupError):
     """A failure that keeps only this node from creating a restore point; another node may succeed."""
+
+
+class IncompleteSnapshotError(LocalBackupError):
+    """restic could not read some files, but has saved the others as a snapshot."""
 
 
 @dataclass(frozen=True)
@@ -177,7 +184,8 @@ def run_restic(
         # restic exits before it has read ssh's error message
         if SFTP_COMMAND_VARIABLE in environment and "sftp session" in output:
             output = run(*shlex.split(environment[SFTP_COMMAND_VARIABLE]), seconds=30).stderr + output
-        raise BackupError(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
+        kind = IncompleteSnapshotError if result.returncode == _EXIT_INCOMPLETE else BackupError
+        raise kind(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
     return result.stdout
 
 
@@ -241,12 +249,37 @@ def save_snapshot(
     folder: Path, cluster: str, tags: Iterable[str], timestamp: float, upload_limit: int, *, parent: str = ""
 ) -> dict[str, Any]:
     """Back up ``folder`` as a new snapshot and return restic's summary. Files as in ``parent`` are not read."""
+    tags, time_tag = tuple(tags), f"at={timestamp:.3f}"
+    options = (
+        *_build_snapshot_options(cluster, (*tags, time_tag), timestamp),
+        *(("--parent", parent) if parent else ()),
+    )
+    try:
+        summary = run_with_progress("saving", "backup", *options, str(folder), upload_limit=upload_limit)
+    except IncompleteSnapshotError:
+        _withdraw_snapshot(cluster, tags[0], time_tag, timestamp)
+        raise
+    if not summary:
+        raise BackupError("restic did not report a snapshot ID after the backup: see journalctl -u webha-backup")
+    return summary
+
+
+def _build_snapshot_options(cluster: str, tags: Iterable[str], timestamp: float) -> tuple[str, ...]:
     utc_time = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(timestamp))  # restic's format; it runs with TZ=UTC
-    tag_options = [word for tag in (*tags, f"at={timestamp:.3f}") for word in ("--tag", tag)]
-    options = ("--host", cluster, "--time", utc_time, *tag_options, *(("--parent", parent) if parent else ()))
-    if summary := run_with_progress("saving", "backup", *options, str(folder), upload_limit=upload_limit):
-        return summary
-    raise BackupError("restic did not report a snapshot ID after the backup: see journalctl -u webha-backup")
+    return "--host", cluster, "--time", utc_time, *(word for tag in tags for word in ("--tag", tag))
+
+
+def _withdraw_snapshot(cluster: str, tag: str, time_tag: str, timestamp: float) -> None:
+    """Delete the snapshot that has both tags. If the target refuses that, save one that revokes it."""
+    ids = [snapshot.id for snapshot in list_restore_points(cluster, f"{tag},{time_tag}")]
+    if ids and APPEND_ONLY_VARIABLE not in read_environment():
+        with suppress(BackupError):
+            run_restic("forget", *ids)
+    if list_restore_points(cluster, f"{tag},{time_tag}"):
+        with tempfile.NamedTemporaryFile(prefix="webha-revoked-") as file:
+            run_restic(
+                "backup", *_build_snapshot_options(cluster, (tag, _REVOKES_TAG + time_tag), timestamp), file.name
+            )
 
 
 def shorten_snapshot_id(full_id: str) -> str:
@@ -312,6 +345,8 @@ def parse_snapshots(output: str) -> list[RestorePoint]:
         )
         for snapshot in json.loads(output or "[]") or []
     ]
+    revoked = {tag.removeprefix(_REVOKES_TAG) for point in points for tag in point.tags if tag.startswith(_REVOKES_TAG)}
+    points = [point for point in points if revoked.isdisjoint(tag.removeprefix(_REVOKES_TAG) for tag in point.tags)]
     return sorted(points, key=lambda point: point.timestamp)
 
 

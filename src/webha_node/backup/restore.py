@@ -21,8 +21,9 @@ from webha_node.backup import (
     repository,
     selection,
     table_restore,
+    undo,
 )
-from webha_node.backup.coordinator import Values, hold_backup_lock, save_current_state
+from webha_node.backup.coordinator import Values, hold_backup_lock
 from webha_node.backup.empty_uploads import EmptyUploadGuard, is_verified
 from webha_node.backup.repository import BEFORE_RESTORE_TAG, BackupError, BackupRefusedError, RestorePoint
 from webha_node.backup.staging import BACKUP_WORK_DIR, remove_abandoned_scratch, use_scratch_dir
@@ -49,7 +50,6 @@ _PART_DESCRIPTIONS = {
 }
 # Machine configuration from a restore point; for reference only, never applied
 RESTORED_SETTINGS_DIR = BACKUP_WORK_DIR / "settings"
-SAVED_PREFIX = "the previous state is saved as the restore point "  # the run reads the ID from this line
 NOTHING_REPLACED = "it did not exist before this restore, so nothing was replaced"
 
 
@@ -100,7 +100,7 @@ def validate_request(request: Restore) -> None:
 def restore_from_repository(values: Values, request: Restore) -> None:
     """Restore all or part of a restore point, and print what was done. Raises BackupError if that fails.
 
-    Pages answer with 503 meanwhile, unless only one table or path is restored. After a full restore the volume matches
+    Pages answer with 503 meanwhile, unless the table or path did not exist. After a full restore the volume matches
     the restore point, except for the files that belong only to this cluster.
     """
     validate_request(request)
@@ -225,19 +225,19 @@ def _choose_method(request: Restore, earlier_point: str) -> Callable[[Values, Re
     )
 
 
-def _save_if_requested(values: Values, request: Restore, earlier_point: str = "") -> str:
-    """Save the current state, and return the restore point that undoes this restore, or an empty string."""
+def _save_if_requested(stack: ExitStack, values: Values, request: Restore, earlier_point: str = "") -> str:
+    """Close the site until ``stack`` ends, and save it. Return the point that undoes this restore, or ""."""
     if not request.save_first:
         return ""
     try:
-        point_id = save_current_state(values, BEFORE_RESTORE_TAG)
+        point_id = stack.enter_context(undo.close_and_save(values, BEFORE_RESTORE_TAG))
     except BackupError as error:
         raise (BackupRefusedError if isinstance(error, BackupRefusedError) else BackupError)(
             f"nothing was restored, because the current state could not be saved first: {error}. To go on without "
             f"saving it, add {OptionHint('before', False)}"
         ) from error
     if point_id := earlier_point or point_id:
-        print(f"{SAVED_PREFIX}{point_id}", flush=True)
+        print(f"{undo.SAVED_PREFIX}{point_id}", flush=True)
     return point_id
 
 
@@ -252,16 +252,19 @@ def _restore_path(values: Values, request: Restore, extracted: ExtractedPoint) -
     root, path = values.staging_area.root, file_restore.normalize_docroot_path(request.path)
     file_restore.require_restorable_path(extracted.files / path, root / path)
     notes = [] if os.path.lexists(root / path) else [NOTHING_REPLACED]
-    _save_if_requested(values, request)
     if kept := ", ".join(file_restore.keep_managed_settings(extracted.files, root, extracted.app)):
         notes.append(
             f"{kept} was kept, because it has the current database password: {TaskHint('deploy')} writes that file"
         )
     settings = own_settings.read_shared_settings(root, extracted.app)
     is_folder = (extracted.files / path).is_dir()
-    current = healing.find_readable_copy(values.staging_area.brick, root) if is_folder else root
     guard = _create_guard(root, request, extracted)
-    copy_to_volume(file_restore.plan_path_restore(extracted.files, root, path, current, guard), extracted.files, root)
+    with ExitStack() as stack:
+        if NOTHING_REPLACED not in notes:
+            _save_if_requested(stack, values, request)
+        current = healing.find_readable_copy(values.staging_area.brick, root) if is_folder else root
+        changes = file_restore.plan_path_restore(extracted.files, root, path, current, guard)
+        copy_to_volume(changes, extracted.files, root)
     notes += guard.describe_kept() if guard else []
     return notes + _describe_changed_settings(settings, root, extracted.app)
 
@@ -272,12 +275,12 @@ def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) 
     existed = request.table in database.run_sql(f"SHOW TABLES FROM `{values.database}`").splitlines()
     if not existed:
         require_free_space({database.get_data_dir(): table_dump.stat().st_size}, f"the table {request.table}")
-    _save_if_requested(values, request)
-    try:
+    with ExitStack() as stack:
+        if existed:
+            _save_if_requested(stack, values, request)
+        stack.callback(object_cache.empty_cache, values.root)
         restoring.restore_database(values.database, table_dump, values.user, find_account(values.root), is_partial=True)
         _sync_database()
-    finally:
-        object_cache.empty_cache(values.root)
     return [] if existed else [NOTHING_REPLACED]
 
 
@@ -313,12 +316,11 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
         if request.part != "files":
             table_bytes = extracted.backup_record.table_bytes or extracted.dump.stat().st_size
             database.require_table_space(values.database, table_bytes, {Path(brick.brick): plan.growth if plan else 0})
-        marker = replacement.Replacement(
-            "restore", request.part, command, _save_if_requested(values, request, earlier_point)
-        )
+        stack.callback(writable.delete_discarded_folders, root)
+        saved_point = _save_if_requested(stack, values, request, earlier_point)
         if plan:
             plan.catch_up()
-        stack.callback(writable.delete_discarded_folders, root)
+        marker = replacement.Replacement("restore", request.part, command, saved_point)
         stack.enter_context(replacement.close_site(root, marker))
         if plan:
             plan.apply()

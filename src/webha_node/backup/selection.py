@@ -27,8 +27,9 @@ def list_candidates(points: Sequence[RestorePoint], site: str, cluster: str, poi
     named = [point for point in points if _has_id(point, point_id)]
     if named and all(point.site != site for point in named):
         raise BackupRefusedError(
-            f"the restore point {point_id} belongs to the site {named[0].site}, not to {site}. "
-            f"Restore that site under its own name; webha copy {named[0].site} {site} can then copy it"
+            f"the restore point {point_id} belongs to the site {named[0].site}, and cannot be restored into {site}. "
+            f"webha points --site {site} lists the points that can. Do not restore {named[0].site} just to copy it: "
+            "that discards its newer data"
         )
     if not site_points:
         raise BackupRefusedError(_describe_missing_site(points, site))

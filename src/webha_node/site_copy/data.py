@@ -7,10 +7,13 @@ from functools import partial
 from pathlib import Path
 
 from webha_node import protocol
+from webha_node.backup import undo
+from webha_node.backup.coordinator import Values
 from webha_node.backup.file_restore import plan_replacement
+from webha_node.backup.repository import BEFORE_COPY_TAG, BackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.gluster.healing import LocalBrick
-from webha_node.site import apps, journal, layout, ownership, replacement, web_server, writable
+from webha_node.site import apps, journal, layout, ownership, release_store, replacement, web_server, writable
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.model import Site
 from webha_node.site.transfer import importer
@@ -20,10 +23,11 @@ from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 
-def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyData) -> None:
+def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyData, backup: Values | None) -> None:
     """Stage the source as for a restore point, and replace the target's data by that.
 
     The staged files get the target's owner and host name. The next backup or copy finds and undoes those differences.
+    With ``backup``, the target is saved first.
     """
     area = StagingArea(Path(source.root), brick, source.database)
     with area.reserve(f"copying to {target.name}"):
@@ -32,23 +36,40 @@ def copy_data(source: Site, target: Site, brick: LocalBrick, request: protocol.C
             raise ChangeRefusedError(f"{snapshot.doubt}: first run {TaskHint('repair')}")
         if why := snapshot.inconsistency:
             print(f"note: the copy's database and files are from slightly different moments: {why}")
-        _replace_data(source, target, area, request)
+        _replace_data(source, target, area, request, backup)
 
 
-def _replace_data(source: Site, target: Site, area: StagingArea, request: protocol.CopyData) -> None:
+def _save_target(stack: ExitStack, backup: Values, request: protocol.CopyData) -> str:
+    """Close the target until ``stack`` ends, and save it. Return the point that undoes the copy, or ""."""
+    try:
+        point = stack.enter_context(undo.close_and_save(backup, BEFORE_COPY_TAG))
+    except BackupError as error:
+        if request.must_save:
+            raise ChangeRefusedError(f"nothing was copied, because the site could not be saved: {error}") from error
+        print(f"{backup.site.name} could not be saved first: {error}")
+        return ""
+    if point := request.saved_point or point:
+        print(f"{undo.SAVED_PREFIX}{point}", flush=True)
+    return point
+
+
+def _replace_data(
+    source: Site, target: Site, area: StagingArea, request: protocol.CopyData, backup: Values | None
+) -> None:
     """Give the target the staged data and the copied release. Its pages answer 503 until that has succeeded."""
     application, root, files = Application(target), Path(target.root), area.files
     app = layout.detect_app(layout.get_release_dir(root, request.new_release))
     ownership.adopt_files(files, ownership.read_own_uid(Path(source.root)), root, app)
     if app.family == apps.WORDPRESS.name:
         rewrite_style_sheets(files / app.shared, source.hosts.split(), target.hosts.split()[0])
-    marker = replacement.Replacement("copy", "all", request.command, request.saved_point)
     with ExitStack() as stack:
         plan = stack.enter_context(plan_replacement(files, root, area.brick, uploads_of=app))
         table_bytes = database.measure_tables(source.database).with_indexes
         database.require_table_space(target.database, table_bytes, {Path(area.brick.brick): plan.growth})
-        plan.catch_up()
         stack.callback(writable.delete_discarded_folders, root)
+        saved_point = _save_target(stack, backup, request) if backup else request.saved_point
+        plan.catch_up()
+        marker = replacement.Replacement("copy", "all", request.command, saved_point)
         stack.enter_context(replacement.close_site(root, marker))
         with suppress(DatabaseError):  # the data of a request that takes this long is replaced anyway
             application.wait_for_open_requests()
@@ -77,7 +98,8 @@ def _replace_data(source: Site, target: Site, area: StagingArea, request: protoc
 
 def forget_rollbacks(root: Path) -> None:
     """Remove the means of a rollback, which belong to the database that is being replaced."""
-    for path in (*(root / layout.RELEASES_DIR).glob("*.sql.gz"), root / layout.RELEASES_DIR / journal.FILE_NAME):
+    dumps = (path for path in (root / layout.RELEASES_DIR).glob("*.sql.gz") if not release_store.is_kept_dump(path))
+    for path in (*dumps, root / layout.RELEASES_DIR / journal.FILE_NAME):
         path.unlink(missing_ok=True)
 
 

@@ -2,9 +2,11 @@
 
 import sys
 import tarfile
+from contextlib import nullcontext
 from pathlib import Path
 
 from webha_node import protocol
+from webha_node.backup import coordinator
 from webha_node.backup.repository import BackupError
 from webha_node.gluster.healing import LocalBrick
 from webha_node.site import change, layout
@@ -36,10 +38,16 @@ def main(values: Values) -> None:
 
 def _copy_site(source: Site, target: Site, brick: LocalBrick, request: protocol.CopyRequest) -> None:
     """Copy the release or the data. Neither site's release can change meanwhile."""
-    with lock_releases(Path(source.root)), lock_releases(Path(target.root)):
+    saves = isinstance(request, protocol.CopyData) and request.save_first
+    backup = load_values(coordinator.Values, "backup").for_site(target.further_name) if saves else None
+    with (
+        coordinator.hold_backup_lock(backup) if backup else nullcontext(),
+        lock_releases(Path(source.root)),
+        lock_releases(Path(target.root)),
+    ):
         if layout.get_current_release(Path(source.root)) != request.release:
             raise ChangeRefusedError(f"the site {source.name} has just got another release: run this again")
         if isinstance(request, protocol.CopyData):
-            data.copy_data(source, target, brick, request)
+            data.copy_data(source, target, brick, request, backup)
         else:
             print(release.copy_release(source, request.release, target))

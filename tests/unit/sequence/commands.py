@@ -20,7 +20,8 @@ from webha.site import copy_decisions, release_decisions
 from webha.site.transfer import differences
 from webha.site.transfer.uploads import read_uploads_archive
 from webha_node import protocol
-from webha_node.backup import consistency, point_in_time, record, repository, restore
+from webha_node.backup import consistency, point_in_time, record, repository
+from webha_node.backup.undo import SAVED_PREFIX
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.model import Site
 from webha_node.system.files import compute_sha256
@@ -91,12 +92,14 @@ class Command:
             call_program(self._sites[LIVE], protocol.SaveBinlogs())
         elif point_id:
             request = replace(request, point=point_id)
-        lines = self._send(request)
-        for line in lines:
-            if line.startswith(restore.SAVED_PREFIX) and restore.NOTHING_REPLACED not in lines:
-                self._set_undo("restore", point=line.removeprefix(restore.SAVED_PREFIX), **request.selection)
+        self._set_restore_undo(self._send(request), **request.selection)
         self._send(protocol.ServeCurrentRelease())
         self._send(protocol.RebuildCaches())
+
+    def _set_restore_undo(self, lines: list[str], **selection: str) -> None:
+        for line in lines:
+            if line.startswith(SAVED_PREFIX):
+                self._set_undo("restore", point=line.removeprefix(SAVED_PREFIX), **selection)
 
     def _run_copy(self) -> None:
         is_live = self._site.name == LIVE
@@ -107,9 +110,8 @@ class Command:
         command = TaskHint("copy_site", origin=request.source, to=self._site.name, confirm=confirm).line
         release = self._send(request)[-1]
         self._send(protocol.FetchRelease(release))
-        point = self._send(protocol.SaveBeforeCopy())[-1]
-        self._set_undo("restore", point=point)
-        self._send(protocol.CopyData(request.source, request.release, release, "", "", command, point))
+        data = protocol.CopyData(request.source, request.release, release, "", "", command, save_first=True)
+        self._set_restore_undo(self._send(data))
         self._send(protocol.ServeCurrentRelease())
         self._prune_releases()
 

@@ -160,6 +160,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
         try:
             archives = [f"{remote_path}/{filename}" for filename in (CODE_ARCHIVE, DATABASE_ARCHIVE, UPLOADS_ARCHIVE)]
             large_files.download_files(all_nodes, active_node, archives, folder)
+            (folder / ".gitignore").write_text("*\n", encoding="utf-8")  # wherever the folder is
         finally:
             all_nodes.run(active_node, shell.build_command("rm", "-rf", "--", remote_path), 60)
         add_final_note(f"the site is in {folder}/: {CODE_ARCHIVE}, {DATABASE_ARCHIVE}, {UPLOADS_ARCHIVE}")
