@@ -21,6 +21,7 @@ from webha.machine.repository import repository
 from webha.machine.resources import read_sizes
 from webha.run import context, survey
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
+from webha.upkeep.decisions import find_active_nodes, sort_nodes_for_update
 
 if context.is_cluster_node():
     nodes = deployment.start_step("galera")
@@ -114,17 +115,21 @@ if context.is_cluster_node():
             name="Galera: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH,)
         )
 
-    for node_name, is_here in context.iterate_node_turns(names):
+    active = find_active_nodes(survey.query_all_nodes(Cluster()))
+    restart_order = sort_nodes_for_update(names, (), active)
+
+    for node_name, is_here in context.iterate_node_turns(restart_order):
         galera.activate_configuration(
             name="Galera: current configuration is active",
             node=node_name,
             nodes=names,
+            is_active=node_name in active,
             _if=is_here,
         )
 
     machine.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
 
-    for node_name, is_here in context.iterate_node_turns(names):
+    for node_name, is_here in context.iterate_node_turns(restart_order):
         galera.activate_configuration(
             name="Galera: final TLS setting is active",
             node=node_name,

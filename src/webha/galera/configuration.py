@@ -9,6 +9,7 @@ from webha.machine.operations import File
 from webha.machine.sizing import Sizes
 from webha.settings.schema import Settings
 from webha_node.backup.binlog import BINLOG_BASENAME
+from webha_node.failover.role import PASSIVE_STATEMENT
 
 
 def build_galera_file(
@@ -34,6 +35,7 @@ def build_galera_file(
             binlog=BINLOG_BASENAME,
             binlog_days=data.galera_binlog_days if data.galera_binlog else 0,
             sizes=sizes,
+            passive_statement=PASSIVE_STATEMENT,
             provider_options=encryption.build_provider_options(
                 mode, facts.TLS_KEY_PAIR_PATH, facts.TLS_CA_PATH, provider_options
             ),

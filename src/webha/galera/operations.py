@@ -26,6 +26,7 @@ from webha.galera.facts import (
     Galera,
 )
 from webha.ground import shell
+from webha.ground.manifest import build_program_command
 from webha.ground.problem import list_messages
 from webha.ground.scripts import load_script
 from webha.machine.facts import Files, Packages
@@ -34,6 +35,7 @@ from webha.run import summary
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import get_fact_from_hosts, needs_action
 from webha.vip.facts import VipDevices
+from webha_node.protocol import DrainAddress
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.packages import GALERA_SCRIPT, GALERA_SCRIPTS_PACKAGE
 
@@ -297,7 +299,9 @@ def wait_for_join(nodes: Iterable[str]) -> Commands:
 
 
 @operation()
-def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800) -> Commands:
+def activate_configuration(
+    node: str, nodes: Iterable[str], seconds: int = 1800, *, is_active: bool = False
+) -> Commands:
     """Restart mariadbd if it was started with a configuration other than the one on disk.
 
     Run it on one node at a time. The decision depends on what is running, not on what this run changed, so the next run
@@ -307,6 +311,7 @@ def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800)
     + node: name of the node to restart, which is the current host
     + nodes: names of all nodes in the cluster
     + seconds: how long to wait for the node to become Synced
+    + is_active: whether the node serves the site; the virtual IP then first moves away between two requests
 
     Example::
 
@@ -314,6 +319,8 @@ def activate_configuration(node: str, nodes: Iterable[str], seconds: int = 1800)
     """
     members = get_fact_from_hosts(Galera, nodes)
     if needs_action(decide_restart(node, members)):
+        if is_active:  # if no other node takes over, this deploy may be the one that repairs the cluster
+            yield shell.build_script(f"{build_program_command('upkeep')} || :", stdin=DrainAddress().encode())
         yield shell.build_command("systemctl", "restart", "mariadb.service")
         yield build_synced_wait_command(len(members), seconds)
 

@@ -6,7 +6,7 @@ from webha.machine.operations import File
 from webha.settings.schema import Settings
 from webha.vip import manifest
 from webha_node.upkeep.apt_hook import NO_TURN_EXIT_STATUS
-from webha_node.web import object_cache
+from webha_node.web import object_cache, processes
 
 
 def build_gateway_agent_files(settings: Settings) -> list[File]:
@@ -24,7 +24,7 @@ def build_cache_agent_files(settings: Settings) -> list[File]:
         "vip/cache-agent.sh.j2",
         sockets=object_cache.get_socket_path("*"),
         marker=manifest.CACHE_MARKER,
-        job_pattern=object_cache.JOB_PATTERN,
+        job_pattern=processes.JOB_PATTERN,
     )
     return [File(manifest.CACHE_AGENT_PATH, agent, mode="755")] if settings.cached_sites else []
 

@@ -5,7 +5,8 @@ check has its own thread, because a process that waits for a dead file system ca
 the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
 least broken one keeps serving.
 
-It also answers the page cache's stall probe, looks for a slow node, and tells Apache whether it may read the brick.
+It also answers the page cache's stall probe, looks for a slow node, tells Apache whether it may read the brick, and
+adapts the node when it becomes active or passive.
 """
 
 import errno
@@ -21,7 +22,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path, PurePosixPath
 
-from webha_node.failover import hangs, slow_node, stall_probe
+from webha_node.failover import hangs, role, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
 from webha_node.gluster import freshness, verification
 from webha_node.site import layout, webroot
@@ -352,6 +353,7 @@ def main(values: Values) -> None:
         brick_watcher.probe_forever,
         partial(slow_node.watch_forever, values.root, values.peers, is_volume_slow, may_evict=bool(values.evicts)),
         partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
+        *([partial(role.follow_forever, values.vip)] if values.vip else []),
     ]
     for task in tasks:
         threading.Thread(target=task, daemon=True).start()

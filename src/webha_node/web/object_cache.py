@@ -10,19 +10,11 @@ from webha_node.system.commands import run
 
 # Both are labelled with the site's name. systemd creates the directory in /run, and removes it when the unit stops.
 UNIT, RUNTIME_DIR_NAME = "webha-cache.service", "webha-cache"
-JOB_PATTERN = "php[0-9.]*"  # the process name of cron jobs, wp and drush, but not of PHP-FPM
 _TIMEOUT_SECONDS = 5.0
 
 
 def get_socket_path(site: str) -> str:
     return f"/run/{sites.add_label(RUNTIME_DIR_NAME, site)}/cache.sock"
-
-
-def has_running_jobs() -> bool:
-    """Return True if a site with an object cache is running a cron job, wp or drush on this node."""
-    folders = map(str, Path("/").glob(str(Path(get_socket_path("*")).parent).lstrip("/")))
-    users = [user for path in folders for user in run("stat", "-c", "%u", path).stdout.split() if user != "0"]
-    return bool(users) and run("pgrep", "-u", ",".join(users), "-x", JOB_PATTERN).returncode == 0
 
 
 def empty_cache(root: str | Path) -> None:
