@@ -50,7 +50,11 @@ _MANUAL_FILES = (
 )
 _LINK_PATTERN = re.compile(r"\[([^\]]+)\]\(([^)\s#]*)([^)\s]*)\)")
 _MAX_INLINE_LENGTH = 60  # a longer dictionary gets a line for each entry
-_GITIGNORE_TEXT = "/secrets/\n/.venv/\n__pycache__/\npyinfra-debug.log\n"
+# Dumps, archives and exports hold the visitors' data and the site's keys. A site's code in a subfolder keeps its own.
+_IGNORED_PATHS = (
+    *("/secrets/", "/.venv/", "__pycache__/", "pyinfra-debug.log", "/*.sql", "*.sql.*", "/*.tar", "/*.tar.*", "/*.tgz"),
+    *("/*.zip", "/*.wpress", "/export*/", "/uploads/", "/files/", "/private/"),
+)
 
 
 @dataclass(frozen=True)
@@ -155,6 +159,17 @@ def require_no_project(directory: Path) -> None:
         )
 
 
+def complete_gitignore(directory: Path) -> bool:
+    """Add the missing lines to the folder's .gitignore, which the user may have edited. Return True if any were."""
+    path = directory / ".gitignore"
+    lines = path.read_bytes().splitlines() if path.exists() else []
+    missing = [pattern for pattern in _IGNORED_PATHS if pattern.encode() not in map(bytes.strip, lines)]
+    if missing:
+        with path.open("a", encoding="utf-8") as file:
+            file.write("\n".join([*[""] * bool(lines), *missing, ""]))
+    return bool(missing)
+
+
 def create_project_folder(
     directory: Path,
     nodes: Sequence[InventoryEntry] = (),
@@ -174,6 +189,5 @@ def create_project_folder(
         path = directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
-    with (directory / ".gitignore").open("a", encoding="utf-8") as file:  # a new repository may have one
-        file.write(f"\n{_GITIGNORE_TEXT}" if file.tell() else _GITIGNORE_TEXT)
+    complete_gitignore(directory)
     return [*files, ".gitignore"]

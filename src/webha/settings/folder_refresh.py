@@ -6,7 +6,13 @@ A file is replaced or removed only if it is exactly as some version of the packa
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from webha.settings.folder import CHECKSUMS_FILE, build_package_files, compute_checksum, format_checksums
+from webha.settings.folder import (
+    CHECKSUMS_FILE,
+    build_package_files,
+    complete_gitignore,
+    compute_checksum,
+    format_checksums,
+)
 from webha_node.system.files import rename_durably
 
 # For the folders of versions 0.2.0 and 0.3.0, which have no CHECKSUMS_FILE.
@@ -51,6 +57,7 @@ def refresh_project_folder(directory: Path) -> RefreshResult:
             if (name := f"{folder}/{path.name}") not in files and is_unedited(name):
                 path.unlink()
                 result.removed.append(name)
+    result.written += [".gitignore"] * complete_gitignore(directory)
     _replace_file(directory / CHECKSUMS_FILE, format_checksums(files))
     return result
 
