@@ -52,6 +52,12 @@ class VirtualHost:
     status_page: Path | None
 
     status_users: ClassVar = manifest.STATUS_HTPASSWD_PATH
+    # An asset with a version in its query, a checksum in its name, or the name of one of Drupal's aggregates.
+    versioned_pattern: ClassVar = (
+        r"[.](css|m?js|woff2?|[ot]tf|eot|svg|png)[?]([^ ]*&)?(ver|v|version)=[^& ]"
+        r"|([._-](?=[0-9]*[a-f])(?=[a-f]*[0-9])[0-9a-f]{8,}|/(css|js)_[A-Za-z0-9_-]{43})[.](css|m?js|woff2?)[? ]"
+    )
+    versioned_seconds: ClassVar = 14 * 86400
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,6 +92,15 @@ class Https:
     hsts: int | None  # the max-age of Strict-Transport-Security
 
     challenges: ClassVar = CHALLENGE_DIR
+    # The pages of WordPress, WooCommerce, Drupal and common frameworks that ask for a password.
+    login_pattern: ClassVar = (
+        r"/(wp-login|wp-admin(?!/admin-(ajax|post))|my-account|log-?in|user/(register|reset|password))(/|$|\.php)"
+        r"|^/(user|admin)/?$|/install\.php"
+    )
+    private_networks: ClassVar = (
+        *("127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16"),
+        *("::1", "fc00::/7", "fe80::/10"),
+    )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -15,6 +15,7 @@ _PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if 
 # The maximum time that a request waits for a worker. Under mod_php a health check can wait just as long, and the
 # readiness check allows it 8 s.
 FPM_WAIT_SECONDS, MOD_PHP_WAIT_SECONDS = 5, 3
+MAX_REQUEST_SECONDS = 86400
 # The paths to which passwords are posted: WordPress's, WooCommerce's and Drupal's.
 LOGIN_PATTERN = r"/(wp-login\.php|xmlrpc\.php|my-account/?$|user/login)"
 # The sizes that PHP reads without a warning (Zend/zend_ini.c, zend_ini_parse_quantity).
@@ -51,15 +52,21 @@ def choose_body_limit(settings: Mapping[str, str | float | None]) -> int:
     return 0 if post == 0 else max(_BYTES_PER_UNIT["g"], post or 0)
 
 
-def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
-    """Return the seconds after which PHP-FPM terminates a request.
+def choose_overdue_seconds(settings: Mapping[str, str | float | None]) -> int:
+    """Return the seconds after which a request may be ended, if such requests use up the workers.
 
     This is one minute more than max_execution_time, but at least 300. If max_execution_time is unlimited, it is one
     day.
     """
     value = str(settings.get("max_execution_time", 30))
     seconds = int(value) if value.isdigit() else 0
-    return max(300, seconds + 60) if seconds else 86400
+    return max(300, seconds + 60) if seconds else MAX_REQUEST_SECONDS
+
+
+def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
+    """Return the seconds after which PHP-FPM ends any request. It comes early if prepend.php cannot end hung ones."""
+    is_unable = re.search(r"\b(posix_kill|fpm_get_status)\b", str(settings.get("disable_functions", "")))
+    return max(choose_overdue_seconds(settings), 0 if is_unable else MAX_REQUEST_SECONDS)
 
 
 def _parse_size_bytes(text: str) -> int | None:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from webha.apache import manifest, page_cache, quiet
+from webha.apache import limits, manifest, page_cache, quiet
 from webha.apache.handler import WebTier
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -81,6 +81,7 @@ def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
         if tier.is_fpm
         else 0,
         workers=sizes.php_workers,
+        overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
         cache_seconds=tier.cache_seconds,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,

@@ -64,6 +64,8 @@ class TaskOptions:
         ),
     ] = None
     before: bool = True
+    check_pages: bool = True
+    downgrade: bool = False
     empty_files: bool = False
     closed: bool = False
     replace: bool = False

@@ -105,8 +105,8 @@ class SiteSettings:
     # update runs site_database_commands or the application's own schema migrations. False is quicker on a large site.
     site_update_dump: Annotated[bool, Setting("drupal", Trait.INHERITED)] = True
 
-    # List the pages that must still work after an update. Example: ["/checkout/"]. The front page and the login page
-    # are always checked too. If an update breaks any of these pages, the update is rolled back.
+    # List the pages that must still work after an update. Example: ["/checkout/"]. The front page, the login page and
+    # a few pages that these link to are always checked too. If an update breaks a page, the update is rolled back.
     site_check_paths: Annotated[Sequence[types.UrlPath], Setting("drupal", Trait.INHERITED | Trait.SOURCE)] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
@@ -143,6 +143,11 @@ class SiteSettings:
     # backed up. Your entries add to or override a built-in list of well-known WordPress folders. To remove a folder
     # from that list, set it to None.
     writable_folders: Annotated[types.WritableFolders, Setting("apache drupal", Trait.INHERITED)] = {}
+
+    # The archives in the site's code that visitors may download, as paths below the web root. A "*" stands for any part
+    # of a name. Example: ["downloads/*.zip"]. Other archives in the code answer 403. Archives among the uploads need no
+    # entry.
+    site_downloads: Annotated[Sequence[types.PathPattern], Setting("apache", Trait.INHERITED)] = []
 
     # The number of earlier releases of the site's code to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100), Setting("drupal", Trait.INHERITED)] = 2

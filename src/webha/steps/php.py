@@ -12,15 +12,16 @@ from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
 from webha.machine import validation
 from webha.machine.sizing import Sizes
-from webha.programs.values import build_program_files
+from webha.programs.values import install_programs
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha.site import fences, preflight
+from webha.site.update_commands import list_check_paths
 from webha.steps import php_version
-from webha.upkeep import site_restarts
+from webha.upkeep import php_reload, site_restarts
 from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
@@ -41,9 +42,15 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
     )
 
+    # Earlier versions of the programs would know neither the accounts nor how to reload PHP-FPM.
+    install_programs("Apache", context.load_inventory_nodes())
+
     if data.has_site_accounts:
         _start_site_services(data, tier, sizes, debian)
     else:
+        if tier.is_fpm:
+            _try_settings(data, web_php_ini)
+
         fpm.create_state_folders(
             name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
         )
@@ -68,6 +75,17 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
 
     if tier.is_fpm and not data.has_site_accounts:
         _run_debian_fpm(data, sizes, debian)
+
+
+def _try_settings(data: Settings, file: machine.File) -> None:
+    php_reload.try_php_settings(
+        name=f"{data.site.name_step('Apache')}: pages work with PHP's settings",
+        file=file,
+        label=data.site.account.label,
+        nodes=[node.name for node in context.get_run_hosts()],
+        check_paths=list_check_paths(data),
+        _if=context.is_first_node,
+    )
 
 
 def _block_outbound_connections() -> None:
@@ -110,6 +128,8 @@ def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
 
     machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
 
+    php_reload.reload_running_masters(name="Apache: PHP-FPM reloads after its running requests", labels=[""])
+
     fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
 
@@ -124,11 +144,6 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
             for problem in (site_services.find_account_problems(state, uids) if state else ())
         ],
         site_services.SiteServices(),
-    )
-
-    # Earlier versions of the programs would not know the accounts.
-    machine.managed_files(
-        name="Apache: programs for several sites", files=build_program_files(context.load_inventory_nodes())
     )
 
     site_services.site_accounts(name="Apache: a Unix account for each site", uids=uids)
@@ -156,6 +171,8 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
             trial=build_php_validator(debian, settings.php_version),
         )
 
+        _try_settings(settings, php.render_site_php_settings(settings)[0])
+
     machine.managed_files(name="Apache: each site's PHP-FPM and mail", files=site_files)
 
     _block_outbound_connections()
@@ -168,6 +185,8 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
         nodes=[node.name for node in context.get_run_hosts()],
         _if=context.is_first_node,
     )
+
+    php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads", labels=list(uids))
 
     site_services.site_masters(name="Apache: each site's PHP-FPM runs")
 
@@ -189,6 +208,8 @@ def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian, is_fpm=True))
 
     _run_debian_fpm(data, sizes, debian)
+
+    php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads at last", labels=list(data.by_site))
 
     site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
 

@@ -1,22 +1,28 @@
 """Move the virtual IP away from this node at a moment when no request is in progress.
 
 A connection breaks when its address moves, and the client then gets an error. The address is therefore moved when
-Apache is idle. For the last half second, new connections are dropped. The client's kernel retries after one second, and
-then reaches the new active node (tcp(7), tcp_syn_retries).
+Apache is idle, after the site's jobs and long requests have finished. While the last requests finish, new connections
+are dropped. The client's kernel retries after a second or more, and then reaches the new active node (tcp(7)).
 """
 
 import http.client
+import os
 import re
 from collections.abc import Generator
 from contextlib import contextmanager
+from pathlib import Path
 
 from webha_node.system import vip
 from webha_node.system.commands import run, wait_until
+from webha_node.system.files import write_atomically
 from webha_node.upkeep.values import UpkeepError, Values
-from webha_node.web import object_cache
+from webha_node.web import fpm
 from webha_node.web.apache import reload_apache
+from webha_node.web.processes import has_running_jobs
 
-JOB_TIMEOUT_SECONDS = 30.0  # to wait for the jobs that the move would stop (templates/vip/cache-agent.sh.j2)
+JOB_TIMEOUT_SECONDS = 900.0  # to wait for the jobs and long requests that the move would end
+PHP_DRAIN_SECONDS = 30  # to wait for PHP's last requests while new connections are dropped
+DRAIN_PID_FILE = Path("/run/webha/draining")  # no cron job starts while this process runs
 IDLE_TIMEOUT_SECONDS = 20.0  # to wait for requests to finish while new ones are still accepted
 FINAL_DRAIN_SECONDS = 0.5  # to wait for requests to finish while new connections are dropped
 REMOUNT_DRAIN_SECONDS = 3.0  # the same before a remount, because the restarted bricks slow the pages down
@@ -85,18 +91,39 @@ def drain_before_remount(values: Values) -> str:
     return ""
 
 
+def _wait_for_running_work() -> set[str]:
+    """Wait for cron, wp, drush and the requests that PHP runs now. Return those requests that have not finished."""
+    requests = set(fpm.list_connections()) - {"0"}  # a waiting connection has no ID yet
+
+    def is_finished() -> bool:
+        requests.intersection_update(fpm.list_connections())
+        return not requests and not has_running_jobs()
+
+    if not wait_until(is_finished, 2, 0.1):
+        print("waiting for the site's running jobs and requests", flush=True)
+        if not wait_until(is_finished, JOB_TIMEOUT_SECONDS, 0.2):
+            print(f"those that still run after {JOB_TIMEOUT_SECONDS / 60:.0f} minutes are ended", flush=True)
+    return requests
+
+
 def drain_virtual_ip(values: Values, final_seconds: float = FINAL_DRAIN_SECONDS) -> None:
     if not vip.is_vip_local(values.vip):
         return
     print(f"{values.vip} moves to another node", flush=True)
-    if not wait_until(lambda: not object_cache.has_running_jobs(), JOB_TIMEOUT_SECONDS, 0.5):
-        print(f"cron, wp or drush is still running after {JOB_TIMEOUT_SECONDS:.0f} s, and is stopped", flush=True)
+    write_atomically(DRAIN_PID_FILE, str(os.getpid()), 0o644)
+    try:
+        _move_address(values, final_seconds, _wait_for_running_work())
+    finally:
+        DRAIN_PID_FILE.unlink(missing_ok=True)
+
+
+def _move_address(values: Values, final_seconds: float, endless_requests: set[str]) -> None:
     can_reload = run("apache2ctl", "-t").returncode == 0  # a reload with a broken configuration stops Apache
-    if not wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS):
-        print(f"requests are still running after {IDLE_TIMEOUT_SECONDS:.0f} s, and may be aborted", flush=True)
-    with block_new_connections(values.vip, values.vip6, BLOCK_SECONDS + int(final_seconds)):
+    wait_until_idle(values.health_port, IDLE_TIMEOUT_SECONDS)
+    with block_new_connections(values.vip, values.vip6, BLOCK_SECONDS + PHP_DRAIN_SECONDS + int(final_seconds)):
         if can_reload:
             reload_apache()  # closes keep-alive connections, which would keep sending requests
+        wait_until(lambda: endless_requests.issuperset(fpm.list_connections()), PHP_DRAIN_SECONDS, 0.02)
         wait_until_idle(values.health_port, final_seconds, _ALL_BUSY_STATES)
         has_moved = vip.hand_over_vip(values.vip, FINAL_DRAIN_SECONDS + 3)
     if not has_moved and not vip.hand_over_vip(values.vip, VIP_MOVE_TIMEOUT_SECONDS):

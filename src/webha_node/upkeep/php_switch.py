@@ -1,4 +1,4 @@
-"""Restart a site's PHP-FPM, either as it is or with another PHP version that the site's pages must work with."""
+"""Reload or restart a site's PHP-FPM. Its pages must work with other settings or another PHP version."""
 
 import time
 from collections.abc import Generator, Sequence
@@ -6,17 +6,46 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from webha_node.site.application import Application
+from webha_node.site.layout import LayoutError
 from webha_node.site.model import Site, select_site
 from webha_node.site.page_checks import PageCheck
 from webha_node.system.commands import run
 from webha_node.system.files import write_atomically
+from webha_node.system.hints import OptionHint
 from webha_node.system.refusal import ChangeError
-from webha_node.system.sites import add_label
+from webha_node.system.sites import FIRST_SITE, add_label
+from webha_node.system.vip import is_vip_local
 from webha_node.upkeep.services import STOP_TIMEOUT_SECONDS
-from webha_node.upkeep.values import UpkeepError, Values
+from webha_node.upkeep.values import UpkeepError, UpkeepRefusedError, Values
 from webha_node.values import load_values
-from webha_node.web import fpm, proxy
+from webha_node.web import fpm, proxy, relief
 from webha_node.web.account import Account
+
+
+def reload_php(values: Values, label: str) -> str:
+    """Make the PHP-FPM of the account ``label`` load its configuration, without ending a request."""
+    with _decline_shared_pages(label or FIRST_SITE):
+        relief.reload_master(relief.find_master(label), is_serving=is_vip_local(values.vip))
+    return ""
+
+
+def try_php_settings(_: Values, label: str, path: str, text: str, check_paths: Sequence[str]) -> str:
+    """Refuse if a page that works now fails with ``text`` in the place of the file ``path``. Nothing is changed."""
+    site, master = label or FIRST_SITE, relief.find_master(label)
+    with _decline_shared_pages(site):
+        if not master.read_pool() or not (pages := _find_working_pages(site, check_paths)):
+            return ""
+        try:
+            with relief.relieve_master(master, {path: text}):
+                failures = pages.list_failures()
+        except ChangeError as error:
+            failures = [str(error)]
+    if failures:
+        raise UpkeepRefusedError(
+            f"the site {site} fails with the new PHP settings or extensions: {', '.join(failures)}. Correct "
+            f"php_settings, or add {OptionHint('check_pages', False)}"
+        )
+    return ""
 
 
 def restart_php(_: Values, sites: Sequence[str]) -> str:
@@ -48,9 +77,9 @@ def _find_working_pages(name: str, paths: Sequence[str]) -> PageCheck | None:
     """Return a check of the pages that work now, or None if the site is not set up yet."""
     try:
         site = select_site(load_values(Site, "site"), name)
-    except ChangeError:
+        return PageCheck(Application(site), paths, print, is_code_unchanged=True)
+    except (ChangeError, LayoutError):
         return None
-    return PageCheck(Application(site), paths, print, is_code_unchanged=True)
 
 
 def _restart_with_version(account: Account, version: str) -> list[str]:
@@ -65,6 +94,8 @@ def _restart_with_version(account: Account, version: str) -> list[str]:
 def _restart_master(account: Account) -> list[str]:
     """Return the failure, if there is one."""
     unit = add_label(fpm.SITE_UNIT, account.label)
+    if not is_vip_local(load_values(Site, "site").vip):  # otherwise new requests keep coming
+        relief.wait_for_requests(unit, fpm.get_socket_path(account.label))
     has_failed = run("systemctl", "restart", unit, seconds=STOP_TIMEOUT_SECONDS).returncode != 0
     return [f"its PHP-FPM does not start (journalctl -u {unit})"] if has_failed else []
 

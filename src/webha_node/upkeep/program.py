@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Sequence
 
 from webha_node import protocol
-from webha_node.system.refusal import RefusedError, exit_with_error
+from webha_node.system.refusal import ChangeError, RefusedError, exit_with_error
 from webha_node.upkeep import debian, drain, evict, health, node_standby, php_switch, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -37,6 +37,8 @@ ACTIONS: dict[type[protocol.Request], Callable[..., str]] = {
     protocol.UpgradeRelease: debian.upgrade_node_release,
     protocol.MoveAddressAway: evict.move_address_away,
     protocol.SwitchPhp: php_switch.switch_php,
+    protocol.ReloadPhp: php_switch.reload_php,
+    protocol.TryPhpSettings: php_switch.try_php_settings,
     protocol.RestartPhp: php_switch.restart_php,
     protocol.PlanUpdates: rolling_update.report_update_plan,
     protocol.ReadmitNode: evict.readmit_node,
@@ -56,7 +58,7 @@ def main(values: Values) -> None:
         result = ACTIONS[type(request)](values, **vars(request))
     except RefusedError as error:
         exit_with_error(error)
-    except (UpkeepError, OSError, ValueError) as error:
+    except (UpkeepError, ChangeError, OSError, ValueError) as error:
         print(f"failed: {error}", flush=True)
         sys.exit(1)
     print(f"done {result}".rstrip(), flush=True)

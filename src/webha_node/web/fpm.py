@@ -1,4 +1,4 @@
-"""Clear PHP-FPM's caches of the previous release.
+"""Find PHP-FPM's running requests, and clear its caches of the previous release.
 
 A reload would make all requests wait for the longest running one, and then kill it. Replacing the workers does neither.
 """
@@ -8,6 +8,7 @@ import signal
 import socket
 import struct
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from webha_node.system import sites
@@ -23,6 +24,7 @@ HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"
 _BEGIN_REQUEST, _PARAMS, _STDIN = 1, 4, 5  # record types of the FastCGI specification
 _TIMEOUT_SECONDS = 20.0
 _MAX_RESPONSE_BYTES = 65536
+_UNIX_SOCKETS_PATH = Path("/proc/net/unix")
 
 
 def list_units() -> list[str]:
@@ -46,14 +48,27 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
         except (FileNotFoundError, ConnectionRefusedError):
             return
         master, _, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-        # Each worker has its own realpath cache. On SIGQUIT it finishes its request, and the master starts a new one.
-        for worker in _list_site_workers(master):
-            with suppress(ProcessLookupError):
-                os.kill(worker, signal.SIGQUIT)
+        retire_workers(master)  # each has its own realpath cache
         connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "1"}))
         response = connection.makefile("rb").read(_MAX_RESPONSE_BYTES)
     if b"\r\n\r\nreset" not in response:
         raise OSError(f"PHP-FPM did not empty its opcache: run {TaskHint('apache')} ({response[8:200]!r})")
+
+
+def retire_workers(master: int) -> list[int]:
+    """Make the site's workers exit after their current request, and return them. The master starts new ones."""
+    workers = _list_site_workers(master)
+    for worker in workers:
+        with suppress(ProcessLookupError):
+            os.kill(worker, signal.SIGQUIT)
+    return workers
+
+
+def list_connections(socket_pattern: str = "/run/php/webha[.@]*") -> list[str]:
+    """Return an ID for each request that runs or waits at the sockets that were bound to these paths."""
+    rows = (line.split() for line in _UNIX_SOCKETS_PATH.read_text(errors="replace").splitlines())
+    # The columns are Num, RefCount, Protocol, Flags, Type, St, Inode and Path. A listener has a flag (proc(5)).
+    return [row[6] for row in rows if row[7:] and fnmatchcase(row[7], socket_pattern) and not int(row[3], 16)]
 
 
 def _list_site_workers(master: int) -> list[int]:
