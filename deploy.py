@@ -3,7 +3,8 @@
 The steps follow the how-to. A second run changes nothing. See docs/install.md.
 
 Options:
-    --data revert=NAME,NAME    confirm going back to settings or secrets that another folder has replaced
+    --data check_pages=False    change PHP even if a page that worked before then fails
+    --data revert=NAME,NAME     confirm going back to settings or secrets that another folder has replaced
 """
 
 from pyinfra import local

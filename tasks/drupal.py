@@ -111,6 +111,7 @@ if context.is_cluster_node():
             app=app.name,
             root=site.root,
             brick=data.site_brick,
+            downloads=data.site_downloads,
             _if=context.is_first_node,
         )
 

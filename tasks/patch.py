@@ -43,11 +43,7 @@ if context.is_cluster_node():
         for data in host.loop(sites):  # type: ignore[no-untyped-call]
             step = data.site.name_step("Patch")
             release = plan.release if data is live else resolve_release(plan.release.release, local=True)
-            commands = replace(
-                update_commands.read_update_commands(data),
-                dumps_database=True,
-                check_paths=update_commands.list_check_paths(data),
-            )
+            commands = replace(update_commands.read_update_commands(data), dumps_database=True)
 
             site_update.unpack_and_activate(
                 step, data, names, release, commands, title="release active and pages checked"

@@ -3,8 +3,10 @@
 It is an update like webha update: the site's database updates and commands run, and a failure is rolled back.
 
 Options:
-    --data origin=FROM    the site whose release is tested (required)
-    --data to=TO          the site to update (required)
+    --data origin=FROM          the site whose release is tested (required)
+    --data to=TO                the site to update (required)
+    --data downgrade=True       accept older versions of the core, plugins, modules or themes
+    --data check_pages=False    keep the release even if a page that worked before now fails
 
 See docs/staging.md.
 """

@@ -1,11 +1,13 @@
 """Update the site to another release on all nodes, and run that release's database updates.
 
 The release is the one in the setting site_source, drupal_archive or drupal_version, or else the newest. A git branch is
-fetched first. If the update fails, code and database are rolled back. See docs/deploy-code.md.
+fetched first. If the update fails or breaks a page, it is rolled back. See docs/deploy-code.md.
 
 Options:
-    --data site=NAME           the site, if there are several
-    --data revert=NAME,NAME    confirm going back to settings that another folder has replaced
+    --data site=NAME            the site, if there are several
+    --data downgrade=True       accept older versions of the core, plugins, modules or themes
+    --data check_pages=False    keep the release even if a page that worked before now fails
+    --data revert=NAME,NAME     confirm going back to settings that another folder has replaced
 """
 
 from webha.apache.tier import require_deployed_php
@@ -49,6 +51,7 @@ if context.is_cluster_node():
             app=site.app.name,
             root=site.root,
             brick=data.site_brick,
+            downloads=data.site_downloads,
             _if=context.is_first_node,
         )
 

@@ -145,6 +145,7 @@ class ActivateRelease(SiteRequest, verb="update"):
     wp_cli: str = ""  # the path of wp-cli for a site that has none
     dumps_database: bool = True  # False: only before database updates
     check_paths: Sequence[str] = ()  # the pages that must still work
+    allows_downgrade: bool = False  # the release may have older versions of the core or of extensions
 
 
 class RunAfterCommands(SiteRequest, verb="after"):
@@ -280,7 +281,9 @@ class CopyData(CopyRequest, verb="data"):
     url: str
     wp_cli: str
     command: str = ""  # the command that repeats the copy, for messages
-    saved_point: str = ""  # the restore point that undoes it
+    saved_point: str = ""  # the restore point that an interrupted attempt has saved
+    save_first: bool = False  # save the site as a restore point
+    must_save: bool = False  # refuse the copy if that fails
 
 
 class ListUploads(OneSiteRequest, verb="list-uploads"):
@@ -325,10 +328,6 @@ class CreateRestorePoint(BackupRequest, verb="make"):
     """Create a restore point on this node now."""
 
     tags: Sequence[str]
-
-
-class SaveBeforeCopy(BackupRequest, verb="save"):
-    """Save a site that is about to be overwritten, and print the restore point with its last complete state."""
 
 
 class CloseForImport(BackupRequest, verb="close"):
@@ -407,6 +406,21 @@ class SwitchPhp(UpkeepRequest, verb="php"):
     site: str
     version: str  # empty for Debian's
     check_paths: Sequence[str] = ()
+
+
+class ReloadPhp(UpkeepRequest, verb="reload-php"):
+    """Reload a site's PHP-FPM on this node, without ending a request."""
+
+    label: str  # of the site's account; empty for Debian's PHP-FPM
+
+
+class TryPhpSettings(UpkeepRequest, verb="try-php"):
+    """Refuse if the site's pages would fail with another text in PHP's settings file."""
+
+    label: str
+    path: str
+    text: str = field(repr=False)
+    check_paths: Sequence[str]
 
 
 class RestartPhp(UpkeepRequest, verb="restart-php"):

@@ -8,13 +8,13 @@ from pathlib import Path
 from secrets import token_urlsafe
 from typing import Any
 
-from pyinfra import logger
 from pyinfra.context import host
 
 from webha.firewall.state import parse_networks
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.inventory import Node
 from webha.run import context, summary
+from webha.run.refusal import refuse_run
 from webha.secrets.credentials import find_secret, get_or_create_secret
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
@@ -34,7 +34,7 @@ from webha.site.source.wp_content import add_wordpress
 from webha.site.state import ReleaseState
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.state_folders import TEMPORARY_DIR
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
 from webha_node.web import object_cache
@@ -103,13 +103,11 @@ def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | No
     origin = own_code.fetch_origin(checkout, data)
     release = Release(origin.repository, None, site.app, origin)
     running = re.match(r"git-([0-9a-f]+)-", volume.running or "") if volume else None
-    if running and checkout.is_ancestor(origin.commit, running[1]):
-        logger.warning(
-            "Warning: %sthe commit %s is older than the running commit %s, so this update takes the code back. The "
-            f"database is not taken back; {TaskHint('rollback')} does both.",
-            site.message_prefix,
-            origin.commit[:10],
-            running[1],
+    if running and not (data.downgrade or site.staging_of) and checkout.is_ancestor(origin.commit, running[1]):
+        refuse_run(
+            f"{site.message_prefix}the commit {origin.commit[:10]} is older than the running commit {running[1]}, so "
+            f"this would undo later changes, which may be security fixes. If you want that, add "
+            f"{OptionHint('downgrade', True)}, or run {TaskHint('rollback')}"
         )
     if volume and resolve_release(release, is_local).name in volume.placed:
         return release

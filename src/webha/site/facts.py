@@ -244,7 +244,7 @@ class SiteReleases(Probe[ReleaseState]):
     def answer(self, answers: probe.Answers) -> ReleaseState:
         """Parse the probe's output. Raises an exception if the release journal is malformed."""
         journal = json.loads(answers["journal"].text or "{}")
-        filenames = answers["placed"].lines
+        filenames, schemas = answers["placed"].lines, journal.get("schemas", {})
         # Without this prefix, the name is the second path component for both volume and local releases.
         link = re.sub(rf"^{re.escape(str(layout.LOCAL_RELEASES_DIR))}[^/]*", "", answers["running"].text.strip())
         running = link.split("/")[1] if link else None
@@ -254,6 +254,7 @@ class SiteReleases(Probe[ReleaseState]):
             flat=answers["top"].text.strip() == "flat",
             running=running,
             same_program=tuple(name for name, digest in digests.items() if digest == digests.get(running)),
+            same_schema=tuple(name for name, number in schemas.items() if number == schemas.get(running)),
             placed=tuple(
                 name
                 for name in (

@@ -43,7 +43,7 @@ from webha.site.release_decisions import (
     select_releases_to_prune,
     select_stale_local_releases,
 )
-from webha.site.served_files import SiteFiles, describe_code_files
+from webha.site.served_files import SiteFiles, describe_code_files, describe_denied_files
 from webha.site.source import debian_package
 from webha.site.source.archive import (
     Release,
@@ -359,22 +359,24 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
 
 
 @operation()
-def report_code_files(app: str, root: str, brick: str) -> Commands:
-    """Name the site's stray top-level scripts and its ignored settings at the end of the run.
+def report_code_files(app: str, root: str, brick: str, downloads: Iterable[str] = ()) -> Commands:
+    """Name the site's stray top-level scripts, its ignored settings and its denied files at the end of the run.
 
     This operation never changes anything.
 
     + app: name of the application
     + root: mount point of the volume
     + brick: path of the node's Gluster brick
+    + downloads: the archives in the code that Apache serves
 
     Example::
 
         report_code_files(app="drupal", root="/var/www/html/drupal", brick="/gluster")
     """
     files = host.get_fact(SiteFiles, root=root, brick=brick)
-    for note in list_messages(describe_code_files(files, APPS[app])) if files else ():
-        add_final_note(note)
+    if files:
+        for note in (*list_messages(describe_code_files(files, APPS[app])), *describe_denied_files(files, downloads)):
+            add_final_note(note)
     host.noop("the files were checked")
     yield from ()
 

@@ -130,7 +130,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
         return verdict if verdict.action == Action.FOLLOW else Verdict(Action.NOTHING, f"the release {target} runs")
     if site is not None and site.app is not None and not APPS[site.app].program:
         return Verdict(Action.CHANGE, "its database is unknown and stays as it is")
-    if target == volume.before and not volume.schema:
+    if target in volume.same_schema or (target == volume.before and not volume.schema):
         return Verdict(Action.CHANGE, "the database was not changed by the update")
     if target not in volume.dumped:
         return _decide_rollback_without_dump(volume, target)

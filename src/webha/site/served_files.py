@@ -1,14 +1,15 @@
-"""Find the files of the site that configure Apache or PHP, and the scripts at its top."""
+"""Find the files of the site that configure Apache or PHP, the scripts at its top, and what Apache denies."""
 
 import io
 import re
 import tarfile
 from base64 import b64decode
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from posixpath import basename, dirname, normpath
 from shlex import quote
 
+from webha.apache import private_files
 from webha.ground import probe
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
@@ -17,7 +18,7 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.settings.schema import Settings
-from webha_node.site import brick_root, brick_rules, htaccess, writable
+from webha_node.site import brick_root, brick_rules, htaccess, php_sources, writable
 from webha_node.site.apps import App
 from webha_node.site.webroot import get_document_root
 from webha_node.system.hints import TaskHint
@@ -34,6 +35,7 @@ _PACK = """{{ timeout {seconds} find {arguments} -size -256k -print0 2>/dev/null
 head -z -n 5000 | tar --null --hard-dereference -T - -cz 2>/dev/null | base64 -w0 | sed 's/^/tar /'"""
 _PRINT_MOUNT_REASONS = """{{ sed 's/^/mount /' {reason_file}; sed 's/^/relative /' {rule_file}
 sed -n 's/^ *{comment}/mount /p' {virtual_host}; }} 2>/dev/null | LC_ALL=C tr -c ' -~\\n' '?' | cut -c -300"""
+_COMPRESSED_FILE_REGEX = r".*\.(zip|tar|tgz|tbz2?|txz|7z|rar|jpa|daf|gz|bz2|xz|zst)(\.?[0-9]+)?"
 # Database tools and installers that are dangerous in any site.
 _TOOL_PATTERN = r"(?i)(adminer|phpminiadmin|phpinfo|info|installer).*"
 
@@ -50,6 +52,8 @@ class ServedFiles(JsonSerializable):
     template: bytes = field(default=b"", repr=False)  # Drupal's standard .htaccess
     user_ini_files: tuple[str, ...] = ()
     scripts: tuple[str, ...] = ()
+    archives: tuple[str, ...] = field(default=(), repr=False)  # among the code
+    php_sources: tuple[str, ...] = field(default=(), repr=False)  # which only a .htaccess would run as PHP
     is_complete: bool = True  # False if the time for the search ran out
     mount_reasons: tuple[str, ...] = field(default=(), repr=False)  # why Apache does not read uploads from the brick
     relative_rule: str = field(default="", repr=False)  # such a reason for the folders that inherit this rule
@@ -76,6 +80,12 @@ class SiteFiles(Probe[ServedFiles]):
             rf". ./{htaccess.DRUPAL_TEMPLATE} -type d \( {skipped} \) -prune -o -type f "
             rf"\( -name {htaccess.FILE_NAME} -o -name {_USER_INI} -o -path ./{htaccess.DRUPAL_TEMPLATE} \)"
         )
+        list_denied = (
+            f"{{ timeout {seconds} find . -type d \\( {skipped} \\) -prune -o -type f -regextype posix-extended "
+            f"-iregex {quote(_COMPRESSED_FILE_REGEX)} -printf 'archive %P\\n'; "
+            f"find {webroot}/{php_sources.LINK_NAME}/ -type f -printf 'source %P\\n'; "
+            "} 2>/dev/null | head -n 1000 | LC_ALL=C tr '\\000-\\011\\013-\\037' '?'"
+        )
         uploads = f"{' '.join(quote(stored) for _, stored in folders)} -type f -name {htaccess.FILE_NAME}"
         pack_code, pack_uploads = (
             f"exec 4>&1; {_PACK.format(arguments=arguments, seconds=seconds, incomplete=_INCOMPLETE)}"
@@ -89,11 +99,12 @@ class SiteFiles(Probe[ServedFiles]):
             comment=brick_root.MOUNT_REASON_COMMENT,
             virtual_host=get_site_path(brick_root.APACHE_DIR / "sites-enabled/webha.conf", root),
         )
+        enter_code = _ENTER_CODE.format(webroot=webroot, root=quote(root), brick=quote(brick))
         search_brick = f"cd {quote(brick)} 2>/dev/null || exit 0; {names}; {reasons}; {pack_uploads}"
         return probe.build_script(
             {
                 "scripts": f"ls {webroot}/ 2>/dev/null | grep -E '[.]ph(p|ar|tml)$' || :",
-                "code": f"{_ENTER_CODE.format(webroot=webroot, root=quote(root), brick=quote(brick))}; {pack_code}",
+                "code": f"{enter_code}; {list_denied}; {pack_code}",
                 "writable": search_brick if folders else "true",
             }
         )
@@ -112,6 +123,8 @@ class SiteFiles(Probe[ServedFiles]):
             template=code.get(htaccess.DRUPAL_TEMPLATE, b""),
             user_ini_files=tuple(sorted(path for path in code if basename(path) == _USER_INI)),
             scripts=tuple(answers["scripts"].lines),
+            archives=tuple(sorted(filter(private_files.is_archive, _list_values(answers["code"], "archive")))),
+            php_sources=tuple(sorted(_list_values(answers["code"], "source"))),
             is_complete=_INCOMPLETE not in (*answers["code"].lines, *answers["writable"].lines),
             mount_reasons=tuple(dict.fromkeys(_list_values(answers["writable"], "mount"))),
             relative_rule="".join(_list_values(answers["writable"], "relative")),
@@ -163,6 +176,22 @@ def describe_code_files(files: ServedFiles, app: App) -> list[Problem]:
     if ignored:
         text = f"Apache ignores rules in {', '.join(ignored[:10])}"
         notes.append(build_problem("htaccess-rules", text, "", "use php_settings or apache_rules for them"))
+    return notes
+
+
+def describe_denied_files(files: ServedFiles, downloads: Iterable[str]) -> list[str]:
+    """Name the files in the code that an owner may expect Apache to serve. ``downloads`` is site_downloads."""
+    notes = []
+    if archives := [path for path in files.archives if not private_files.is_listed(path, downloads)]:
+        notes.append(
+            f"these archives in the code answer 403: {', '.join(archives)}. List those that are meant for visitors in "
+            "site_downloads"
+        )
+    if files.php_sources:
+        notes.append(
+            f"these files answer 403, because they contain PHP code and only .php files run: "
+            f"{', '.join(files.php_sources)}. Rename them, and rewrite their URLs in .htaccess (docs/apache-rules.md)"
+        )
     return notes
 
 

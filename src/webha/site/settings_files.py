@@ -26,6 +26,7 @@ from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
 from webha_node.system.sites import add_label, get_site_path
+from webha_node.upkeep.drain import DRAIN_PID_FILE
 from webha_node.web import sandbox
 from webha_node.web.account import APACHE_ACCOUNT, Account
 
@@ -85,6 +86,7 @@ def render_app_scripts(
         account=account,
         sandbox=sandbox,
         is_quiet=is_quiet,
+        draining=DRAIN_PID_FILE,
         closed=get_local_marker(root),
         restoring=get_site_path(RESTORING_MARKER, root),
         replacing=f"{root}/{REPLACEMENT_MARKER}",

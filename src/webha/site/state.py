@@ -122,6 +122,7 @@ class ReleaseState(JsonSerializable):
     returned: bool = False  # the last change was a rollback that the user requested
     commands_due: bool = False  # the commands after the last update have not all succeeded
     same_program: tuple[str, ...] = ()  # releases that differ from the active one in static files at most
+    same_schema: tuple[str, ...] = ()  # releases since which no update has changed the database
     undone: tuple[str, ...] = ()  # releases to which the last attempt to switch has failed
 
     @property

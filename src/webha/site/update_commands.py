@@ -45,12 +45,14 @@ def read_update_commands(data: Settings) -> UpdateCommands:
         site.url,
         wp_cli.get_node_path(data.wp_cli_checksum),
         data.site_update_dump,
-        list_check_paths(data) if data.site_check_paths else (),
+        list_check_paths(data),
+        data.downgrade or site.staging_of is not None,
     )
 
 
 def list_check_paths(data: Settings) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(("/", f"/{data.site.app.login}", *data.site_check_paths)))
+    """Return the pages that must work after a change if they did before it."""
+    return tuple(dict.fromkeys(("/", *data.site_check_paths))) if data.check_pages else ()
 
 
 def needs_wp_cli(commands: UpdateCommands) -> bool:

@@ -47,9 +47,9 @@ def block_pages_during_restore(root: Path, *, until_success: bool = False) -> Ge
             object_cache.empty_cache(root)
     except BaseException:
         if not until_success:
-            pid_file.unlink()
+            pid_file.unlink(missing_ok=True)
         raise
-    pid_file.unlink()
+    pid_file.unlink(missing_ok=True)
 
 
 @dataclass(frozen=True)
@@ -75,6 +75,7 @@ class UpdateCommands:
     wp_cli: str = ""
     dumps_database: bool = True
     check_paths: Sequence[str] = ()
+    allows_downgrade: bool = False
 
 
 @dataclass(frozen=True)
@@ -163,11 +164,16 @@ class Application:
         hosts = (self.site.vip, *self.site.hosts.split())
         return front_page.fetch_front_page(hosts, address, login if login.exists() else None)
 
-    def fetch_page(self, path: str) -> front_page.Page:
+    def fetch_page(self, path: str, *, is_closed: bool = False) -> front_page.Page:
         """Request a page from this node under the site's name, as a visitor would."""
         login = find_account(self.root).config_dir / front_page.LOGIN_FILE
         hosts = (*self.site.hosts.split(), self.site.vip)
-        return front_page.fetch_front_page(hosts, login=login if login.exists() else None, path=path)
+        return front_page.fetch_front_page(
+            hosts, login=login if login.exists() else None, path=path, is_closed=is_closed
+        )
+
+    def get_login_path(self) -> str:
+        return f"/{layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root))).login}"
 
     def read_schema(self) -> set[str]:
         """Return a line for each column and each indexed column. It begins with the table's name and a tab."""

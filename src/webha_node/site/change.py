@@ -19,8 +19,14 @@ from webha_node.site import journal, layout
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.journal import Journal
 from webha_node.site.layout import LayoutError
-from webha_node.site.page_checks import PageCheck
-from webha_node.site.release_store import UNDONE_DUMP_SUFFIX, UNDONE_SUFFIX, differs_in_static_files_only
+from webha_node.site.page_checks import NOTE_PREFIX, PageCheck
+from webha_node.site.release_store import (
+    KEEP_DISCARDED_DAYS,
+    UNDONE_DUMP_SUFFIX,
+    UNDONE_SUFFIX,
+    differs_in_static_files_only,
+    keep_dump,
+)
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
@@ -71,12 +77,12 @@ def change_release(
         closed=changes_schema and not check.closed,
         why=why,
         commands_due=previous is not None and previous.commands_due,  # still due if this change is reverted
+        schemas=_read_schemas(root, previous),
     )
     journal.write_entry(root, entry)
     try:
         if entry.closed:
-            application.set_maintenance_mode(old, True)
-            application.wait_for_open_requests()
+            _close_for_update(application, entry)
         if changes_schema or _may_change_data(root, entry, commands):
             application.dump_database(get_dump_path(root, old))
         else:
@@ -93,7 +99,6 @@ def change_release(
         for line in commands.database_commands:
             application.run_command(new, line, commands)
         pages.require_working_pages(changes_schema or check.closed)
-        application.wait_for_front_page(changes_schema or check.closed)
     except CHANGE_ERRORS as error:
         entry = replace(entry, why=str(error) or type(error).__name__)
         journal.write_entry(root, entry)  # record the cause for whichever run has to continue from here
@@ -103,6 +108,19 @@ def change_release(
         _refuse_if_dump_did_not_fit(root, error, entry, previous)
         return _add_aftermath(root, reverted, pages) if commands.check_paths and entry.phase != "begun" else reverted
     return finish_change(application, replace(entry, commands_due=bool(commands.after_commands)))
+
+
+def _read_schemas(root: Path, previous: Journal | None) -> dict[str, int]:
+    """Return the schema numbers of the stored releases. The current one gets a number if it has none yet."""
+    known = previous.schemas if previous else {}
+    schemas = {name: number for name, number in known.items() if (root / layout.RELEASES_DIR / f"{name}.json").exists()}
+    return {layout.get_current_release(root) or "": max(known.values(), default=0) + 1} | schemas
+
+
+def _close_for_update(application: Application, entry: Journal) -> None:
+    if not _try_enable_maintenance_mode(application, entry.old):  # the update may be what repairs that code
+        application.set_maintenance_mode(entry.new, True)
+    application.wait_for_open_requests()
 
 
 def _refuse_if_dump_did_not_fit(root: Path, error: Exception, entry: Journal, previous: Journal | None) -> None:
@@ -146,7 +164,9 @@ def finish_change(application: Application, entry: Journal) -> Journal:
         entry = _record_phase(application.root, entry, "opening")
         application.set_maintenance_mode(entry.new, False)
     (application.root / layout.RELEASES_DIR / f"{entry.new}{UNDONE_SUFFIX}").unlink(missing_ok=True)
-    return _record_phase(application.root, entry, "done")
+    is_same_schema = not entry.schema and entry.old in entry.schemas
+    number = entry.schemas[entry.old] if is_same_schema else max(entry.schemas.values(), default=0) + 1
+    return _record_phase(application.root, replace(entry, schemas={**entry.schemas, entry.new: number}), "done")
 
 
 def run_due_commands(application: Application, commands: UpdateCommands) -> None:
@@ -213,12 +233,15 @@ def roll_back_with_database(application: Application, old: str) -> Journal:
     except ChangeError:  # broken code may be the reason for the rollback
         closed = True
     previous = journal.read_entry(root)
-    entry = Journal(old, new, "begun", schema=True, closed=closed, why=REASON_REQUESTED)
+    entry = Journal(
+        old, new, "begun", schema=True, closed=closed, why=REASON_REQUESTED, schemas=_read_schemas(root, previous)
+    )
     journal.write_entry(root, entry)
     try:
         if entry.closed and _try_enable_maintenance_mode(application, new):
             application.wait_for_open_requests()
         application.dump_database(get_dump_path(root, new))
+        print(f"{NOTE_PREFIX}the discarded data is kept for {KEEP_DISCARDED_DAYS} days in {keep_dump(root, new)}")
     except CHANGE_ERRORS as error:
         revert_change(application, replace(entry, why=str(error)))
         _refuse_if_dump_did_not_fit(root, error, entry, previous)
@@ -227,10 +250,7 @@ def roll_back_with_database(application: Application, old: str) -> Journal:
 
 
 def _try_enable_maintenance_mode(application: Application, release: str) -> bool:
-    """Close the site to visitors; return False if the release's code fails to do so.
-
-    Broken code may be the reason for the rollback, and it lets nobody write anyway.
-    """
+    """Close the site to visitors; return False if the release's code fails to do so. Such code lets nobody write."""
     try:
         application.set_maintenance_mode(release, True)
     except ChangeError:

@@ -52,14 +52,25 @@ def main(first_site: Site) -> None:
 
     if not has_terminal:
         call_on_hangup(stop_tool)
-    status = process.wait()
+    status = _wait_while_active(process, first_site.vip, has_own_group=not has_terminal)
     if status in (-signal.SIGTERM, -signal.SIGKILL) and not is_vip_local(first_site.vip):
         print(
-            f"{request.words[0]} was stopped, because another node became active and has the object cache now. "
+            f"{request.words[0]} was stopped, because another node became active. "
             "Check what it has done so far, and run it again.",
             file=sys.stderr,
         )
     sys.exit(status if status >= 0 else _EXIT_SIGNAL_BASE - status)
+
+
+def _wait_while_active(process: "subprocess.Popen[bytes]", vip: str, *, has_own_group: bool) -> int:
+    """Return the tool's status. End it if this node becomes passive, where it would read old rows and cached values."""
+    was_active = is_vip_local(vip)
+    while not was_active or is_vip_local(vip):
+        with suppress(subprocess.TimeoutExpired):
+            return process.wait(0.25)
+    with suppress(ProcessLookupError):
+        (os.killpg if has_own_group else os.kill)(process.pid, signal.SIGKILL)
+    return process.wait()
 
 
 def _relay_input_through_terminal() -> int:

@@ -1,7 +1,8 @@
 """The journal of the latest release change, stored on the volume for later runs and other nodes."""
 
 import json
-from dataclasses import asdict, dataclass
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from webha_node.site.layout import RELEASES_DIR, LayoutError
@@ -35,6 +36,8 @@ class Journal:
     closed: bool  # true if this change put the site into maintenance mode
     why: str = ""  # reason for reverting the change
     commands_due: bool = False  # the commands that follow the change have not all succeeded yet
+    # A number for each release that has run. Those with the same number run on the same schema of the database.
+    schemas: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def is_unfinished(self) -> bool:
@@ -55,6 +58,4 @@ def read_entry(root: Path) -> Journal | None:
 
 def write_entry(root: Path, entry: Journal) -> None:
     """Write the journal entry, replacing the previous one."""
-    # Earlier versions reject unknown keys.
-    fields = {key: value for key, value in asdict(entry).items() if value or key != "commands_due"}
-    write_atomically(root / RELEASES_DIR / FILE_NAME, json.dumps(fields))
+    write_atomically(root / RELEASES_DIR / FILE_NAME, json.dumps(asdict(entry)))

@@ -34,6 +34,7 @@ from webha_node.site import (
     ownership,
     release_store,
     replacement,
+    versions,
     web_server,
     writable,
 )
@@ -46,6 +47,7 @@ from webha_node.site.updates import checks, downloads
 from webha_node.sql import database
 from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.files import open_lock_file
+from webha_node.system.hints import OptionHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
 from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
 from webha_node.values import load_values
@@ -115,10 +117,21 @@ def activate_release(application: Application, release: str, before: str, **comm
     """
     recover_interrupted_change(application)
     if layout.get_current_release(application.root) != release:
+        if not UpdateCommands(**commands).allows_downgrade:
+            _require_no_downgrade(application.root, release)
         writable.create_folders(application.root, release)
         entry = change.change_release(application, release, before, print, commands=UpdateCommands(**commands))
         print_change_result(application, entry)
     web_server.record_served_release(application.root)
+
+
+def _require_no_downgrade(root: Path, release: str) -> None:
+    current = layout.get_current_release(root)
+    if current and (downgrades := versions.find_downgrades(root, current, release)):
+        raise ChangeRefusedError(
+            f"this would undo updates, which may be security fixes: {', '.join(downgrades[:10])}. Deploy code that has "
+            f"them, such as the newest commit. If you want the older versions, add {OptionHint('downgrade', True)}"
+        )
 
 
 def run_after_commands(application: Application, **commands: Any) -> None:
@@ -159,6 +172,7 @@ def roll_back_release(application: Application, release: str, restore: bool, dum
 def remove_releases(application: Application, releases: list[str]) -> None:
     for release in releases:
         release_store.remove_release(application.root, release)
+    release_store.remove_expired_dumps(application.root)
 
 
 def remove_local_copies(application: Application, releases: list[str]) -> None:

@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -17,6 +18,7 @@ from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
 from webha_node.trees.copying import PARALLEL_WRITERS
 
+KEEP_DISCARDED_DAYS, _DISCARDED_PREFIX = 30, "discarded-"  # for the dump of the data that a rollback discards
 UNDONE_SUFFIX = ".undone"  # of an empty file that exists if the last update to a release has failed
 UNDONE_DUMP_SUFFIX = ".undone.sql.gz"  # of the dump from before a failed update to a release
 COPY_KEY = "copy_of"  # in the metadata of a release that is an exact copy of another site's: that site's name
@@ -183,6 +185,24 @@ def remove_release(root: Path, release: str) -> None:
     with ThreadPoolExecutor(PARALLEL_WRITERS) as removers:
         list(removers.map(_remove_files_in_directory, [Path(directory) for directory, _, _ in os.walk(release_dir)]))
     shutil.rmtree(release_dir, ignore_errors=True)
+
+
+def keep_dump(root: Path, release: str) -> Path:
+    """Give a release's dump a second name, under which it outlasts the release and the release's next dump."""
+    kept = root / RELEASES_DIR / time.strftime(f"{_DISCARDED_PREFIX}%Y%m%d-%H%M%S.sql.gz")
+    kept.unlink(missing_ok=True)
+    kept.hardlink_to(root / RELEASES_DIR / f"{release}.sql.gz")
+    return kept
+
+
+def is_kept_dump(path: Path) -> bool:
+    return path.name.startswith(_DISCARDED_PREFIX)
+
+
+def remove_expired_dumps(root: Path) -> None:
+    for path in (root / RELEASES_DIR).glob(f"{_DISCARDED_PREFIX}*.sql.gz"):
+        if path.stat().st_mtime < time.time() - KEEP_DISCARDED_DAYS * 86400:
+            path.unlink()
 
 
 def _remove_files_in_directory(folder: Path) -> None:

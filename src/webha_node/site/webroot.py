@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import brick_root, closure, htaccess, layout, writable
+from webha_node.site import brick_root, closure, htaccess, layout, php_sources, writable
 from webha_node.system.files import open_lock_file, write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -44,7 +44,9 @@ def update_document_root(root: Path) -> None:
             target, app = link_dirs / release, layout.detect_app(layout.get_release_dir(root, release))
             with suppress(layout.LayoutError):  # a deploy or update reports this, and the site must still be served
                 writable.link_folders(root, release)
-            _sync_symlinks(target, _adapt_htaccess(root, release, dict(list_link_targets(root, release))))
+            targets = dict(list_link_targets(root, release))
+            targets[php_sources.LINK_NAME] = php_sources.ensure_markers(root, release)
+            _sync_symlinks(target, _adapt_htaccess(root, release, targets))
         if not get_document_root(root).is_symlink() or get_document_root(root).readlink() != target:
             layout.replace_symlink(get_document_root(root), str(target))
         brick_root.update_brick_root(root, get_document_root(root), app)
@@ -52,6 +54,7 @@ def update_document_root(root: Path) -> None:
             if link_dir != target:
                 _remove_link_directory(link_dir, target)
                 (layout.get_local_dir(root) / HTACCESS_COPIES_NAME / link_dir.name).unlink(missing_ok=True)
+                php_sources.remove_markers(root, link_dir.name)
 
 
 def list_link_targets(root: Path, release: str) -> Iterator[tuple[str, Path]]:

@@ -25,7 +25,7 @@ _HOST_SETTING = re.compile(
     r"""(?m)^\s*\$settings\[['"]([\w.]+)(?=.*(?:redis|memcache|[=(]\s*['"]/\w)|(?<=redis\.connection))"""
 )
 _WARNINGS = {
-    rf"{_NEAR_TOP}[^/]+\.(?:zip|tar|tgz|tar\.\w+|wpress)": "archives, which visitors may be able to download",
+    rf"{_NEAR_TOP}[^/]+\.(?:zip|tar|tgz|tar\.\w+|wpress)": "archives",
     rf"{_NEAR_TOP}wp-config(?!\.local\.php|-sample\.php)[^/]+|(?:\w+/)?sites/[^/]+/settings\.php[^/]+": (
         "copies of the old settings, with their passwords"
     ),

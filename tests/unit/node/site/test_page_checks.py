@@ -19,7 +19,7 @@ class Shop(FakeSite):
         super().__init__(root, updates=0)
         self.pages, self.schema = pages, {"orders\tid"}
 
-    def fetch_page(self, _path):
+    def fetch_page(self, _path, **_options):
         self.step("request")
         if (release := layout.get_current_release(self.root)) == NEW:
             self.schema.add("orders\ttotal")
