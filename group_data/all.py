@@ -410,8 +410,12 @@ proxy_protocol = False
 proxy_protocol_checks = False
 
 # The server that relays the site's mail and the alerts. Example: "mail.example.org" or "mail.example.org:587".
-# Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
+# Ports 465 and 587 require TLS with a valid certificate. None: mail waits for up to five days, and the status
+# reports it.
 site_mail_relay = None
+
+# False: the site does not need mail. PHP's mail() then fails, and nothing is queued or reported.
+site_mail = True
 
 # The user name for logging in to the mail server (site_mail_relay). Write the password into
 # secrets/site_mail_password. The password is sent only over TLS with a valid certificate. None: send mail without
@@ -670,9 +674,8 @@ site_downloads = []
 # The number of earlier releases of the site's code to keep for a rollback.
 site_keep = 2
 
-# False: the deploy does not run the application's installer. You can then install the site in the browser or import
-# an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change this
-# setting back to True to close the installer.
+# False: the deploy does not run the application's installer. You can then import an existing site. Without
+# site_source, you can also install it in the browser, which asks for site_admin and the administrator's password.
 drupal_install = True
 
 # Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
@@ -705,8 +708,8 @@ drupal_trusted_hosts = []
 # other new site uses 15, and an existing site keeps its current value.
 drupal_cron_minutes = None
 
-# True: the site runs no cron, sends no mail and cannot connect to other servers. Set this before you import a copy
-# of a live site, and remove it when the site goes live. See docs/moving-in.md.
+# True: the site runs no cron, sends no mail and cannot connect to other servers, until you remove this setting. A
+# site is also quiet after its first import, until `webha live`. See docs/moving-in.md.
 site_quiet = False
 
 # --- Several sites ------------------------------------------------------------------------------------------------
@@ -722,10 +725,13 @@ site_uid = None
 
 # --- Restore points -----------------------------------------------------------------------------------------------
 
+# False: make no restore points, and do not report that there are none.
+backups = True
+
 # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path"), an S3
 # bucket ("s3:https://host/bucket") or restic's REST server ("rest:https://user@host:8000/path"). If you give a
-# directory, it must be a network share (such as NFS) that every node mounts at the same path. None: no backups are
-# made.
+# directory, it must be a network share (such as NFS) that every node mounts at the same path. None: keep them on
+# the nodes' own disks, in at most a quarter of the volume. They then do not survive the loss of all machines.
 backup_target = None
 
 # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".

@@ -1,6 +1,6 @@
 """Create a restore point of the database and the files now.
 
-It needs the setting backup_target in group_data/all.py, and also works while one node is down. See docs/backup.md.
+It also works while one node is down. See docs/backup.md.
 
 Options:
     --data site=NAME    the site; by default all
@@ -18,7 +18,7 @@ tolerate_absent_nodes()
 if context.is_cluster_node():
     deployment.start_command()
     data = context.get_settings()
-    context.call_or_abort(decisions.require_backup_target, data.backup_target)
+    context.call_or_abort(decisions.require_backup_target, data.repository)
 
     if not context.get_run().keeps_programs:
         local.include("tasks/backups.py")
@@ -26,7 +26,7 @@ if context.is_cluster_node():
     for settings in context.iterate_sites(context.get_site_option()):
         operations.create_backup(
             name=f"{settings.site.name_step('Backup')}: new restore point",
-            target=data.backup_target,
+            target=data.repository,
             nodes=[node.name for node in context.get_run_hosts()],
             where=settings.site,
             further_databases=[site.database for site in data.sites[1:]],

@@ -1,9 +1,9 @@
-"""Set up scheduled backups if backup_target is set: restic, the repository and the timers.
+"""Set up scheduled backups: restic, the repository and the timers.
 
-This task does not create a restore point itself.
+Without backup_target, the repository is on the volume. A deploy also creates each site's first restore point.
 """
 
-from webha.backup import files, manifest, operations, validation
+from webha.backup import files, local_points, manifest, operations, validation
 from webha.deployment import run as deployment
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
@@ -16,7 +16,7 @@ if context.is_cluster_node():
     nodes = deployment.start_step("backups")
     data = context.get_settings()
 
-    if data.backup_target is None:
+    if data.repository is None:
         operations.disable_backups(
             name="Backup: disabled",
             parts=(*(manifest.build_site_part(site.name) for site in data.sites[1:]), *manifest.PARTS),
@@ -27,12 +27,21 @@ if context.is_cluster_node():
 
         names = [node.name for node in context.get_run_hosts()]
         credentials = files.build_credential_files(
-            data.backup_target, data.backup_host_key, append_only=data.backup_append_only
+            data.repository, data.backup_host_key, append_only=data.backup_append_only
         )
+
+        if data.has_local_repository:
+            local_points.local_repository_folder(
+                name="Backup: folder on the volume",
+                folder=data.repository,
+                password=context.call_or_abort(get_or_create_secret, "backup_password"),
+                nodes=names,
+                _if=context.is_first_node,
+            )
 
         validation.validate_target(
             name="Backup: new credentials open the repository",
-            target=data.backup_target,
+            target=data.repository,
             credentials=credentials,
             nodes=names,
             where=data.site,
@@ -78,7 +87,7 @@ if context.is_cluster_node():
 
         operations.restic_repository(
             name="Backup: repository exists",
-            target=data.backup_target,
+            target=data.repository,
             nodes=names,
             where=data.site,
             password=describe_password_location("backup_password").removeprefix("with "),
@@ -87,3 +96,14 @@ if context.is_cluster_node():
             else "",
             _if=context.is_first_node,
         )
+
+        for settings in context.iterate_sites():
+            if not (context.is_command_run() or context.is_restore_run() or settings.site.staging_of):
+                local_points.first_restore_point(
+                    name=f"{settings.site.name_step('Backup')}: first restore point",
+                    target=data.repository,
+                    nodes=names,
+                    where=settings.site,
+                    is_local=data.has_local_repository,
+                    _if=context.is_first_node,
+                )

@@ -1,7 +1,7 @@
 """Make one site a copy of another: its code, database and uploads.
 
-The copy keeps its own settings files, and WordPress's stored URLs are rewritten. With backup_target, the site is saved
-as a restore point first.
+The copy keeps its own settings files, and WordPress's stored URLs are rewritten. The site is saved as a restore
+point first.
 
 Options:
     --data origin=FROM        the site to copy (required)
@@ -15,7 +15,7 @@ See docs/staging.md.
 from webha.deployment import run as deployment
 from webha.programs.values import install_programs
 from webha.run import context
-from webha.site import copies, copy_decisions, operations, update_commands
+from webha.site import copies, copy_decisions, modes, operations, update_commands
 from webha.steps import site_update
 
 if context.is_cluster_node():
@@ -25,6 +25,8 @@ if context.is_cluster_node():
     context.call_or_abort(copy_decisions.validate_overwrite, target)
 
     install_programs("Copy", nodes)
+
+    modes.prepare_arrival("Copy", target, names)
 
     if context.is_first_node():
         if target.site.app.family == "wordpress":
@@ -36,9 +38,11 @@ if context.is_cluster_node():
             target=target.site,
             nodes=names,
             commands=update_commands.read_update_commands(target),
-            save_first=not target.site.staging_of or (target.before and target.backup_target is not None),
+            save_first=not target.site.staging_of or (target.before and target.repository is not None),
         )
 
         operations.prune_releases(
             name="Copy: old releases removed", keep=target.site.releases_to_keep, nodes=names, where=target.site
         )
+
+    modes.finish_arrival("Copy", target, names, goes_live=False)

@@ -22,7 +22,7 @@ if context.is_cluster_node():
         deploy_lock.release_lock_before(name)  # a drill may take hours, and must not delay a restore
         operations.run_restore_drill(
             name=name,
-            target=data.backup_target,
+            target=data.repository,
             nodes=[member.name for member in nodes],
             where=settings.site,
             _if=context.is_first_node,

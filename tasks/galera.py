@@ -3,10 +3,12 @@
 The cluster is bootstrapped once, and the other nodes join one at a time.
 """
 
+from pyinfra.context import host
+
 from webha.cluster.decisions import find_inventory_mismatches
 from webha.cluster.facts import Cluster
 from webha.deployment import run as deployment
-from webha.galera import decisions, encryption
+from webha.galera import decisions, encryption, engines
 from webha.galera import operations as galera
 from webha.galera.configuration import build_galera_file, build_service_files
 from webha.galera.facts import GALERA_CONF_PATH, TLS_CA_PATH, TLS_KEY_PAIR_PATH, Galera
@@ -83,6 +85,10 @@ if context.is_cluster_node():
 
     machine.managed_files(name="Galera: systemd drop-in and site settings", files=build_service_files())
 
+    active = find_active_nodes(survey.query_all_nodes(Cluster()))
+
+    engines.replicated_tables(name="Galera: all tables are replicated", nodes=names, _if=lambda: host.name in active)
+
     # §2.1.3: write galera.cnf on every node.
     galera.configuration_file(
         name="Galera: configuration",
@@ -115,7 +121,6 @@ if context.is_cluster_node():
             name="Galera: a recovered node no longer starts alone", paths=(GALERA_OVERRIDE_PATH,)
         )
 
-    active = find_active_nodes(survey.query_all_nodes(Cluster()))
     restart_order = sort_nodes_for_update(names, (), active)
 
     for node_name, is_here in context.iterate_node_turns(restart_order):

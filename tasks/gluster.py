@@ -46,6 +46,7 @@ if context.is_cluster_node():
     }
 
     preflight.require_usable_storage(volume, names, brick, root, node_keys)
+    preflight.require_durable_bricks(brick)
 
     node_change = plan_node_change(data, names)
 

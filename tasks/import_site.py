@@ -3,6 +3,7 @@
 First set site_source to the site's code, and deploy with --data site_install=False. One archive, such as a hosting
 provider's backup, may be given for several options. A plain import needs an empty database, and only adds uploads.
 With the option replace, the site is saved as a restore point, and its data becomes equal to what you give.
+A site that has never been live stays quiet until webha live.
 
 Options:
     --data site=NAME          the site, if there are several
@@ -11,7 +12,7 @@ Options:
     --data private=ARCHIVE    Drupal's private files, as an archive or a folder
     --data replace=True       replace the database and the uploads, instead of adding to them
     --data confirm=CLUSTER    the cluster's name, to replace them
-    --data live=True          replace them although the site is not quiet, and may have new data
+    --data live=True          the site is live afterwards; with replace, it may also be live before
     --data max_delete=COUNT   the number of uploads that this may delete; by default half, or 100
 
 See docs/moving-in.md.
@@ -26,7 +27,7 @@ from webha.ground.cache_dir import CACHE_DIR
 from webha.machine import operations as machine
 from webha.programs import values as programs
 from webha.run import context
-from webha.site import preflight
+from webha.site import modes, preflight
 from webha.site.settings_files import render_update_script
 from webha.site.transfer import announcements, dumps, inputs, operations, replacing
 from webha.site.transfer.dump_tables import require_usable_tables
@@ -70,6 +71,8 @@ if context.is_cluster_node():
         files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
 
+    modes.prepare_arrival(step, data, names)
+
     if not data.replace:
         for what, title in (("files", "uploads"), ("private", "private files")):
             operations.import_data(
@@ -98,5 +101,4 @@ if context.is_cluster_node():
             where=location,
         )
 
-    if dump and context.is_first_node():
-        announcements.warn_about_jobs(data.site)
+    modes.finish_arrival(step, data, names, goes_live=data.live)

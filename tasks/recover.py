@@ -114,16 +114,16 @@ if context.is_cluster_node():
         next=f"save secrets/, set up new machines, then: {TaskHint('nodes').line}",
     )
 
-    if data.backup_target and data.accept_missing_files:
+    if data.repository and data.accept_missing_files:
         summary.add_result_note(
             "Files may be missing. The last restore point from before the recovery is kept: see docs/recovery.md."
         )
 
-    if data.backup_target:
+    if data.repository:
         for settings in context.iterate_sites():
             create_backup(
                 name=f"{settings.site.name_step('Recover')}: new restore point",
-                target=data.backup_target,
+                target=data.repository,
                 nodes=[host.name],
                 where=settings.site,
                 further_databases=[site.database for site in data.sites[1:]],

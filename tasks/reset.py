@@ -5,6 +5,7 @@ The layers are cloud, vip, metrics, backup, drupal, gluster, cluster, apache, ga
 Options:
     --data confirm=CLUSTER      the cluster's name, to confirm that data is erased (required)
     --data layer=LAYER,LAYER    the layers to erase; by default all
+    --data before=False         do not save the sites as restore points first
 
 See docs/maintenance.md.
 """
@@ -15,6 +16,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.apache.tier import list_site_accounts
+from webha.backup import local_points
 from webha.cloud import operations as cloud
 from webha.cloud.decisions import build_desired_cloud
 from webha.deployment import run as deployment
@@ -26,6 +28,8 @@ from webha.reset import operations
 from webha.reset.facts import ErasableLayers
 from webha.reset.teardown import Teardown
 from webha.run import context, deploy_lock, summary, survey
+from webha.run.refusal import refuse_run
+from webha_node.system.sites import FIRST_SITE
 from webha_node.upkeep.packages import GALERA_SCRIPTS_PACKAGE
 
 context.validate_settings()
@@ -69,6 +73,22 @@ if context.is_cluster_node():
     site_names = list_site_accounts()
     if problem := reset.find_several_sites_problem(plan.layers, [*data.by_site, *site_names]):
         raise PyinfraError(problem)
+
+    if data.before:
+        layer_states = survey.query_all_nodes(ErasableLayers(), brick=data.gluster_brick, **data.site.storage)
+        if reset.erases_site_data(layer_states, plan.layers, data.site.database):
+            if data.repository is None:
+                refuse_run(f"backups is False, so nothing can be saved first. {local_points.SKIP_HINT}")
+
+            is_erased = data.has_local_repository and bool({"drupal", "gluster"} & set(plan.layers))
+            local_points.save_before_reset(
+                name="Reset: save the sites first",
+                sites=[site for site in data.sites if site.name == FIRST_SITE or site.name in site_names],
+                nodes=[node.name for node in nodes],
+                erased_repository=data.repository if is_erased else None,
+                _if=context.is_first_node,
+            )
+
     for layer in host.loop(plan.layers):  # type: ignore[no-untyped-call]
         Teardown(layer, plan.layers, [node.name for node in nodes], data, site_names).run()
 

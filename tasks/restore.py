@@ -11,6 +11,7 @@ Options:
     --data path=PATH                         restore only this uploaded file or folder, relative to the docroot
     --data until=TIME                        restore to a second, such as "2026-11-25 12:00:00"; needs galera_binlog
     --data before=False                      do not back up the current site first
+    --data live=True                         on bare machines, go live at once instead of staying quiet
     --data empty_files=True                  let empty uploads of an unverified point replace files that have content
 
 A part, a table or a path can also be restored while one node is down. See docs/restore.md.
@@ -27,7 +28,7 @@ from webha.run import context
 from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.settings.further_sites import ALL_SITES
-from webha.site import fences, installation, preflight
+from webha.site import fences, installation, modes, preflight
 from webha.steps.proxy import render_on_active_node
 
 data = context.get_settings()
@@ -43,7 +44,7 @@ if not is_full_restore:
 if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
-    context.call_or_abort(decisions.require_backup_target, data.backup_target)
+    context.call_or_abort(decisions.require_backup_target, data.repository)
     names = [node.name for node in context.get_run_hosts()]
     context.get_run().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:
@@ -72,7 +73,7 @@ if context.is_cluster_node():
                 _if=context.is_first_node,
             )
 
-    if requested_site in (None, ALL_SITES) and len(data.sites) > 1 and data.backup_target:
+    if requested_site in (None, ALL_SITES) and len(data.sites) > 1 and data.repository:
         operations.require_restore_points(
             name="Restore: every site has a restore point",
             sites=data.sites,
@@ -84,10 +85,13 @@ if context.is_cluster_node():
         if is_full_restore and settings.render_on_all_nodes and data.confirm == data.cluster_name:
             render_on_active_node(settings.site.name_step("Restore"), [settings.site_name])
 
+        if data.part != "settings":
+            modes.prepare_arrival(settings.site.name_step("Restore"), settings, names, modes.Event.RESTORE)
+
         operations.restore_backup(
             name=f"{settings.site.name_step('Restore')}: data from the repository",
             wish=options,
-            target=data.backup_target,
+            target=data.repository,
             nodes=names,
             where=settings.site,
             confirmed=data.confirm == data.cluster_name,
@@ -108,3 +112,5 @@ if context.is_cluster_node() and data.part != "settings":  # that part is a sepa
             where=settings.site,
             _if=context.is_first_node,
         )
+
+        modes.finish_arrival(settings.site.name_step("Restore"), settings, names, goes_live=data.live)

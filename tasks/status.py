@@ -52,7 +52,7 @@ node_states = survey.collect_from_nodes(
     health_port=data.health_port,
     database=data.site.database,
     user=data.site.user,
-    backup=data.backup_target,
+    backup=data.repository,
     https=None if data.https == "off" else data.server_name,
     neighbour=nodes[(node_index + 1) % len(nodes)].address,
     turn=node_index,

@@ -55,18 +55,18 @@ if context.is_cluster_node():
             to=target_codename,
             where=location,
             further=data.sites[1:],
-            safe=data.backup_target is not None or data.confirm == data.cluster_name,
+            safe=data.repository is not None or data.confirm == data.cluster_name,
             cluster=data.cluster_name,
             dry=data.dry,
             _if=context.is_first_node,
         )
 
         if not data.dry:
-            if data.backup_target is not None and is_new_upgrade(names, target_version):
+            if data.repository is not None and is_new_upgrade(names, target_version):
                 for settings in context.iterate_sites():
                     backup.create_backup(
                         name=f"{settings.site.name_step('Upgrade')}: restore point from before",
-                        target=data.backup_target,
+                        target=data.repository,
                         nodes=names,
                         where=settings.site,
                         further_databases=[site.database for site in data.sites[1:]],

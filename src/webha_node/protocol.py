@@ -250,6 +250,16 @@ class SetSiteClosed(SiteRequest, verb="set-closed"):
     is_closed: bool
 
 
+class SetMode(SiteRequest, verb="set-mode"):
+    """Store on the volume that the site is quiet or live."""
+
+    quiet: str  # the reason, or empty for a live site
+
+
+class FollowMode(SiteRequest, verb="follow-mode"):
+    """Apply the site's mode to this node."""
+
+
 class StopSite(SiteRequest, verb="stop"):
     """End the site's processes and jobs on this node, and print the jobs."""
 

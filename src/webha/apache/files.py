@@ -7,9 +7,11 @@ from webha.apache.facts import APACHE_PID_FILE
 from webha.apache.site_php import build_site_php
 from webha.apache.state import RESOURCE_AGENT_PATH
 from webha.ground import render
+from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import File
 from webha.run.context import call_or_abort
 from webha.secrets import keys, status_page
+from webha.secrets.htpasswd import get_or_create_hash
 from webha.settings.schema import Settings
 from webha_node.web.account import APACHE_BIN_DIR
 
@@ -30,6 +32,17 @@ def render_status_password(data: Settings) -> File:
     """Return the status page's password file. Stops the run if HTTPS is off or the password is too long."""
     text = call_or_abort(status_page.build_htpasswd, data.https)
     return File(manifest.STATUS_HTPASSWD_PATH, text, mode="640", owner="root:www-data")
+
+
+def render_installer_passwords(data: Settings) -> list[File]:
+    """Return the password files of the sites that are to be installed in the browser."""
+    files = []
+    for site in (site for site in data.sites if site.app.program and not site.is_installer_closed):
+        secret = site.get_secret_name("drupal_admin_password")
+        password_hash = call_or_abort(get_or_create_hash, secret, f"{secret}.htpasswd")
+        text = f"# {MANAGED_HEADER} (tasks/apache.py).\n{site.admin}:{password_hash}\n"
+        files.append(File(site.get_path(manifest.INSTALLER_HTPASSWD_PATH), text, mode="640", owner="root:www-data"))
+    return files
 
 
 def render_failover_files(data: Settings) -> list[File]:
@@ -54,10 +67,15 @@ def list_unused_files(data: Settings, debian: int, *, is_fpm: bool) -> tuple[str
     """Return the paths that belong to the other PHP handler or to features that are off."""
     return (
         *((manifest.get_php_ini_path(debian),) if is_fpm else manifest.list_fpm_files(debian)),
-        *((manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH) if data.has_site_accounts else ()),
+        *(
+            (manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH, manifest.DELIVERY_PATH)
+            if data.has_site_accounts
+            else ()
+        ),
         *((f"{APACHE_BIN_DIR}/php",) if data.has_site_accounts else ()),
         *(() if data.php_repository else php_packages.REPOSITORY_FILES),
         *((manifest.SITE_CERTIFICATE_PATH,) if data.https == "off" else ()),
+        *(site.get_path(manifest.INSTALLER_HTPASSWD_PATH) for site in data.sites if site.is_installer_closed),
         *(() if data.status_page else (manifest.STATUS_HTPASSWD_PATH,)),
         *(() if data.active_url_port else (manifest.ACTIVE_PAGE_PATH,)),
     )

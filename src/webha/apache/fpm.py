@@ -95,7 +95,7 @@ def handler_switch_marker(*, present: bool) -> Commands:
 
 @operation()
 def create_state_folders(root: str, owner: str = "www-data") -> Commands:
-    """Create the directories for PHP sessions and temporary files on the volume.
+    """Create the directories for PHP sessions, temporary files and waiting mail on the volume.
 
     Does nothing while the volume holds no site.
 
@@ -107,7 +107,7 @@ def create_state_folders(root: str, owner: str = "www-data") -> Commands:
         create_state_folders(root="/var/www/html/drupal")
     """
     site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
-    folders = tuple(f"{root}/{name}" for name in (state_folders.SESSIONS_DIR, state_folders.TEMPORARY_DIR))
+    folders = tuple(f"{root}/{name}" for name in state_folders.SITE_OWNED_DIRS)
     states = read_or_refuse(
         Directories,
         f"cannot read {root}: check the volume's mount with {TaskHint('status')}",

@@ -30,6 +30,8 @@ APACHE_DROP_IN = get_drop_in_path(APACHE_UNIT)
 TMPFILES = "/etc/tmpfiles.d/webha-apache.conf"
 PREPEND_SCRIPT_PATH = f"{PROGRAM_DIR}/prepend.php"
 SENDMAIL_PATH = f"{PROGRAM_DIR}/sendmail"
+DELIVERY_PATH = f"{PROGRAM_DIR}/msmtp"  # msmtp's queue runs the command of this name
+INSTALLER_HTPASSWD_PATH = "/etc/apache2/webha-installer.htpasswd"  # labelled with a further site's name
 MAIL_PASSWORD_PATH = "/etc/php/webha-mail-password"
 STAGING_HTPASSWD_PATH = "/etc/apache2/webha-staging.htpasswd"  # labelled with a site's name
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
@@ -89,6 +91,8 @@ def build_apache_manifest(debian: int) -> Component:
             PREPEND_SCRIPT_PATH,
             str(writable.CONFIG_PATH),
             SENDMAIL_PATH,
+            DELIVERY_PATH,
+            INSTALLER_HTPASSWD_PATH,
             MAIL_PASSWORD_PATH,
             str(OVERLOAD_MARKER),
             PHP_RUNTIME_DIR,
@@ -127,7 +131,7 @@ def list_packages(data: Settings) -> tuple[str, ...]:
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
     has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
     app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
-    app_packages += ("nftables",) * any(site.is_quiet for site in data.sites)
+    app_packages += ("nftables", "msmtp")  # for a quiet site, and for mail
     return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
 
 

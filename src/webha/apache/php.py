@@ -44,10 +44,9 @@ def render_site_php_settings(data: Settings) -> tuple[File, File]:
 
 def _collect_ini_values(data: Settings) -> dict[str, Any]:
     site = data.site
-    # Symfony Mailer refuses a command without -t.
-    sendmail = {"sendmail_path": f"{manifest.get_site_file(manifest.SENDMAIL_PATH, site.account)} -t"}
     values = {
-        **(sendmail if data.site_mail_relay else {}),
+        # Symfony Mailer refuses a command without -t.
+        "sendmail_path": f"{manifest.get_site_file(manifest.SENDMAIL_PATH, site.account)} -t",
         "session.save_path": f"{site.root}/{state_folders.SESSIONS_DIR}",
         "user_ini.filename": "",  # as under mod_php, ignore .user.ini files in the code or the uploads
         **data.php_settings,

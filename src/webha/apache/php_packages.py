@@ -60,7 +60,6 @@ def find_package_list_warnings(data: Settings) -> Iterator[str]:
     """Yield a warning if the owner's apache_packages lacks packages that the default list has for a reason."""
     extensions = (*_NEEDED_EXTENSIONS, "cli")
     needed = ["apache2", "curl", "openssl", *(f"php-{name}" for name in extensions)]
-    needed += ["msmtp"] * bool(data.site_mail_relay)
     given = {*data.apache_packages, *(f"php-{suffix}" for suffix in list_extension_suffixes(data.php_extensions))}
     if missing := [name for name in needed if name not in given]:
         yield (

@@ -1,4 +1,4 @@
-"""The files that keep a staging site, or a site with ``site_quiet``, from sending mail and from calling out."""
+"""The files that keep a staging site or a quiet site from sending mail and from calling out."""
 
 from dataclasses import dataclass
 from ipaddress import ip_network
@@ -8,6 +8,7 @@ from webha.ground import render
 from webha.ground.manifest import PROGRAM_DIR, UNIT_DIR, Component
 from webha.machine.operations import File
 from webha.settings.configured_site import ConfiguredSite
+from webha_node.site.mode import get_quiet_marker
 from webha_node.system.sites import add_label
 from webha_node.web.account import WEB_SERVER_UID, Account
 
@@ -63,14 +64,16 @@ def get_block(site: ConfiguredSite) -> OutboundBlock:
 
 
 def render_quiet_files(site: ConfiguredSite) -> list[File]:
-    """Return the firewall script with its units, and the mail command that sends nothing. A live site has none."""
-    if not site.is_quiet:
-        return []
+    """Return the firewall script with its units, and the mail command that sends nothing.
+
+    Unless the settings make the site quiet, they act only while the node has its marker.
+    """
     block = get_block(site)
     networks = {destination: _parse_network(destination) for destination in site.staging_allow}
     rules = render.render(
         "apache/block-outbound.sh.j2",
         block=block,
+        marker=None if site.is_quiet else get_quiet_marker(site.root),
         uid=site.uid if site.account.label else WEB_SERVER_UID,
         networks=list(filter(None, networks.values())),
         names=[name for name, network in networks.items() if not network],

@@ -64,11 +64,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
     return [
         *php.render_site_php_settings(data),
         php.render_prepend_script(data, tier, sizes),
-        *(
-            staging.render_staging_files(site)
-            if site.staging_of
-            else render_mail_files(read_mail_settings(data), site.account)
-        ),
+        *(staging.render_staging_files(site) if site.staging_of else render_mail_files(read_mail_settings(data), data)),
         *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
         File(f"{folder}/{fpm.LAUNCHER_FILE}", launcher, mode="755"),
@@ -100,7 +96,15 @@ def build_site_part(name: str) -> Component:
         for kind, file in (("sites", "webha"), ("conf", manifest.PROTECTION_CONF))
         for state in ("enabled", "available")
     ]
-    labelled = (_TMPFILES, _SESSION_CLEANUP, manifest.PHP_RUNTIME_DIR, TWIG_CACHE, str(writable.CONFIG_PATH), *_GATES)
+    labelled = (
+        manifest.INSTALLER_HTPASSWD_PATH,
+        _TMPFILES,
+        _SESSION_CLEANUP,
+        manifest.PHP_RUNTIME_DIR,
+        TWIG_CACHE,
+        str(writable.CONFIG_PATH),
+        *_GATES,
+    )
     return Component(
         f"PHP-FPM and virtual hosts of the site {name}",
         # The configuration directory comes last, because it tells the next run that something is left.

@@ -114,6 +114,7 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         private=private_files,
         download_pattern=private_files.build_download_pattern(data.site_downloads),
         source_markers=f"{webroot}/{php_sources.LINK_NAME}",
+        installer_users=data.site.get_path(manifest.INSTALLER_HTPASSWD_PATH),
         installed=data.site.is_installer_closed,
     )
     if data.site.further_name:

@@ -5,16 +5,17 @@ from collections.abc import Iterable, Iterator, Mapping
 from webha.backup.state import BackupState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.state import SiteState
+from webha_node.site.state_folders import LOCAL_REPOSITORY
 from webha_node.system.hints import OptionHint, TaskHint
 
 USABLE_TARGET_STATES = ("repository", "remote")
 
 
 def require_backup_target(target: str | None) -> None:
-    """Raise ValueError if the settings name no backup target."""
+    """Raise ValueError if the owner has declined backups."""
     if target is None:
         raise ValueError(
-            "nothing was changed, because backup_target is None: set it in group_data/all.py (docs/backup.md). "
+            "nothing was changed, because backups is False: remove that from group_data/all.py (docs/backup.md). "
             "If the cluster already makes backups, this folder is out of date"
         )
 
@@ -75,6 +76,8 @@ def decide_restore(
     if site is None or state is None:
         return refuse(f"cannot read the volume, the database or the backup repository: run {TaskHint('status')}")
     if state.target not in USABLE_TARGET_STATES:
+        if target.endswith(LOCAL_REPOSITORY):
+            return refuse("the nodes have no restore points of their own: set backup_target to where they are kept")
         return refuse(f"{target} has no backup repository: is the disk or share mounted?")
     if site.mounted and site.code == "none" and site.tables == 0:
         return Verdict(Action.RESTORE, "there is no site")

@@ -87,6 +87,7 @@ class RestorePoints(Probe[BackupState]):
             logs={name: _build_dataclass(BinlogBackup, entry) for name, entry in stored_state.get("logs", {}).items()},
             begun=str(stored_state.get("begun", "")),
             second=str(stored_state.get("second", "")),
+            restored_at=float(stored_state.get("restored_at", 0)),
             moved_at=float(stored_state.get("moved_at", 0)),
             **_parse_local_state(answers["installed"].lines),
         )

@@ -14,6 +14,7 @@ from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 
 MAX_MISSED_BINLOG_BACKUPS = 4  # binary log backups that may be missed before it is reported
+_FIRST_DRILL_SECONDS = 3600  # a cluster that has just been deployed needs no reminder
 _HOUR_SECONDS, _MINUTE_SECONDS = 3600.0, 60.0
 _BACKUP, _DRILL = TaskHint("backup"), TaskHint("drill")
 
@@ -86,9 +87,9 @@ def _find_record_problems(state: BackupState, now: float, max_age: float, schedu
         failure = {"backup-failed": state.failed, "drill-failed": state.drill}.get(alert.code)
         yield problem.found_on(failure.node) if failure else problem
     codes = {alert.code for alert in alerts}
-    if state.last is None and "backup-none" not in codes:
-        yield build_problem("backup-pending", "no restore point was made yet", _BACKUP, advice["backup-none"])
-    if state.last and state.drill is None and "drill-old" not in codes:
+    if state.last is None and not codes & {"backup-none", "backup-failed"}:
+        yield build_problem("backup-pending", "no restore point was made since the restore", _BACKUP)
+    if state.last and state.drill is None and "drill-old" not in codes and schedule_age > _FIRST_DRILL_SECONDS:
         yield build_problem("backup-pending", "no restore point was ever tested", _DRILL)
 
 

@@ -9,15 +9,22 @@ from webha.ground.conversions import JsonSerializable
 from webha.ground.scripts import load_script
 from webha_node.backup import repository, selection
 from webha_node.backup.repository import BackupRefusedError, RestorePoint
+from webha_node.site import mode
 from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 
 LIST_SCRIPT = load_script(
-    "backup/list_points", ENVIRONMENT=str(repository.ENVIRONMENT_FILE), CACHE=str(repository.CACHE_DIR)
+    "backup/list_points",
+    ENVIRONMENT=str(repository.ENVIRONMENT_FILE),
+    CACHE=str(repository.CACHE_DIR),
+    MODES=str(mode.LOCAL_DIR),
 )
 TAG_DESCRIPTIONS = {
     repository.BEFORE_RESTORE_TAG: "saved before a restore or an import",
     repository.BEFORE_COPY_TAG: "saved before a copy",
+    repository.BEFORE_RESET_TAG: "saved before a reset",
+    repository.FIRST_TAG: "made by a deploy",
+    repository.QUIET_TAG: "the site was quiet",
     repository.INCONSISTENT_TAG: "database and files from different moments",
     repository.UNVERIFIED_TAG: "unverified, and may lack files",
 }
@@ -39,7 +46,9 @@ def parse_listing(lines: Sequence[str]) -> Listing:
     snapshots = next((line for line in lines[1:] if line.startswith(("[{", "[]", "null"))), None)
     if snapshots is None:
         raise ValueError("restic printed no list of snapshots")
-    return Listing(lines[0], tuple(point for point in repository.parse_snapshots(snapshots) if point.site))
+    stored = (line.split(" ", 2) for line in lines[1:] if line.startswith("mode "))
+    modes = {site: mode.parse_mode(text) for _, site, text in stored}
+    return Listing(lines[0], tuple(point for point in repository.parse_snapshots(snapshots, modes) if point.site))
 
 
 def find_latest_point(points: Sequence[RestorePoint], site: str, cluster: str) -> RestorePoint | None:
@@ -59,6 +68,8 @@ def describe_restore_point(point: RestorePoint, cluster: str, now: float) -> str
     notes = [description for tag, description in TAG_DESCRIPTIONS.items() if tag in point.tags]
     if point.cluster != cluster:
         notes.append(f"from the cluster {point.cluster}")
+    elif point.is_foreign:
+        notes.append("from another cluster of this name")
     return f"{text} ({', '.join(notes)})" if notes else text
 
 

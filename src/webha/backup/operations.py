@@ -46,7 +46,7 @@ _WAIT_FOR_REPOSITORY_SCRIPT = (
     'for i in 1 2 3 4 5 6 7 8; do [ ! -e "$1/config" ] || exit 0; ls "$1" > /dev/null; sleep 5; done; echo no'
 )
 _REMOVE_REPOSITORY_SCRIPT = 'rm -rf -- "$1"/config "$1"/data "$1"/index "$1"/keys "$1"/locks "$1"/snapshots'
-BACKUPS_DISABLED_MESSAGE = "backup_target is None: no restore points are made"
+BACKUPS_DISABLED_MESSAGE = "backups is False: no restore points are made"
 PASSWORD_NOTICE = (
     "the restore points are encrypted: they can be opened only with {where}. "
     "Keep a copy of it away from these machines and this one: you need it on the day on which they are gone"
@@ -175,9 +175,7 @@ def create_backup(
     """
     names = list(nodes)
     if target is None:
-        raise shell.RefusedError(
-            f"{BACKUPS_DISABLED_MESSAGE}: set it to a folder that all nodes share, in group_data/all.py"
-        )
+        raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
     all_nodes, member = NodeRunner(), host.get_fact(Galera)
 
     def back_up_and_report() -> None:
@@ -237,10 +235,7 @@ def restore_backup(
         )
     """
     if target is None:
-        raise shell.RefusedError(
-            f"{BACKUPS_DISABLED_MESSAGE}, and none can be restored: set backup_target to the repository in "
-            "group_data/all.py"
-        )
+        raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
     settings_only = wish.get("part") == "settings"  # settings are only extracted for reference, never applied
     verdict = decisions.decide_restore(
         _get_site_fact(where),

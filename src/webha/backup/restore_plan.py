@@ -36,7 +36,7 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
     sites = [settings.site for settings in context.iterate_sites(requested_site)]
     try:
         restore.validate_request(request)
-        is_announced = all(announce_restore(site, request, data.backup_target, data.cluster_name) for site in sites)
+        is_announced = all(announce_restore(site, request, data.repository, data.cluster_name) for site in sites)
     except BackupRefusedError as error:
         raise RunRefusedError(f"nothing was changed: {error}") from error
     if data.confirm == data.cluster_name or request.part == "settings" or get_cli_parameter("dry"):
@@ -46,10 +46,10 @@ def plan_restore(data: Settings, requested_site: object, options: Mapping[str, A
     states = [host.get_fact(SiteInstallation, **site.storage) for site in sites]
     if any(state is not None and state.mounted and state.tables for state in states):
         for site in sites:
-            report_restore_points(site, data.cluster_name, data.backup_target, request.until)
+            report_restore_points(site, data.cluster_name, data.repository, request.until)
         if not is_announced:
             add_final_note(
-                f"The nodes cannot list the restore points in {data.backup_target} yet. To see them first, make it "
+                f"The nodes cannot list the restore points in {data.repository} yet. To see them first, make it "
                 f"the nodes' backup target with {TaskHint('backups')}"
             )
         warning = f"this replaces {restore.describe_selection(request)}"

@@ -94,4 +94,5 @@ class BackupState(JsonSerializable):
     scheduled_at: float = 0.0  # when the site's timer was installed on this node
     logs_scheduled_at: float = 0.0  # the same for the timer of the binary logs
     is_timer_stopped: bool = False
+    restored_at: float = 0.0  # when the site was restored without having made a restore point itself
     moved_at: float = 0.0  # when the target last changed to one that lacks the site's last restore point

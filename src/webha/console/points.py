@@ -62,7 +62,7 @@ def _parse_answer(exit_code: int, output: str, errors: str) -> listing.Listing:
     if not has_logged_in:
         raise ValueError(ssh.get_last_line(errors))
     if not lines:
-        raise ValueError(f"backups are not set up: set backup_target and run {TaskHint('deploy')} (docs/backup.md)")
+        raise ValueError(f"backups are not set up: run {TaskHint('deploy')} (docs/backup.md)")
     if exit_code:
         raise ValueError(explain_restic_error(errors, lines[0]))
     return listing.parse_listing(lines)

@@ -70,8 +70,8 @@ def _list_locations(settings: Settings, node: str) -> Iterator[Location]:
     """Yield the locations. Of several for one secret, the first that exists counts."""
     for site_settings in settings.by_site.values():
         yield from _list_site_locations(site_settings)
-    if settings.backup_target:
-        yield from _list_backup_locations(settings.backup_target)
+    if settings.repository:
+        yield from _list_backup_locations(settings.repository)
     if settings.site_mail_user:
         for path in (apache.get_site_file(apache.MAIL_PASSWORD_PATH, settings.site.account), apache.MAIL_PASSWORD_PATH):
             yield Location(mail.PASSWORD_NAME, (path,), _parse_second_line)

@@ -72,7 +72,7 @@ def review_command(comparison: Comparison, scope: Scope, backup_targets: Collect
     deployed, inputs = comparison.record.values, scope.inputs
     if not scope.is_emergency and "address" not in inputs:
         _require_current(comparison, [path for path in comparison.list_outdated() if flat.get_key(path) == "address"])
-    if "backup_target" in inputs and "backup_target" not in deployed:
+    if "backup_target" in inputs and not any(backup_targets):
         inputs += ("backup_*",)
     new_sites = _list_new_sites(comparison)
     given = overrides.list_given_paths()

@@ -1,12 +1,47 @@
 """Check the settings and the nodes while tasks/gluster.py is prepared, before anything changes."""
 
 from collections.abc import Sequence
+from shlex import quote
 
 from webha.gluster import decisions, encryption, facts, identity, repair_plan, reserve
+from webha.ground import probe
+from webha.ground.fact import Probe
 from webha.ground.inventory import Node
 from webha.run import context, survey
 from webha.secrets import keys
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
+from webha_node.bricks import durability
+
+
+class BrickRisk(Probe[str]):
+    """Why a power cut could undo changes on a brick that is yet to be created. Empty if it exists or would be safe.
+
+    + brick: path of the brick directory
+
+    Example::
+
+        host.get_fact(BrickRisk, brick="/gluster")
+        # "/gluster is on XFS without the mount option wsync"
+    """
+
+    def command(self, brick: str) -> str:
+        exists = f'set -- {quote(brick)}; echo "$1"; [ -d "$1/.glusterfs" ] && echo exists'
+        mount = f"{exists} || {{ {durability.MOUNT_QUERY}; }}"
+        return probe.build_script({"mount": mount})
+
+    def answer(self, answers: probe.Answers) -> str:
+        brick, *mount = answers["mount"].lines
+        return durability.describe_mount_risk(brick, " ".join(mount))
+
+
+def require_durable_bricks(brick: str) -> None:
+    """Stop the run if a new brick could lose acknowledged uploads."""
+    advice = (
+        "so a power cut could undo uploads: change that, or set gluster_brick to a folder on ext4 (docs/power-cuts.md)"
+    )
+    survey.run_preflight_check(
+        lambda risks: [f"{node}: {risk}, {advice}" for node, risk in risks.items() if risk], BrickRisk(), brick=brick
+    )
 
 
 def choose_volume_options(nodes: Sequence[Node], *, tls: bool) -> dict[str, str]:

@@ -97,7 +97,7 @@ TABLE: tuple[Step, ...] = (
     Layer(
         name="backup",
         task="backups",
-        is_enabled=lambda data: data.backup_target is not None,
+        is_enabled=lambda data: data.repository is not None,
         packages=lambda data: data.backup_packages,
         parts=lambda _: backup.PARTS,
     ),

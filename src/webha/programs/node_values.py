@@ -83,7 +83,7 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
         volume=volume,
         site=settings.server_name,
         https=int(settings.https != "off"),
-        point_age=settings.backup_max_age if settings.backup_target is not None else 0,
+        point_age=settings.backup_max_age if settings.repository is not None else 0,
         cluster=settings.cluster_name,
         page=int(settings.status_page),
         active_port=active_port,

@@ -40,7 +40,7 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     deployed = _read_values_to_keep()
     settings = context.get_settings()
     has_acme = settings.https == "acme"
-    is_enabled = {"backup": settings.backup_target is not None, "acme": has_acme, "acme-renewal": has_acme}
+    is_enabled = {"backup": settings.repository is not None, "acme": has_acme, "acme-renewal": has_acme}
     is_enabled["copy"] = settings.has_site_accounts or is_enabled["backup"]  # it also runs a replacing import
     for program, values in _build_values({node.name: node.address for node in nodes}).items():
         if is_enabled.get(program, True) or program in deployed:

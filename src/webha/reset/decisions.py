@@ -29,7 +29,7 @@ _MANAGED_INSTALL_PATTERN = re.compile(
 # with this project's header.
 IS_MANAGED_PATH_SCRIPT = (
     "ours() { case $1 in "
-    "/usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/run/webha-php@*|/etc/webha/sites/*|/var/lib/webha/site@*|/var/lib/webha/backup/*@*|/run/webha-acme|/run/webha-proxy|/var/lib/webha/acme|/var/lib/webha/gluster-*|/etc/webha/fencing|/etc/apt/keyrings/webha-*|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/cleaned|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) "  # noqa: E501 (one shell pattern)
+    "/usr/local/lib/webha/*|/run/webha/*|/run/webha-*.lock|/run/webha-watch|/run/webha-watch/*|/run/webha-php|/run/webha-php@*|/etc/webha/sites/*|/var/lib/webha/site@*|/var/lib/webha/backup/*@*|/run/webha-acme|/run/webha-proxy|/var/lib/webha/acme|/var/lib/webha/gluster-*|/etc/webha/fencing|/etc/apt/keyrings/webha-*|/var/lib/webha/php-switch|/var/lib/webha/site|/var/lib/webha/backup|/var/lib/webha/cleaned|/var/lib/webha/modes|/var/lib/webha/modes/*|/var/lib/webha/alerts|/var/lib/webha/failovers|/var/lib/webha/upgrades-wait|/usr/lib/ocf/resource.d/webha/*|/var/cache/webha-*) "  # noqa: E501 (one shell pattern)
     '[ -e "$1" ];; '
     '*) [ -f "$1" ] && head -n 5 "$1" | grep -qaF \'{header}\';; esac; }'
 ).replace("{header}", MANAGED_HEADER)
@@ -80,7 +80,7 @@ def plan_reset(layer: str | None, confirm: str | None, cluster_name: str) -> Res
     if confirm != cluster_name:
         return ResetPlan(
             (),
-            "this permanently erases databases and files: to go on, repeat with "
+            "this erases databases and files: to go on, repeat with "
             f"{OptionHint('confirm', cluster_name)} (and {OptionHint('layer', 'NAME')} for one of {', '.join(LAYERS)})",
         )
     if layer is None:
@@ -90,6 +90,16 @@ def plan_reset(layer: str | None, confirm: str | None, cluster_name: str) -> Res
     if unknown:
         return ResetPlan((), f"no layer {', '.join(unknown)}: choose from {', '.join(LAYERS)}")
     return ResetPlan(tuple(name for name in LAYERS if name in requested))
+
+
+def erases_site_data(nodes: Mapping[str, NodeLayers | None], layers: Collection[str], database: str) -> bool:
+    """Return True if erasing ``layers`` would take a site's files or its database from a node."""
+    states = [state for state in nodes.values() if state]
+    has_files = any(state.gluster and state.gluster.brick_site for state in states)
+    has_database = any(state.galera and database in state.galera.databases for state in states)
+    return (has_files and bool({"drupal", "gluster"} & set(layers))) or (
+        has_database and bool({"drupal", "galera"} & set(layers))
+    )
 
 
 def find_several_sites_problem(layers: Collection[str], sites: Collection[str]) -> str | None:

@@ -26,6 +26,7 @@ from webha.settings.validators import (
 )
 from webha_node.site.apps import APPS
 from webha_node.site.model import Site
+from webha_node.site.state_folders import LOCAL_REPOSITORY
 from webha_node.system.hints import OptionHint
 from webha_node.system.sites import FIRST_SITE, get_site_root
 from webha_node.system.vip import MARKER_ADDRESS
@@ -222,6 +223,15 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             php_version=self.php_version,
             is_quiet=self.site_quiet or self.staging_of is not None,
         )
+
+    @property
+    def repository(self) -> str | None:
+        """The location of the restore points, or None if the owner has declined them."""
+        return (self.backup_target or f"{self.volume_mount}/{LOCAL_REPOSITORY}") if self.backups else None
+
+    @property
+    def has_local_repository(self) -> bool:
+        return self.backups and self.backup_target is None
 
     @property
     def site_brick(self) -> str:

@@ -232,8 +232,12 @@ class ServiceSettings:
     proxy_protocol_checks: Annotated[bool, Setting("apache", Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)] = False
 
     # The server that relays the site's mail and the alerts. Example: "mail.example.org" or "mail.example.org:587".
-    # Ports 465 and 587 require TLS with a valid certificate. None: no mail is sent.
+    # Ports 465 and 587 require TLS with a valid certificate. None: mail waits for up to five days, and the status
+    # reports it.
     site_mail_relay: Annotated[types.MailRelay | None, Setting("apache watch", Trait.DESTINATION, Risk.ALERTS)] = None
+
+    # False: the site does not need mail. PHP's mail() then fails, and nothing is queued or reported.
+    site_mail: Annotated[bool, Setting("apache", Trait.INHERITED, Risk.ALERTS)] = True
 
     # The user name for logging in to the mail server (site_mail_relay). Write the password into
     # secrets/site_mail_password. The password is sent only over TLS with a valid certificate. None: send mail without

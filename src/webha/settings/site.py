@@ -152,9 +152,8 @@ class SiteSettings:
     # The number of earlier releases of the site's code to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100), Setting("drupal", Trait.INHERITED)] = 2
 
-    # False: the deploy does not run the application's installer. You can then install the site in the browser or import
-    # an existing site. If you choose False and site_source is not set, anyone can use the web installer. Change this
-    # setting back to True to close the installer.
+    # False: the deploy does not run the application's installer. You can then import an existing site. Without
+    # site_source, you can also install it in the browser, which asks for site_admin and the administrator's password.
     drupal_install: Annotated[bool, Setting("drupal apache watch vip", Trait.PER_SITE, alias="site_install")] = True
 
     # Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
@@ -197,8 +196,8 @@ class SiteSettings:
         Annotated[int, accept_number(1, 1440)] | None, Setting("drupal", Trait.PER_SITE, alias="site_cron_minutes")
     ] = None
 
-    # True: the site runs no cron, sends no mail and cannot connect to other servers. Set this before you import a copy
-    # of a live site, and remove it when the site goes live. See docs/moving-in.md.
+    # True: the site runs no cron, sends no mail and cannot connect to other servers, until you remove this setting. A
+    # site is also quiet after its first import, until `webha live`. See docs/moving-in.md.
     site_quiet: Annotated[
         bool, Setting("apache drupal", Trait.PER_SITE | Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)
     ] = False
@@ -220,10 +219,13 @@ class SiteSettings:
 
     # --- Restore points -----------------------------------------------------------------------------------------------
 
+    # False: make no restore points, and do not report that there are none.
+    backups: Annotated[bool, Setting("backups packages watch programs", risk=Risk.BACKUPS)] = True
+
     # The location of the restore points (backups). Give a directory, an SFTP server ("sftp://user@host//path"), an S3
     # bucket ("s3:https://host/bucket") or restic's REST server ("rest:https://user@host:8000/path"). If you give a
-    # directory, it must be a network share (such as NFS) that every node mounts at the same path. None: no backups are
-    # made.
+    # directory, it must be a network share (such as NFS) that every node mounts at the same path. None: keep them on
+    # the nodes' own disks, in at most a quarter of the volume. They then do not survive the loss of all machines.
     backup_target: Annotated[
         types.BackupTarget | None, Setting("backups packages watch programs", Trait.DESTINATION, Risk.BACKUPS)
     ] = None

@@ -199,6 +199,6 @@ def erase_further_site(where: Site) -> Commands:
             *(where.database, where.user, where.root),
         )
         add_final_note(f"the site {where.name} is erased. Its restore points and its files in secrets/ are kept.")
-        if context.get_settings().backup_target is not None:
+        if context.get_settings().repository is not None:
             action = "this as far as its last restore point allows, put the site back into further_sites, and run"
             add_undo_note(action, "restore", where.name, {})

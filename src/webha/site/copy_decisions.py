@@ -32,10 +32,10 @@ def validate_overwrite(target: Settings) -> None:
     """Raise ValueError unless the site's data may be replaced: it is a staging site, or saved and confirmed."""
     if target.site.staging_of:
         return
-    if target.backup_target is None:
+    if target.repository is None:
         raise ValueError(
-            f"{target.site_name} is not a staging site, so it needs a restore point before it is overwritten: set "
-            f"backup_target and run {TaskHint('deploy')}. To copy only the code, use webha promote"
+            f"{target.site_name} is not a staging site, so it needs a restore point before it is overwritten: remove "
+            f"backups = False and run {TaskHint('deploy')}. To copy only the code, use webha promote"
         )
     if target.confirm != target.cluster_name:
         raise ValueError(

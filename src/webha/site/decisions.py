@@ -209,20 +209,6 @@ def find_app_mismatches(sites: Mapping[str, SiteState | None], app: str, root: s
     ]
 
 
-def describe_exposed_installer(site: SiteState | None, is_denied: bool) -> str | None:
-    """Return a warning if visitors can reach the installer of an installed Drupal site.
-
-    ``is_denied`` means that Apache denies access to it. Returns None if visitors cannot reach the installer or still
-    need it. Its vulnerabilities have let attackers take over running sites (www.drupal.org/sa-core-2026-019).
-    """
-    if is_denied or site is None or site.app != "drupal" or not site.tables or site.installing:
-        return None
-    return (
-        "the site is installed, but its core/install.php is still open to everybody: set site_install = True, then "
-        f"run {TaskHint('deploy')} again"
-    )
-
-
 def find_manual_changes(sites: Mapping[str, SiteState | None], root: str, app: str) -> list[str]:
     """Return messages if the application was unpacked by hand or its settings file was replaced.
 

@@ -19,7 +19,7 @@ from webha.secrets.credentials import find_secret, get_or_create_secret
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site import settings_files
-from webha.site.decisions import build_trusted_host_patterns, describe_exposed_installer
+from webha.site.decisions import build_trusted_host_patterns
 from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
 from webha.site.manifest import TWIG_CACHE, get_installer_path
 from webha.site.source import own_code
@@ -68,8 +68,6 @@ def plan_first_release(data: Settings) -> FirstRelease:
         summary.add_final_note(
             f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
         )
-    if warning := describe_exposed_installer(state, data.site.is_installer_closed):
-        summary.add_final_note(warning)
     return FirstRelease(named, to_unpack)
 
 

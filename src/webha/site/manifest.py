@@ -8,6 +8,7 @@ from typing import Any
 
 from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
 from webha.ground.manifest import PROGRAM_DIR, SCRATCH_DIR, UPLOAD_DIR, Component
+from webha_node.site import mode
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
 from webha_node.site.cleaning import processes
@@ -24,6 +25,7 @@ from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_F
 from webha_node.system.sites import CONFIG_DIR, add_label
 
 CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
+MAIL_SERVICE, MAIL_TIMER = "webha-mail.service", "webha-mail.timer"
 TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", processes.TEMPLATE_CACHE
 RESTORING_MARKER = str(RESTORE_PID_FILE)  # exists while this node restores a database
 LOCK_FILES = ("/run/webha-release.lock", "/run/webha-install.lock")  # held by work that outlives a killed run
@@ -61,8 +63,8 @@ SCRIPTS = Component(
         str(DIGEST_DIR),
         UPLOAD_DIR,
     ),
-    units=(CRON_TIMER,),
-    companions=(CRON_SERVICE,),
+    units=(CRON_TIMER, MAIL_TIMER),
+    companions=(CRON_SERVICE, MAIL_SERVICE),
     stop=f"rm -f {UPLOAD_DIR}; "
     f"find {SCRATCH_DIR}/ -maxdepth 1 -name 'webha-upload.*' -type d -user root -exec rm -rf {{}} + || :",
 )
@@ -71,7 +73,7 @@ MOUNT_WITH_LOCAL_RELEASES = replace(
     DOCROOT_MOUNT,
     files=(
         *DOCROOT_MOUNT.files,
-        *map(str, (LOCAL_RELEASES_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
+        *map(str, (LOCAL_RELEASES_DIR, mode.LOCAL_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
         *map(str, (COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE)),
     ),
     stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",
@@ -79,11 +81,11 @@ MOUNT_WITH_LOCAL_RELEASES = replace(
 
 
 def build_cron_part(name: str) -> Component:
-    """Return the cron units of a further site."""
-    timer, service = add_label(CRON_TIMER, name), add_label(CRON_SERVICE, name)
-    return Component(
-        f"cron of the site {name}", units=(timer,), companions=(service,), stop=f"systemctl stop {service} || :"
-    )
+    """Return the units of a further site's cron and mail queue."""
+    timers = (add_label(CRON_TIMER, name), add_label(MAIL_TIMER, name))
+    services = (add_label(CRON_SERVICE, name), add_label(MAIL_SERVICE, name))
+    stop = f"systemctl stop {' '.join(services)} 2>/dev/null || :"
+    return Component(f"cron of the site {name}", units=timers, companions=services, stop=stop)
 
 
 def build_scripts_part(name: str) -> Component:
@@ -92,7 +94,11 @@ def build_scripts_part(name: str) -> Component:
     description = f"{CONFIG_DIR}/{name}/{DESCRIPTION_FILE}"
     return Component(
         f"scripts and code of the site {name}",
-        files=(description, *(add_label(str(path), name) for path in paths)),
+        files=(
+            description,
+            *(add_label(str(path), name) for path in paths),
+            *(f"{mode.LOCAL_DIR}/{name}.{kind}" for kind in ("json", "quiet")),
+        ),
         # These fetch the code again for as long as they know the site. Their timer starts them again.
         stop=f"rm -f {description}; systemctl stop {KEEPER_SERVICE} {FETCH_UNIT} 2>/dev/null || :",
     )

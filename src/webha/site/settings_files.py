@@ -7,9 +7,12 @@ from typing import Any
 from webha.ground import render
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, build_program_command
 from webha.machine.operations import File
+from webha.settings.configured_site import ConfiguredSite
 from webha.site.manifest import (
     CRON_SERVICE,
     CRON_TIMER,
+    MAIL_SERVICE,
+    MAIL_TIMER,
     RESTORING_MARKER,
     TMPFILES,
     TWIG_CACHE,
@@ -22,6 +25,7 @@ from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.closure import get_local_marker
 from webha_node.site.layout import RELEASE_MARKER_FILE
+from webha_node.site.mode import get_quiet_marker
 from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
@@ -86,6 +90,7 @@ def render_app_scripts(
         account=account,
         sandbox=sandbox,
         is_quiet=is_quiet,
+        quiet_marker=get_quiet_marker(root),
         draining=DRAIN_PID_FILE,
         closed=get_local_marker(root),
         restoring=get_site_path(RESTORING_MARKER, root),
@@ -94,6 +99,16 @@ def render_app_scripts(
     timer = render.render("drupal/webha-cron.timer.j2", minutes=minutes, title=app.title)
     units = {CRON_SERVICE: service, CRON_TIMER: timer}
     return [*files, *(File(f"{UNIT_DIR}/{get_site_path(unit, root)}", text) for unit, text in units.items())]
+
+
+def render_mail_units(site: ConfiguredSite, sendmail: str) -> list[File]:
+    """Return the units with which the active node sends the site's waiting mail."""
+    run_as = " ".join(site.account.switch_user) if site.account.label else None
+    variables = {"vip": site.vip, "run_as": run_as, "account": site.account, "sandbox": sandbox, "sendmail": sendmail}
+    return [
+        File(f"{UNIT_DIR}/{site.get_path(MAIL_SERVICE)}", render.render("drupal/webha-mail.service.j2", **variables)),
+        File(f"{UNIT_DIR}/{site.get_path(MAIL_TIMER)}", render.render("drupal/webha-mail.timer.j2")),
+    ]
 
 
 def _build_update_check(root: str, request: CheckUpdates) -> str:
@@ -154,6 +169,7 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
         "gates": gates,
         "is_staging": False,
         "is_quiet": False,
+        "quiet_marker": str(get_quiet_marker(root)),
         "site_label": account.label,
         "cache_socket": None,
         "overrides_salts": str(variables.get("hash_salt")).startswith(OVERRIDING_SALT_PREFIX),

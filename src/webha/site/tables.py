@@ -4,7 +4,7 @@ This module does no I/O, so that the status and the import can share it.
 
 Galera finds a changed row on the other nodes by its primary key. Without one it scans the whole table for each row, so
 one UPDATE of many rows stalls every write in the cluster. Rows of MyISAM, Aria and other engines are not replicated at
-all. MEMORY tables are not reported: an application expects to lose their rows, as it does at every restart.
+all, so MariaDB refuses to write them.
 """
 
 from dataclasses import dataclass

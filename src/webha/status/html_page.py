@@ -39,7 +39,7 @@ def build_status_page(
         silent=frozenset(expected.names) - frozenset(statuses),
         troubles=tuple(_list_page_problems(report)),
         failovers=merge_failovers(*(seen.recorded.failovers or () for seen in statuses.values())),
-        backups=expected.data.backup_target is not None,
+        backups=expected.data.repository is not None,
         point=points.last.when if points is not None and points.last is not None else None,
         drill=points.drill.at if points is not None and points.drill is not None and not points.drill.why else None,
         encrypted=expected.data.https != "off",

@@ -40,7 +40,7 @@ def build_plan(data: Settings) -> Plan:
     enabled = [*OWN_UNITS, *BOOT_UNITS, get_mount_unit_name(data.volume_mount)]
     if data.firewall:
         enabled.append(FIREWALL_UNIT)
-    target, timers = data.backup_target, [site.get_path(BACKUP_TIMER) for site in data.sites]
+    target, timers = data.repository, [site.get_path(BACKUP_TIMER) for site in data.sites]
     if data.galera_binlog:
         timers.append(LOGS_TIMER)
     is_used = {galera.TLS_KEY_PAIR_PATH: data.galera_tls, gluster.TLS_CERTIFICATE_PATH: data.gluster_tls}
@@ -48,7 +48,7 @@ def build_plan(data: Settings) -> Plan:
         running_units=[*OWN_UNITS, "glusterd.service", *(add_label(SITE_UNIT, site.name) for site in data.sites[1:])],
         enabled_units=enabled,
         backup_timers=timers if target else [],
-        backup_folder=None if target and is_remote_target(target) else target,
+        backup_folder=None if data.has_local_repository or (target and is_remote_target(target)) else target,
         firewall_query=TABLE_LOADED_SCRIPT if data.firewall else "true",
         certificates=[path for path in is_used if is_used[path]],
         certificate_days=[RENEW_BEFORE_DAYS, _REMINDER_DAYS],

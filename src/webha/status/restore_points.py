@@ -16,8 +16,8 @@ from webha_node.system.progress import format_duration
 
 def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
     """Check the restore points that the nodes report, or state that backups are turned off."""
-    if expected.data.backup_target is None:
-        return LayerStatus("off (backup_target = None)")
+    if expected.data.repository is None:
+        return LayerStatus("off (backups = False)")
     layer = check_each_site(statuses, expected, _check_site_points)
     return replace(layer, brief=_summarize_sites(statuses, expected)) if expected.data.further_sites else layer
 
@@ -41,7 +41,7 @@ def _check_site_points(statuses: Mapping[str, NodeStatus], expected: ExpectedSta
     databases = {name for status in statuses.values() if status.galera for name in status.galera.databases}
     databases = databases - {site.database for site in settings.sites} if is_first_site else set()
     findings = find_backup_problems(
-        points_by_node, str(settings.backup_target), now, settings.backup_max_age, binlog_minutes
+        points_by_node, str(settings.repository), now, settings.backup_max_age, binlog_minutes
     )
     if settings.site.staging_of:  # it may be empty, and can be copied again
         findings = [finding for finding in findings if finding.code not in ("backup-none", "backup-pending")]

@@ -145,9 +145,6 @@ def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[Pro
 
 
 def _find_notes(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Iterator[Problem]:
-    if expected.data.site_quiet:
-        text = "the site is quiet, so it runs no cron, sends no mail and calls no other server"
-        yield build_problem("site-quiet", text, DEPLOY_HINT, f"to go live, remove site_quiet and run {DEPLOY_HINT}")
     searches = [status.site.files for status in statuses.values() if status.site.files]
     for files in searches:
         yield from describe_code_files(files, expected.data.site.app)

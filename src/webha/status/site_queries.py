@@ -138,7 +138,7 @@ def start_further_site_queries(node: str, data: Settings) -> None:
                 site=settings.site,
                 brick=data.gluster_brick,
                 folders=list_served_writable_folders(settings),
-                backup=data.backup_target,
+                backup=data.repository,
                 max_age=slow_checks.MAX_AGE_SECONDS,
             )
             if status is not None:

@@ -58,7 +58,7 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
         machine.managed_files(
             name="Apache: PHP settings, health page, resource agent",
             files=[
-                *render_mail_files(mail),
+                *render_mail_files(mail, data),
                 *quiet.render_quiet_files(data.site),
                 web_php_ini,
                 cli_php_ini,
@@ -69,6 +69,9 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
         )
 
         _block_outbound_connections()
+
+    if passwords := files.render_installer_passwords(data):
+        machine.managed_files(name="Apache: password of the web installer", files=passwords)
 
     if not data.site_mail_user:
         machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
@@ -91,9 +94,8 @@ def _try_settings(data: Settings, file: machine.File) -> None:
 def _block_outbound_connections() -> None:
     """Add the operations that load the rules of staging and quiet sites, before their PHP runs."""
     for settings in context.iterate_sites():
-        if settings.site.is_quiet:
-            step = settings.site.name_step("Apache")
-            machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
+        step = settings.site.name_step("Apache")
+        machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
 
 
 def remove_unused_blocks(data: Settings) -> None:
@@ -102,7 +104,7 @@ def remove_unused_blocks(data: Settings) -> None:
         site, step = settings.site, settings.site.name_step("Apache")
         if site.further_name and not site.staging_of:
             remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
-        if site.staging_of or not site.is_quiet:
+        if site.staging_of:
             remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
 
     if data.has_site_accounts:

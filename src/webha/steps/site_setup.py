@@ -1,6 +1,7 @@
 """The parts of tasks/drupal.py that differ between the first site, a further site and a staging site."""
 
 from webha.apache.fpm import create_state_folders
+from webha.apache.manifest import SENDMAIL_PATH, get_site_file
 from webha.apache.site_files import render_site_description
 from webha.apache.site_services import local_release
 from webha.galera import operations as galera
@@ -12,10 +13,18 @@ from webha.machine.sizing import choose_sizes
 from webha.reset.operations import remove_part
 from webha.run import context, survey
 from webha.settings.schema import Settings
-from webha.site import fences, installation, settings_files
+from webha.site import fences, installation, modes, settings_files
 from webha.site.account_limits import account_limits
 from webha.site.cron import choose_cron_minutes
-from webha.site.manifest import CRON_SERVICE, CRON_TIMER, HEALTH_ACCOUNT, TWIG_CACHE, build_cron_part
+from webha.site.manifest import (
+    CRON_SERVICE,
+    CRON_TIMER,
+    HEALTH_ACCOUNT,
+    MAIL_SERVICE,
+    MAIL_TIMER,
+    TWIG_CACHE,
+    build_cron_part,
+)
 from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL
 
@@ -111,11 +120,24 @@ def separate_from_other_sites(data: Settings) -> None:
 
 
 def schedule_cron(data: Settings) -> None:
-    """Add the operation that starts the site's cron timer. A staging site has no cron."""
+    """Add the operations that start the site's cron and its mail queue. A staging site has neither."""
     site = data.site
     step = site.name_step(site.app.title)
+
+    modes.site_mode(
+        name=f"{step}: quiet or live",
+        event=modes.Event.DEPLOY,
+        where=site,
+        nodes=[node.name for node in context.get_run_hosts()],
+        _if=context.is_first_node,
+    )
 
     if site.staging_of:
         remove_part(name=f"{step}: no cron", part=build_cron_part(site.name))
     else:
         machine.unit(name=f"{step}: cron timer", unit=site.get_path(CRON_TIMER), starts=(site.get_path(CRON_SERVICE),))
+
+        sendmail = get_site_file(SENDMAIL_PATH, site.account)
+        machine.managed_files(name=f"{step}: mail queue", files=settings_files.render_mail_units(site, sendmail))
+
+        machine.unit(name=f"{step}: mail timer", unit=site.get_path(MAIL_TIMER), starts=(site.get_path(MAIL_SERVICE),))

@@ -75,7 +75,7 @@ def decide_release_upgrade(
         reasons += _find_drupal_version_problems(drupal, to)
         if not safe:
             reasons.append(
-                "backup_target is None, so there will be no restore point, and there is no way back: set it, or "
+                "backups is False, so there will be no restore point, and there is no way back: remove it, or "
                 f"confirm with {OptionHint('confirm', cluster)}"
             )
     return refuse("; ".join(reasons)) if reasons else Verdict(Action.MOVE, ", ".join(older) or "all nodes have it")

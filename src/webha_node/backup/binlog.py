@@ -12,8 +12,9 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.backup import coordinator, locks, repository
+from webha_node.backup import coordinator, local_repository, locks, repository
 from webha_node.backup.staging import BACKUP_WORK_DIR, get_binlog_dir, run_query
+from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
 
 BINLOG_BASENAME = "webha-bin"  # base name of the logs in MariaDB's data directory
@@ -56,9 +57,13 @@ def _upload_binlogs(values: coordinator.Values, started_at: float) -> None:
             f"MariaDB on this node keeps no binary logs: set galera_binlog and run {TaskHint('galera')}"
         )
     stage_binlogs(BINLOG_STAGING_DIR)
-    repository.save_snapshot(
-        BINLOG_STAGING_DIR, values.cluster, (repository.BINLOG_TAG, f"node={values.name}"), started_at, values.limit
-    )
+    size = sum(log.stat().st_size for log in BINLOG_STAGING_DIR.iterdir())
+    try:
+        local_repository.require_room(values.root, BINLOG_STAGING_DIR, size)
+    except NoSpaceError as error:
+        raise repository.BackupError(str(error)) from error
+    tags = (repository.BINLOG_TAG, f"node={values.name}", *repository.list_owner_tags(values.site.name))
+    repository.save_snapshot(BINLOG_STAGING_DIR, values.cluster, tags, started_at, values.limit)
 
 
 def stage_binlogs(folder: Path) -> None:
@@ -95,7 +100,7 @@ def _link_or_copy_log(log: Path, copy: Path) -> None:
         shutil.copy2(log, copy)
 
 
-def list_binlog_snapshots(cluster: str, node: str) -> list[repository.RestorePoint]:
+def list_binlog_snapshots(cluster: str, node: str, instance: str = "") -> list[repository.RestorePoint]:
     """Return the snapshots of a node's binary logs, oldest first.
 
     Each snapshot contains everything that was committed on that node before its ``timestamp``.
@@ -103,5 +108,5 @@ def list_binlog_snapshots(cluster: str, node: str) -> list[repository.RestorePoi
     return [
         snapshot
         for snapshot in repository.list_restore_points(cluster, repository.BINLOG_TAG)
-        if f"node={node}" in snapshot.tags
+        if f"node={node}" in snapshot.tags and (not instance or snapshot.instance in ("", instance))
     ]

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
-from webha_node.backup import consistency, locks, record, repository, retention, staging
+from webha_node.backup import consistency, local_repository, locks, record, repository, retention, staging
 from webha_node.backup.repository import MAX_CLOCK_SKEW_SECONDS, BackupError, BackupRefusedError, LocalBackupError
 from webha_node.backup.staging import StagingArea
 from webha_node.gluster.healing import LocalBrick, LocalBrickError
@@ -245,12 +245,14 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
     all_tags = (
         values.tag,
         *tags,
+        *repository.list_owner_tags(values.site.name),
         f"node={values.name}",
         f"size={backup_record.size}",
         *((repository.INCONSISTENT_TAG,) if inconsistency else ()),
         *((repository.UNVERIFIED_TAG,) if snapshot.doubt else ()),
         *((repository.DOUBTED_TAG,) if doubt and not unverified_flags else ()),
     )
+    _require_room(values, backup_record.size, may_prune=not tags)
     restic_summary = repository.save_snapshot(
         values.stage, values.cluster, all_tags, backup_record.when, values.limit, parent=_find_parent(values)
     )
@@ -275,6 +277,18 @@ def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) 
         # A restore holds the point beside a dump of the current state, and a drill loads the dump.
         "scratch_bytes": dump_bytes + max(backup_record.file_bytes + dump_bytes, backup_record.table_bytes),
     }
+
+
+def _require_room(values: Values, size: int, *, may_prune: bool) -> None:
+    """Raise NoSpaceError if the restore point would exceed the share of a repository on the volume."""
+    try:
+        local_repository.require_room(values.root, values.stage, size)
+    except NoSpaceError:
+        if not may_prune:  # a restore may be about to read the oldest point
+            raise
+        root = Path(values.root)
+        with locks.hold_lock(locks.DRILL, root), locks.hold_lock(locks.BINLOGS, root, 150):
+            local_repository.require_room(values.root, values.stage, size, values.cluster, values.tag)
 
 
 def _find_parent(values: Values) -> str:

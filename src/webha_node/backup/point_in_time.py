@@ -41,7 +41,7 @@ def fetch_binlogs(
             f"the restore point {point.id} was made without binary logs (galera_binlog), "
             "so 'until' cannot be used with it"
         )
-    snapshots = binlog.list_binlog_snapshots(point.cluster, backup_record.node)
+    snapshots = binlog.list_binlog_snapshots(point.cluster, backup_record.node, point.instance)
     covering = [snapshot for snapshot in snapshots if snapshot.timestamp >= until]
     if not covering:
         coverage = (

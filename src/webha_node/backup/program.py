@@ -120,9 +120,9 @@ def print_restore_points(values: Values) -> None:
 def run_restore(values: Values, **options: Any) -> None:
     """Restore data from a restore point; see :mod:`webha_node.backup.restore`."""
     restore.restore_from_repository(values, protocol.Restore(**options))
-    target = repository.read_environment()["RESTIC_REPOSITORY"]
-    if record.read_backup_state(values.control_dir).get("begun") != target:
-        locks.update_backup_state(Path(values.root), begun=target)
+    target, state = repository.read_environment()["RESTIC_REPOSITORY"], record.read_backup_state(values.control_dir)
+    if state.get("begun") != target or "last" not in state:
+        locks.update_backup_state(Path(values.root), begun=target, restored_at=time.time())
 
 
 def run_immediate_drill(values: Values) -> None:

@@ -14,7 +14,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -25,6 +25,7 @@ from webha_node.backup.restic_errors import (
     WRONG_PASSWORD_TEXT,
     explain_restic_error,
 )
+from webha_node.site.mode import Mode, read_local_modes
 from webha_node.system.commands import run
 from webha_node.system.long_output import run_by_line
 from webha_node.system.progress import ProgressMeter
@@ -42,6 +43,9 @@ RESTORE_POINT_TAG, BINLOG_TAG = "webha", "webha-log"  # a further site's restore
 INCONSISTENT_TAG = "torn"  # marks a restore point whose database and files are from different moments
 BEFORE_RESTORE_TAG = "before-restore"  # marks the backup of a site that is presumably damaged
 BEFORE_COPY_TAG = "before-copy"  # marks the backup of a working site that a copy then overwrites
+BEFORE_RESET_TAG = "before-reset"  # marks the backup of a working site that a reset then erases
+FIRST_TAG = "first"  # marks the point that a deploy made, which may have only a newly installed site
+QUIET_TAG = "quiet"  # marks the snapshots of a site that was not live
 UNVERIFIED_TAG = "unverified"  # marks a restore point that may lack files, such as the first after a recovery
 DOUBTED_TAG = "bricks-in-doubt"  # accompanies that tag if a comparison of the bricks is the reason
 MAX_CLOCK_SKEW_SECONDS = 300.0  # timestamps further in the future than this are ignored
@@ -79,12 +83,14 @@ class RestorePoint:
     + time: when the snapshot was taken (ISO 8601)
     + cluster: the name of the cluster that it belongs to
     + tags: the snapshot's restic tags
+    + is_foreign: another cluster of the same name has made it, and this one has not adopted it
     """
 
     id: str
     time: str
     cluster: str
     tags: tuple[str, ...] = ()
+    is_foreign: bool = False
 
     @property
     def timestamp(self) -> float:
@@ -109,6 +115,11 @@ class RestorePoint:
         return ""
 
     @property
+    def instance(self) -> str:
+        """The cluster that has made it, among those of the same name. Empty for a snapshot from before 0.8.0."""
+        return next((tag.removeprefix("instance=") for tag in self.tags if tag.startswith("instance=")), "")
+
+    @property
     def is_regular(self) -> bool:
         """False for a point that was saved before a restore, and may hold the very damage that was repaired."""
         return BEFORE_RESTORE_TAG not in self.tags
@@ -120,7 +131,7 @@ def read_environment() -> dict[str, str]:
     try:
         lines = path.read_text(encoding="utf-8").splitlines()
     except OSError as error:
-        raise BackupError(f"cannot read {path} ({error}): set backup_target and deploy again") from error
+        raise BackupError(f"cannot read {path} ({error}): deploy again") from error
     pairs = (line.partition("=") for line in lines if line and not line.startswith("#"))
     return {name: "".join(shlex.split(value)) for name, _, value in pairs}
 
@@ -320,7 +331,7 @@ def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = R
 
 
 def _list_snapshots(*options: str) -> list[RestorePoint]:
-    return parse_snapshots(run_restic("snapshots", *options, "--no-lock", timeout=600))
+    return parse_snapshots(run_restic("snapshots", *options, "--no-lock", timeout=600), read_local_modes())
 
 
 def list_restore_points(cluster: str | None = None, tag: str = RESTORE_POINT_TAG) -> list[RestorePoint]:
@@ -334,7 +345,20 @@ def list_all_restore_points() -> list[RestorePoint]:
     return [point for point in _list_snapshots() if point.site]
 
 
-def parse_snapshots(output: str) -> list[RestorePoint]:
+def list_owner_tags(site: str) -> tuple[str, ...]:
+    """Return the tags that tell which cluster makes a snapshot, and whether the site is live there."""
+    mode = read_local_modes().get(site, Mode())
+    return (f"instance={mode.instance}",) * bool(mode.instance) + (QUIET_TAG,) * bool(mode.quiet)
+
+
+def _is_foreign(point: RestorePoint, mode: Mode | None) -> bool:
+    """A cluster owns what it has made. It adopts the points that the site had when it went live there."""
+    if mode is None:
+        return QUIET_TAG in point.tags
+    return point.instance != mode.instance and (QUIET_TAG in point.tags or point.timestamp > mode.live_since)
+
+
+def parse_snapshots(output: str, modes: Mapping[str, Mode] | None = None) -> list[RestorePoint]:
     """Parse the output of ``restic snapshots --json``, and return the snapshots, oldest first."""
     points = [
         RestorePoint(
@@ -347,6 +371,9 @@ def parse_snapshots(output: str) -> list[RestorePoint]:
     ]
     revoked = {tag.removeprefix(_REVOKES_TAG) for point in points for tag in point.tags if tag.startswith(_REVOKES_TAG)}
     points = [point for point in points if revoked.isdisjoint(tag.removeprefix(_REVOKES_TAG) for tag in point.tags)]
+    points = [
+        replace(point, is_foreign=_is_foreign(point, (modes or {}).get(point.site or FIRST_SITE))) for point in points
+    ]
     return sorted(points, key=lambda point: point.timestamp)
 
 

@@ -5,7 +5,6 @@ snapshot's tags would change its ID. The policy for restore points is therefore 
 (internal/restic/snapshot_policy.go).
 """
 
-import json
 import time
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
@@ -13,15 +12,17 @@ from itertools import pairwise
 from webha_node.backup import repository
 from webha_node.backup.repository import (
     BEFORE_COPY_TAG,
+    BEFORE_RESET_TAG,
     BINLOG_TAG,
     DOUBTED_TAG,
+    FIRST_TAG,
     RESTORE_POINT_TAG,
     UNVERIFIED_TAG,
     RestorePoint,
 )
 
 KEEP_ALL_DAYS = 2
-KEEP_UNDO_DAYS = 30  # for the points that were saved before a restore or a copy
+KEEP_UNDO_DAYS = 30  # for the points that were saved before a restore, a copy or a reset
 _DAY_SECONDS = 86400
 _PERIOD_FORMATS = {"daily": "%Y-%m-%d", "weekly": "%G-%V", "monthly": "%Y-%m"}
 
@@ -34,14 +35,33 @@ def prune_snapshots(
     Binary log snapshots are removed once they are ``log_days`` older than the newest one; 0 leaves them alone.
     With ``is_retry``, space is freed even if nothing has expired since the failed attempt. Raises BackupError.
     """
-    expired_logs = _forget_binlogs(cluster, log_days) if log_days else set()
-    _require_removed(expired_logs, cluster, BINLOG_TAG)
-    expired = select_expired_points(repository.list_restore_points(cluster, tag), keep, time.time()) if keep else []
-    if expired:
-        repository.run_restic("forget", *(point.id for point in expired))
-        _require_removed({point.id for point in expired}, cluster, tag)
+    logs = _list_own_snapshots(cluster, BINLOG_TAG) if log_days else []
+    expired_logs = [log for log in logs if log.timestamp < logs[-1].timestamp - log_days * _DAY_SECONDS]
+    _forget(expired_logs, cluster, BINLOG_TAG)
+    expired = select_expired_points(_list_own_snapshots(cluster, tag), keep, time.time()) if keep else []
+    _forget(expired, cluster, tag)
     if expired or expired_logs or is_retry:
         repository.run_restic("prune")
+
+
+def remove_oldest_points(cluster: str, tag: str) -> bool:
+    """Free the space of the older half of a site's points. Return False if only the newest and undo points are left."""
+    recent = time.time() - KEEP_UNDO_DAYS * _DAY_SECONDS
+    points = _list_own_snapshots(cluster, tag)
+    newest = [point for point in points if point.is_regular][-1:]
+    spare = [point for point in points if point not in newest and (point.timestamp < recent or not _is_undo(point))]
+    _forget(spare[: (len(spare) + 1) // 2], cluster, tag)
+    if spare:
+        repository.run_restic("prune", "--max-unused", "0")
+    return bool(spare)
+
+
+def _list_own_snapshots(cluster: str, tag: str) -> list[RestorePoint]:
+    return [snapshot for snapshot in repository.list_restore_points(cluster, tag) if not snapshot.is_foreign]
+
+
+def _is_undo(point: RestorePoint) -> bool:
+    return not point.is_regular or BEFORE_COPY_TAG in point.tags or BEFORE_RESET_TAG in point.tags
 
 
 def select_expired_points(points: Sequence[RestorePoint], keep: Mapping[str, str], now: float) -> list[RestorePoint]:
@@ -56,10 +76,12 @@ def select_expired_points(points: Sequence[RestorePoint], keep: Mapping[str, str
         return []
     trusted = [point for point in points if DOUBTED_TAG not in point.tags]
     kept = _select_by_period(regular, keep) | _select_around_recoveries(trusted)
-    if good := [point for point in trusted if point.is_regular]:  # points from doubted bricks displace no others
+    if good := [
+        point for point in trusted if point.is_regular and FIRST_TAG not in point.tags
+    ]:  # points from doubted bricks displace no others
         kept |= {good[-1], *_select_by_period(good, keep)}
     for point in points:
-        days = KEEP_ALL_DAYS if point.is_regular and BEFORE_COPY_TAG not in point.tags else KEEP_UNDO_DAYS
+        days = KEEP_UNDO_DAYS if _is_undo(point) else KEEP_ALL_DAYS
         if point.timestamp > regular[-1].timestamp - days * _DAY_SECONDS:
             kept.add(point)
     # Up to version 0.5.0, a point from before a restore could displace its day's regular one, and is all that is left.
@@ -88,15 +110,9 @@ def _get_period(point: RestorePoint, period: str) -> str:
     return time.strftime(_PERIOD_FORMATS[period], time.gmtime(point.timestamp))
 
 
-def _require_removed(ids: set[str], cluster: str, tag: str) -> None:
+def _forget(snapshots: Sequence[RestorePoint], cluster: str, tag: str) -> None:
     """Raise BackupError if a snapshot is left. ``restic forget`` 0.18.0 exits with 0 even if it could remove none."""
-    if ids and any(snapshot.id in ids for snapshot in repository.list_restore_points(cluster, tag)):
-        raise repository.BackupError("the backup target did not delete the expired snapshots")
-
-
-def _forget_binlogs(cluster: str, days: int) -> set[str]:
-    output = repository.run_restic(
-        "forget", "--host", cluster, "--tag", BINLOG_TAG, "--group-by", "host", "--keep-within", f"{days}d"
-    )
-    groups = json.loads(output or "[]")
-    return {repository.shorten_snapshot_id(snapshot["id"]) for group in groups for snapshot in group["remove"] or ()}
+    if ids := {snapshot.id for snapshot in snapshots}:
+        repository.run_restic("forget", *sorted(ids))
+        if any(snapshot.id in ids for snapshot in repository.list_restore_points(cluster, tag)):
+            raise repository.BackupError("the backup target did not delete the expired snapshots")

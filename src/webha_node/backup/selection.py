@@ -5,7 +5,9 @@ import time
 from collections.abc import Sequence
 
 from webha_node.backup.repository import (
+    FIRST_TAG,
     MAX_CLOCK_SKEW_SECONDS,
+    QUIET_TAG,
     UNVERIFIED_TAG,
     BackupRefusedError,
     RestorePoint,
@@ -22,6 +24,7 @@ def list_candidates(points: Sequence[RestorePoint], site: str, cluster: str, poi
     """Return those of the repository's ``points`` from which one is chosen for a site. Raises BackupRefusedError.
 
     Other clusters' points count if one is named, or if this cluster has no regular one: the site is being moved.
+    Those of a quiet copy come last.
     """
     site_points = [point for point in points if point.site == site]
     named = [point for point in points if _has_id(point, point_id)]
@@ -33,8 +36,19 @@ def list_candidates(points: Sequence[RestorePoint], site: str, cluster: str, poi
         )
     if not site_points:
         raise BackupRefusedError(_describe_missing_site(points, site))
-    own_points = [point for point in site_points if point.cluster == cluster]
-    return own_points if point_id == LATEST and any(point.is_regular for point in own_points) else site_points
+    if point_id != LATEST:
+        return site_points
+    same_name = [point for point in site_points if point.cluster == cluster]
+    groups = (
+        [point for point in same_name if not point.is_foreign],
+        [point for point in same_name if QUIET_TAG not in point.tags],
+        [point for point in site_points if QUIET_TAG not in point.tags],
+        site_points,
+    )
+    usable = (group for group in groups if any(point.is_regular and FIRST_TAG not in point.tags for point in group))
+    return next(usable, None) or next(
+        (group for group in groups if any(point.is_regular for point in group)), site_points
+    )
 
 
 def select_restore_point(points: Sequence[RestorePoint], point_id: str, before: float = math.inf) -> RestorePoint:
@@ -72,6 +86,7 @@ def _select_latest(points: Sequence[RestorePoint]) -> RestorePoint:
             f"{_format_points(points)}. To restore one of them, add {OptionHint('point', 'ID')}"
         )
     now = time.time() + MAX_CLOCK_SKEW_SECONDS
+    regular = [point for point in regular if FIRST_TAG not in point.tags] or regular
     trusted = [point for point in regular if point.timestamp < now and UNVERIFIED_TAG not in point.tags]
     return (trusted or regular)[-1]
 

@@ -17,6 +17,11 @@ from webha_node.system.commands import capture_stdout
 from webha_node.trees.paths import TOP, join_path, scan_folder
 
 MARKER_NAME = f"{BRICK_STATE_DIR}/synchronous"  # written after the last attribute; it inherits the attribute too
+# Prints the type and the options of the file system that has, or will have, the folder $1.
+MOUNT_QUERY = (
+    'd=$1; until [ -e "$d" ]; do d=$(dirname "$d"); done; findmnt -n -o FSTYPE,OPTIONS -T "$d" | tail -n 1; '
+    'zfs get -H -o value sync "$d" 2>/dev/null || :'
+)
 _UNSUPPORTED = "unsupported"
 _SIZE_BITS = struct.calcsize("l") << 16
 _GET_FLAGS, _SET_FLAGS, _SYNC_FLAG = 0x80006601 | _SIZE_BITS, 0x40006602 | _SIZE_BITS, 0x8  # ioctl_iflags(2)
@@ -52,15 +57,24 @@ def needs_attribute(brick: Path) -> bool:
 
 def describe_risk(brick: Path) -> str:
     """Return why a power cut can undo acknowledged changes of this brick, or an empty string."""
-    mount = (capture_stdout("findmnt", "-n", "-o", "FSTYPE,OPTIONS", "-T", str(brick)) or "").split()
-    file_system, options = (mount[-2], set(mount[-1].split(","))) if mount else ("its file system", set())
     if needs_attribute(brick):
         return f"{brick} does not write synchronously yet"
-    if not _has_flag(brick / MARKER_NAME) and "sync" not in options:
-        return f"{brick} is on {file_system}, which cannot make its files synchronous"
+    mount = capture_stdout("sh", "-c", MOUNT_QUERY, "sh", str(brick)) or ""
+    return describe_mount_risk(str(brick), mount, has_attribute=_has_flag(brick / MARKER_NAME))
+
+
+def describe_mount_risk(brick: str, mount: str, *, has_attribute: bool = True) -> str:
+    """Return the risk of the file system that ``MOUNT_QUERY`` has printed, with its remedy, or an empty string."""
+    file_system, *options = mount.replace(",", " ").split() or ["its file system"]
+    if {"sync", "always"} & set(options):
+        return ""
+    if file_system == "zfs":
+        return f"{brick} is on ZFS without the property sync=always"
+    if file_system == "btrfs" or not has_attribute:
+        return f"{brick} is on {file_system} without the mount option sync"
     # XFS applies the attribute to data only. For names, it checks the mount options (xfs_inode.c, xfs_remove).
-    if file_system == "xfs" and not options & {"wsync", "dirsync"}:
-        return f"{brick} is on XFS without the mount option wsync, which renames and deletions need"
+    if file_system == "xfs" and not {"wsync", "dirsync"} & set(options):
+        return f"{brick} is on XFS without the mount option wsync"
     return ""
 
 

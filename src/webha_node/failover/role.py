@@ -14,7 +14,7 @@ from webha_node.system.commands import run
 from webha_node.system.vip import is_vip_local
 
 PASSIVE_STATEMENT = "SET SESSION wsrep_sync_wait = 7"  # for reads, updates, deletions and insertions
-CRON_UNITS = "webha-cron*.service"
+JOB_UNITS = ("webha-cron*.service", "webha-mail*.service")
 SETTLE_SECONDS = 10.0  # for the requests that the previous active node still finishes
 _POLL_SECONDS, _REPEAT_SECONDS, _QUERY_TIMEOUT_SECONDS = 0.25, 10.0, 35.0
 _SET_PASSIVE = f"SET GLOBAL init_connect = '{PASSIVE_STATEMENT}'"
@@ -37,7 +37,7 @@ class RoleFollower:
         was_active = self._active_since != math.inf
         self._active_since = min(self._active_since, now) if is_active else math.inf
         if was_active and not is_active:  # the next node runs the same jobs
-            run("systemctl", "--no-block", "stop", CRON_UNITS)
+            run("systemctl", "--no-block", "stop", *JOB_UNITS)
         statement = _SET_ACTIVE if now - self._active_since >= SETTLE_SECONDS else _SET_PASSIVE
         if statement != self._statement or now - self._applied_at >= _REPEAT_SECONDS:
             self._connection.query(statement, _QUERY_TIMEOUT_SECONDS)

@@ -37,9 +37,9 @@ def find_problems(record: Mapping[str, Any], max_age: float, now: float) -> Iter
         yield create_problem(code, message, TaskHint(task).line)
 
 
-def _compute_waiting_time(record: Mapping[str, Any], now: float, default: float = 0.0) -> float:
-    """Return for how long backups to the current target have been scheduled; ``default`` stands for a missing timer."""
-    age = float(record.get("schedule_age", default))
+def _compute_waiting_time(record: Mapping[str, Any], now: float) -> float:
+    """Return for how long backups to the current target have been scheduled."""
+    age = float(record.get("schedule_age", 0))
     return min(age, now - float(record["moved_at"])) if record.get("moved_at") else age
 
 
@@ -48,7 +48,8 @@ def _check_backups(record: Mapping[str, Any], max_age: float, now: float) -> Ite
     if isinstance(failed, Mapping):
         yield "backup-failed", f"the last backup failed: {failed.get('why')}", "backup"
     if not isinstance(last, Mapping):
-        if "begun" in record and not failed and _compute_waiting_time(record, now, default=max_age) >= max_age:
+        has_former_point = now - float(record.get("restored_at") or 0) < max_age  # the one that it was restored from
+        if ("begun" in record or record.get("schedule_age") is not None) and not failed and not has_former_point:
             yield "backup-none", "no restore point was made yet", "backup"
         return
     if (age := compute_record_age(record, "last", "when", now) or 0) > max_age:

@@ -117,7 +117,7 @@ KINDS = {
     "brick-outdated": Kind(
         "gluster", ERROR, "its copy of the files is outdated", "su copia de los ficheros está desfasada"
     ),
-    "brick-not-durable": Kind("gluster", NOTE),
+    "brick-not-durable": Kind("gluster", WARNING),
     "gluster-heal": Kind(
         "gluster", WARNING, "files wait to be copied to another node", "hay ficheros por copiar a otro nodo"
     ),
@@ -138,6 +138,8 @@ KINDS = {
     "table-differs": Kind("drupal", ERROR),
     "site-files": Kind("drupal", NOTE),
     "site-quiet": Kind("drupal", NOTE),
+    "site-quiet-visited": Kind("drupal", ERROR),
+    "mail-waiting": Kind("drupal", WARNING),
     "version-insecure": Kind("drupal", NOTE),
     "updates-available": Kind("drupal", NOTE),
     "updates-unknown": Kind("drupal", NOTE),

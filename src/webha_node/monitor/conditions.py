@@ -27,7 +27,7 @@ _TABLE_CHECK_QUERY = (
     "table_name) "
     # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
     "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', "
-    "'SYSTEM VERSIONED') AND t.engine<>'MEMORY' GROUP BY t.table_name, t.engine "
+    "'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine "
     "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
 )
 

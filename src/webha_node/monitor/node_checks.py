@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from typing import NamedTuple
 
-from webha_node.monitor import brick_problems, capacity, insecure_versions, path_problems, site_limits
+from webha_node.monitor import brick_problems, capacity, insecure_versions, path_problems, site_activity, site_limits
 from webha_node.monitor.state import Problem, create_problem
 
 
@@ -53,8 +53,9 @@ CHECKS = (
     PATH_CHECK,
     Check(capacity.CODES, lambda values: capacity.find_shortages(values.brick), is_in_status=False),
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
-    Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=0),
+    Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=300),
     Check(site_limits.CODES, lambda values: site_limits.find_problems(values.root, values.brick, values.cluster), 30),
+    Check(site_activity.CODES, lambda values: site_activity.find_problems(values.root, values.brick)),
     Check((insecure_versions.CODE,), lambda values: insecure_versions.find_problems(values.root), is_in_status=False),
 )
 

@@ -9,7 +9,7 @@ import threading
 from webha_node.bricks import model, schedule
 from webha_node.gluster import docroot
 from webha_node.gluster.docroot import Values
-from webha_node.site import fetch, layout, local_releases, web_server
+from webha_node.site import fetch, layout, local_releases, mode, web_server
 
 __all__ = ["Values", "main"]
 
@@ -26,9 +26,10 @@ def switch_to_current_release(keeper: docroot.DocrootKeeper) -> None:
         return
     for root in fetch.list_site_roots(keeper.values.root):
         try:
+            mode.follow_mode(root)
             if local_releases.needs_local_copy(root, layout.get_current_release(root)):
                 fetch.start_fetch_unit(docroot.TIMER_UNIT, keeper.run_command)
             else:
                 web_server.follow_current_release(root)
-        except (layout.LayoutError, OSError) as error:
+        except (layout.LayoutError, OSError, ValueError) as error:
             print(f"cannot switch to the current release of {root}: {error}")

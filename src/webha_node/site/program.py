@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
+from webha_node.backup.locks import MOUNT_CACHE_SECONDS
 from webha_node.gluster import healing
 from webha_node.site import (
     change,
@@ -30,6 +31,7 @@ from webha_node.site import (
     journal,
     layout,
     local_releases,
+    mode,
     own_settings,
     ownership,
     release_store,
@@ -132,6 +134,11 @@ def _require_no_downgrade(root: Path, release: str) -> None:
             f"this would undo updates, which may be security fixes: {', '.join(downgrades[:10])}. Deploy code that has "
             f"them, such as the newest commit. If you want the older versions, add {OptionHint('downgrade', True)}"
         )
+
+
+def set_mode(application: Application, quiet: str) -> None:
+    mode.write_mode(application.root, quiet)
+    time.sleep(MOUNT_CACHE_SECONDS)
 
 
 def run_after_commands(application: Application, **commands: Any) -> None:
@@ -339,6 +346,8 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.RepairCode: repair_code,
     protocol.HandOverFiles: hand_over_files,
     protocol.SetSiteClosed: processes.set_site_closed,
+    protocol.SetMode: set_mode,
+    protocol.FollowMode: lambda application: mode.follow_mode(application.root),
     protocol.StopSite: processes.stop_site,
 }
 LOCKED_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {

@@ -105,6 +105,15 @@ class DumpError(Exception):
     """A dump that cannot be imported; the message gives the reason."""
 
 
+def convert_to_innodb(statement: bytes) -> bytes:
+    """Return a CREATE TABLE statement that mariadb-dump has written, for the only engine that Galera replicates."""
+    columns, separator, options = statement.rpartition(b"\n) ENGINE=")
+    if not separator or options.startswith(b"InnoDB"):
+        return statement
+    options = _ENGINE_PATTERN.sub(lambda match: match[1] or b"ENGINE=InnoDB", separator + options)
+    return columns + _replace_outside_strings(_REMOVED_OPTIONS_PATTERN, lambda _: b"", options)
+
+
 def split_line(line: bytes, end: int | None) -> tuple[bytes, bytes]:
     """Split a line after the offset ``end`` and any white space that follows it."""
     rest = b"" if end is None else line[end:].lstrip()

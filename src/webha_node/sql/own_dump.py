@@ -8,7 +8,7 @@ import re
 from binascii import hexlify, unhexlify
 from collections.abc import Iterable, Iterator
 
-from webha_node.sql.dump import DELIMITER_PATTERN
+from webha_node.sql.dump import DELIMITER_PATTERN, convert_to_innodb
 from webha_node.sql.lexer import StatementLexer
 
 _QUOTED_NAME = rb"`((?:[^`]|``)*)`"
@@ -57,11 +57,14 @@ def remove_definers(lines: Iterable[bytes], *, skips_denied_views: bool = True) 
     """Yield the dump's lines, so that its views, triggers, routines and events belong to the account that loads it.
 
     A view of root's may read a database that this account cannot. It is left out, rather than keeping the site down.
+    Tables become InnoDB.
     """
     views = []
     for text in split_dump(lines):
         if text.startswith((b"(", b"INSERT")):
             yield text
+        elif _CREATE_TABLE_PATTERN.match(text):
+            yield from re.findall(rb".*\n|.+", convert_to_innodb(text))
         else:
             statement = _DEFINER_PATTERN.sub(rb"\1", text)
             if skips_denied_views and (view := _VIEW_PATTERN.match(statement)):

@@ -54,7 +54,7 @@ class TaskCommand(NamedTuple):
 
 
 _BACKUP = Scope(
-    ("backup_target", "backup_host_key", "backup_append_only", "backup_s3_*", "backup_rest_*"),
+    ("backups", "backup_target", "backup_host_key", "backup_append_only", "backup_s3_*", "backup_rest_*"),
     is_emergency=True,
     nodes=NeededNodes.MAJORITY,
 )
@@ -88,6 +88,11 @@ SECTIONS = {
             "Import the database and uploads of an existing site.",
             "--database site.sql.gz --files files.tar.gz",
             needs_site=True,
+        ),
+        TaskCommand(
+            "live",
+            "Let a quiet site run cron, send mail and call other servers.",
+            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
         ),
         TaskCommand(
             "site",

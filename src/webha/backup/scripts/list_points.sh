@@ -3,11 +3,13 @@
 # This changes nothing in the repository, and works whichever version deployed the node.
 # $ENVIRONMENT: restic's environment file
 # $CACHE: restic's cache directory
+# $MODES: the folder with the sites' modes, which tell whose points are this cluster's
 [ -e "$ENVIRONMENT" ] || exit 0
 set -a
 # shellcheck source=/dev/null
 . "$ENVIRONMENT"
 printf '%s\n' "$RESTIC_REPOSITORY"
+for file in "$MODES"/*.json; do [ ! -e "$file" ] || echo "mode $(basename "$file" .json) $(cat "$file")"; done
 RESTIC_REPOSITORY=${WEBHA_REST_URL:-$RESTIC_REPOSITORY}
 set -- --no-lock --json
 if [ -d "$CACHE" ]; then set -- "$@" --cache-dir "$CACHE"; else set -- "$@" --no-cache; fi

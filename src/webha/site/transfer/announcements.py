@@ -1,4 +1,4 @@
-"""The side effects of importing a database, which a run announces before it asks."""
+"""The old server's salts, which an imported WordPress keeps."""
 
 from pyinfra import logger
 
@@ -15,12 +15,3 @@ def read_salts(site: ConfiguredSite) -> dict[str, str]:
         logger.warning("Warning: %sWordPress's salts cannot be taken from site_source: %s", site.message_prefix, error)
         return {}
     return settings.config.salts if settings else {}
-
-
-def warn_about_jobs(site: ConfiguredSite) -> None:
-    if not site.is_quiet:
-        logger.warning(
-            "Warning: %sthe imported site will run its scheduled jobs and send mail, with the keys in its database. If "
-            "the old server is still live, first set site_quiet = True and deploy (docs/moving-in.md).",
-            site.message_prefix,
-        )

@@ -79,13 +79,13 @@ def describe_excess_deletions(difference: UploadDifference, app: App, limit: int
     )
 
 
-def describe_missing_consent(data: Settings, *, has_data: bool) -> str:
+def describe_missing_consent(data: Settings, *, has_data: bool, is_quiet: bool = False) -> str:
     """Return a refusal if the settings and options do not allow replacing the site's data, or an empty string."""
-    if data.backup_target is None:
-        return f"the site is saved before it is replaced, so first set backup_target and run {TaskHint('deploy')}"
-    if has_data and not data.site.is_quiet and not data.live:
+    if data.repository is None:
+        return f"the site is saved before it is replaced, so first remove backups = False and run {TaskHint('deploy')}"
+    if has_data and not (is_quiet or data.site.is_quiet or data.live):
         return (
-            "the site is not quiet (site_quiet), so it may be live. This would erase everything that its visitors and "
+            "the site is live. This would erase everything that its visitors and "
             f"editors have added, such as orders. If you want that, add {OptionHint('live', True)}"
         )
     if data.confirm != data.cluster_name:

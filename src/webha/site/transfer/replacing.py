@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
+from urllib.parse import quote
 
 from pyinfra.api.exceptions import PyinfraError
 
@@ -12,6 +13,7 @@ from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands, build_upload_dir_command, require_free_space
+from webha.run.context import call_or_abort
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.refusal import refuse_run
@@ -20,9 +22,11 @@ from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note
 from webha.settings.schema import Settings
 from webha.site.facts import SiteReleases
+from webha.site.modes import read_mode
 from webha.site.operations import read_site_state
 from webha.site.release_decisions import decide_replacement
 from webha.site.transfer import differences, large_files
+from webha.site.transfer.folders import describe_left_out_folders, find_writable_folders
 from webha.site.transfer.inputs import ImportFile, expand_path
 from webha.site.transfer.operations import TRANSFER_TIMEOUT_SECONDS, find_active_node
 from webha.site.transfer.report import collect_table_warnings
@@ -43,7 +47,7 @@ class ReplacementPlan:
     """The checked inputs of an import that replaces the site's data."""
 
     dump: ImportFile | None
-    uploads: Mapping[str, UploadsArchive] = field(repr=False)  # by kind: files or private
+    uploads: Mapping[str, UploadsArchive] = field(repr=False)  # by mirror.Change.what
     salts: Mapping[str, str] = field(repr=False)
     command: str  # repeats the import
     upload_bytes: int  # of the files that differ
@@ -60,15 +64,24 @@ def plan_replacement(
 ) -> ReplacementPlan:
     """Show what the import would replace, and refuse the run unless that is safe and confirmed."""
     site = data.site
-    if data.backup_target is None:  # the nodes could not even list their uploads
+    if data.repository is None:  # the nodes could not even list their uploads
         refuse_run(site.message_prefix + differences.describe_missing_consent(data, has_data=True))
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
     state = read_site_state(site)
     verdict = decide_replacement(volumes, state)
     if state is None or verdict.action == Action.REFUSE:
         refuse_run(site.message_prefix + verdict.reason)
-    listings = _list_uploads(NodeRunner(TRANSFER_TIMEOUT_SECONDS, site.root), find_active_node(volumes), uploads)
     problems, upload_bytes = [differences.describe_missing_parts(state, {*uploads, *["database"] * bool(dump)})], 0
+    folders, unreached = (
+        call_or_abort(find_writable_folders, expand_path(data.files), uploads["files"], site)
+        if "files" in uploads and data.files
+        else ({}, [])
+    )
+    uploads = {**uploads, **folders}
+    listings = _list_uploads(
+        NodeRunner(TRANSFER_TIMEOUT_SECONDS, site.root), find_active_node(volumes), [*uploads, *unreached]
+    )
+    problems.append(describe_left_out_folders([what for what in unreached if listings.pop(what)], site))
     limit = None if data.max_delete is None else int(data.max_delete)
     if dump:
         is_old = any(volume and dump.checksum in volume.imported for volume in volumes.values())
@@ -76,19 +89,25 @@ def plan_replacement(
         print_selection(f"database: {len(dump.tables)} tables replace the site's {state.tables}{remark}")
     for what, source in uploads.items():
         difference = differences.compare_uploads(source.listing, listings[what])
-        print_selection(f"{_TITLES[what]}: {difference}")
-        if not source.file_count:
+        print_selection(f"{_get_title(what)}: {difference}")
+        if not source.file_count and what in _TITLES:
             problems.append(f"{source.path} has no files: name the folder that has the {_TITLES[what]}")
         elif excess := differences.describe_excess_deletions(difference, site.app, limit):
             problems.append(f"{source.path}: {excess}")
         sent = difference.sent_paths
         upload_bytes += sum(round_to_blocks(item.size) for item, path in source.held.members_with_paths if path in sent)
+    mode = read_mode(site)
+    is_quiet = site.is_quiet or bool(mode.quiet) or not (mode.live_since or state.tables)
     has_data = bool(state.tables) or any(listings.values())
-    problems.append(differences.describe_missing_consent(data, has_data=has_data))
+    problems.append(differences.describe_missing_consent(data, has_data=has_data, is_quiet=is_quiet))
     if problem := next(filter(None, problems), ""):
         refuse_run(site.message_prefix + problem)
     command = _format_command(data)
     return ReplacementPlan(dump, uploads, salts, command, upload_bytes, has_data, bool(state.tables))
+
+
+def _get_title(what: str) -> str:
+    return _TITLES.get(what) or what.removeprefix(mirror.FOLDER_PREFIX)
 
 
 def _format_command(data: Settings) -> str:
@@ -101,7 +120,7 @@ def _format_command(data: Settings) -> str:
         **{name: str(expand_path(path)) for name, path in paths.items() if path},
         confirm=data.cluster_name,
         max_delete=data.max_delete or "",
-        **({} if data.site.is_quiet else {"live": True}),
+        **({"live": True} if data.live else {}),
     ).line
 
 
@@ -161,7 +180,7 @@ def replace_site_data(plan: ReplacementPlan, nodes: Iterable[str], where: Site) 
 
 
 def _close_and_save(all_nodes: NodeRunner, node: str, plan: ReplacementPlan, where: Site) -> None:
-    parts = " ".join((*["database"] * bool(plan.dump), *plan.uploads))
+    parts = " ".join((*["database"] * bool(plan.dump), *(what for what in plan.uploads if what in _TITLES)))
     output = call_with_progress(all_nodes, node, protocol.CloseForImport(parts, plan.command, plan.has_data))
     if point := "".join(list_final_messages(output)):
         add_final_note(f"the previous state is saved as the restore point {point}")
@@ -172,7 +191,10 @@ def _send_change(
     all_nodes: NodeRunner, node: str, what: str, source: UploadsArchive, listing: mirror.Listing
 ) -> tuple[mirror.Change, str]:
     """Send the files that the site lacks, and return the change with its summary."""
-    difference, remote_path = differences.compare_uploads(source.listing, listing), f"{UPLOAD_DIR}/webha-import-{what}"
+    difference, remote_path = (
+        differences.compare_uploads(source.listing, listing),
+        f"{UPLOAD_DIR}/webha-import-{quote(what, safe='')}",
+    )
     with source.prepare_for_transfer(CACHE_DIR, without=source.listing.keys() - difference.sent_paths) as archive:
         large_files.send_file(all_nodes, node, archive, remote_path)
-    return differences.build_change(what, source, difference, remote_path), f"{_TITLES[what]}: {difference}"
+    return differences.build_change(what, source, difference, remote_path), f"{_get_title(what)}: {difference}"

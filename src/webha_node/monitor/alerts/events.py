@@ -51,6 +51,7 @@ OTHER_DELAY_SECONDS = {
     "inodes-full": (25.0, 60.0),
     "node-certificate": (25.0, 25.0),
     "version-insecure": (25.0, 25.0),
+    "site-quiet-visited": (120.0, 300.0),
     "table-lock": (25.0, 60.0),
     "overload": (120.0, 300.0),  # one rejected request counts for a minute
     "site-failing": (120.0, 300.0),  # a further site; it is checked once a minute
@@ -81,7 +82,7 @@ CLUSTER_WIDE_CODES = (
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
     *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
-    *("volume-full", "site-closed", "site-limit"),
+    *("volume-full", "site-closed", "site-limit", "site-quiet", "site-quiet-visited", "mail-waiting"),
     *PATH_CODES,
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve

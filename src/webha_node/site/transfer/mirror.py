@@ -10,6 +10,7 @@ from pathlib import Path
 
 from webha_node.bricks.listing import open_file
 from webha_node.gluster import healing
+from webha_node.site import writable
 from webha_node.site.transfer import importer, upload_staging
 from webha_node.system.progress import ProgressMeter
 from webha_node.system.refusal import ChangeError
@@ -20,6 +21,7 @@ from webha_node.trees.paths import TOP, join_path, scan_folder
 from webha_node.web.account import find_account
 
 DIGEST_DIR = Path("/var/lib/webha/upload-checksums")
+FOLDER_PREFIX = "folder:"
 FOLDER, OTHER = "folder", "other"
 Listing = dict[str, str]  # each path's SHA-256, FOLDER or OTHER
 
@@ -28,7 +30,7 @@ Listing = dict[str, str]  # each path's SHA-256, FOLDER or OTHER
 class Change:
     """The change of the public or the private files."""
 
-    what: str  # files or private
+    what: str  # files, private, or FOLDER_PREFIX and a writable folder
     removed: Sequence[str]  # includes the files that the archive replaces
     removed_folders: Sequence[str]  # each one after its subfolders
     archive: str  # on the node
@@ -41,10 +43,18 @@ def compute_listing_digest(listing: Mapping[str, str]) -> str:
     return hashlib.sha256(json.dumps(sorted(listing.items())).encode()).hexdigest()
 
 
+def _locate(root: Path, what: str) -> Path:
+    if not what.startswith(FOLDER_PREFIX):
+        return importer.get_uploads_dir(root, private=what == "private")
+    return root / writable.get_volume_path(
+        importer.detect_current_app(root), what.removeprefix(FOLDER_PREFIX), "public"
+    )
+
+
 def list_uploads(root: Path, brick: healing.LocalBrick, what: str) -> Listing:
     """Return the site's public or private files with their checksums. Only those that have changed are read."""
     tree = healing.find_readable_copy(brick, root)
-    top = str(importer.get_uploads_dir(root, private=what == "private").relative_to(root))
+    top = str(_locate(root, what).relative_to(root))
     digests = DigestCache(tree / top, DIGEST_DIR)
     with ProgressMeter("comparing", 0, "files") as meter:
 
@@ -72,7 +82,8 @@ def list_uploads(root: Path, brick: healing.LocalBrick, what: str) -> Listing:
 
 def apply_change(root: Path, brick: healing.LocalBrick, change: Change) -> None:
     """Change the closed site's files, and check the result. Raises ChangeError, LayoutError or OSError."""
-    uploads_dir = importer.prepare_uploads_dir(root, private=change.what == "private")
+    uploads_dir = _locate(root, change.what)
+    importer.prepare_uploads_dir(root, private=change.what == "private")
     importer.forget_imports(root, change.what)
     top = str(uploads_dir.relative_to(root))
     removed, folders = ([f"{top}/{path}" for path in paths] for paths in (change.removed, change.removed_folders))
@@ -84,4 +95,5 @@ def apply_change(root: Path, brick: healing.LocalBrick, change: Change) -> None:
             f"{uploads_dir} differs from the files that were sent. If your copy of them was still changing, wait until "
             "it is complete"
         )
-    importer.record_import(root, change.what, change.checksum)
+    if not change.what.startswith(FOLDER_PREFIX):
+        importer.record_import(root, change.what, change.checksum)

@@ -1,0 +1,156 @@
+"""The restore points that need no setting: the first one, those on the volume, and the one that outlives a reset."""
+
+import time
+from collections.abc import Iterable, Sequence
+from shlex import quote
+
+from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
+
+from webha.backup.facts import RestorePoints
+from webha.ground import probe, shell
+from webha.ground.fact import Probe
+from webha.ground.scripts import load_script
+from webha.machine.operations import Commands
+from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.node_progress import call_with_progress
+from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.summary import add_closing_note, add_final_note
+from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.state import choose_active_node
+from webha_node import protocol
+from webha_node.backup.consistency import list_final_messages
+from webha_node.backup.repository import BEFORE_RESET_TAG, FIRST_TAG
+from webha_node.backup.retention import KEEP_UNDO_DAYS
+from webha_node.site.model import Site
+from webha_node.system.hints import OptionHint, TaskHint
+
+KEPT_DIR = "/var/backups/webha"  # holds the volume's repository between a reset and the next cluster
+LOCAL_NOTICE = (
+    "Restore points are kept on the nodes' own disks, so they do not survive the loss of all machines. To keep them "
+    "elsewhere, set backup_target (docs/backup.md)."
+)
+SKIP_HINT = f"To erase the data without a restore point, add {OptionHint('before', False)}"
+_TIMEOUT_SECONDS = 24 * 3600
+
+
+class LocalRepository(Probe[tuple[str, ...]]):
+    """Those of these paths that exist: the repository's folder, its config, and the configs that a reset has kept.
+
+    + folder: the repository's folder on the volume
+
+    Example::
+
+        host.get_fact(LocalRepository, folder="/var/www/html/drupal/.webha-backup/repository")
+        # ("/var/backups/webha/20270105T093000Z/config",)
+    """
+
+    def command(self, folder: str) -> str:
+        paths = f"{quote(folder)} {quote(folder)}/config {KEPT_DIR}/*/config"
+        return probe.build_script({"paths": f'for p in {paths}; do [ ! -e "$p" ] || echo "$p"; done'})
+
+    def answer(self, answers: probe.Answers) -> tuple[str, ...]:
+        return tuple(answers["paths"].lines)
+
+
+@operation()
+def local_repository_folder(folder: str, password: str, nodes: Iterable[str]) -> Commands:
+    """Create the repository's folder on the volume, with the points that a reset has kept. Run this on one node only.
+
+    + folder: the repository's folder
+    + password: the repository's password; a kept repository that has another one stays where it is
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        local_repository_folder(folder=settings.repository, password=password, nodes=["web1", "web2", "web3"])
+    """
+    paths = read_or_refuse(LocalRepository, f"cannot read the volume: run {TaskHint('status')}", folder=folder)
+    kept = sorted((path.removesuffix("/config") for path in paths if path.startswith(KEPT_DIR)), reverse=True)
+    if f"{folder}/config" in paths or (folder in paths and not kept):
+        host.noop("the folder exists")
+        return
+    all_nodes = NodeRunner(_TIMEOUT_SECONDS)
+
+    def take_over() -> None:
+        script = shell.build_script(load_script("backup/take_over_repository"), folder, *kept, stdin=password)
+        if taken := all_nodes.run(host.name, script).strip():
+            all_nodes.run_on_all(nodes, shell.build_script(f'rm -rf "$1"; rmdir {KEPT_DIR} 2>/dev/null || :', taken))
+            add_final_note("The restore points from before the reset are available again: webha points lists them.")
+
+    yield from run_or_refuse(take_over)
+
+
+def _create_point(nodes: Iterable[str], site: Site, tag: str) -> str:
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
+    node = choose_active_node(volumes, str(host.name))
+    output = call_with_progress(NodeRunner(_TIMEOUT_SECONDS, site.root), node, protocol.CreateRestorePoint([tag]))
+    return list_final_messages(output)[-1]
+
+
+@operation()
+def first_restore_point(target: str, nodes: Iterable[str], where: Site, *, is_local: bool) -> Commands:
+    """Create a restore point of a site that has none. A failure is left to the status. Run this on one node only.
+
+    + target: the location of the repository
+    + nodes: names of all nodes in the cluster
+    + where: the site's docroot, virtual IP, database and database user
+    + is_local: whether the repository is on the volume
+
+    Example::
+
+        first_restore_point(target="/mnt/backup", nodes=["web1", "web2", "web3"], where=settings.site, is_local=False)
+    """
+    state = host.get_fact(RestorePoints, root=where.root, target=target)
+    site = host.get_fact(SiteInstallation, **where.storage)
+    if state is None or site is None or site.code != "complete" or site.importing or site.replacement:
+        host.noop("there is no site to save yet")
+        return
+    if state.last or state.restored_at:
+        host.noop("the site has a restore point")
+        return
+
+    def create_point() -> None:
+        try:
+            _create_point(nodes, where, FIRST_TAG)
+        except PyinfraError as error:
+            add_closing_note(f"{where.message_prefix}The site has no restore point yet: {error}")
+        else:
+            if is_local:
+                add_closing_note(LOCAL_NOTICE)
+
+    yield from run_or_refuse(create_point)
+
+
+@operation()
+def save_before_reset(sites: Sequence[Site], nodes: Sequence[str], erased_repository: str | None) -> Commands:
+    """Create a restore point of each site, or refuse. Run this on one node only.
+
+    + sites: the sites whose data a reset is about to erase
+    + nodes: names of all nodes in the cluster
+    + erased_repository: the repository's folder if the reset erases that too; each node then keeps a copy
+
+    Example::
+
+        save_before_reset(sites=settings.sites, nodes=["web1", "web2", "web3"], erased_repository=None)
+    """
+    all_nodes, copy = NodeRunner(_TIMEOUT_SECONDS), f"{KEPT_DIR}/{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
+
+    def save_sites() -> None:
+        try:
+            points = [f"{_create_point(nodes, site, BEFORE_RESET_TAG)} ({site.name})" for site in sites]
+            if erased_repository:
+                all_nodes.run_on_all(
+                    nodes, shell.build_script(load_script("backup/keep_repository"), erased_repository, copy)
+                )
+        except PyinfraError as error:
+            raise PyinfraError(
+                f"nothing was erased, because it could not be saved first: {error}. {SKIP_HINT}"
+            ) from error
+        add_closing_note(
+            f"The erased data is saved as the restore point {', '.join(points)}"
+            + (f", in {copy} on each node" if erased_repository else "")
+            + f". It is kept for at least {KEEP_UNDO_DAYS} days. To get it back: {TaskHint('restore', live=True)}"
+        )
+
+    yield from run_or_refuse(save_sites)
