@@ -83,7 +83,7 @@ def measure_deploy(suite: str) -> dict[str, object]:
     first_seconds, first_totals = time_pyinfra_run("deploy.py", "-y")
     second_seconds, second_totals = time_pyinfra_run("deploy.py", "-y")
     dry_seconds, _ = time_pyinfra_run("deploy.py", "--dry")
-    reset_seconds, _ = time_pyinfra_run("tasks/reset.py", "-y", "--data", "confirm=hacloud")
+    reset_seconds, _ = time_pyinfra_run("tasks/reset.py", "-y", "--data", "confirm=hacloud", "--data", "before=False")
     return {
         "suite": suite,
         "release": Path(os.environ.get("WEBHA_DRUPAL_ARCHIVE", "default release")).name,

@@ -139,6 +139,7 @@ if context.is_cluster_node():
             name="Galera: final TLS setting is active",
             node=node_name,
             nodes=names,
+            is_active=node_name in active,
             _if=is_here,
         )
 

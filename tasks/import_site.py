@@ -14,6 +14,7 @@ Options:
     --data confirm=CLUSTER    the cluster's name, to replace them
     --data live=True          the site is live afterwards; with replace, it may also be live before
     --data max_delete=COUNT   the number of uploads that this may delete; by default half, or 100
+    --data force=True         accept changed values and broken views, and keep uploads that differ
 
 See docs/moving-in.md.
 """
@@ -65,6 +66,9 @@ if context.is_cluster_node():
         if path
     }
     salts = announcements.read_salts(data.site) if dump and context.is_first_node() else {}
+
+    if not (data.replace or data.force) and context.is_command_run() and context.is_first_node():
+        replacing.require_no_other_uploads(data.site, names, uploads)
 
     machine.managed_files(
         name=f"{step}: programs on the nodes",

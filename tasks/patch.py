@@ -14,6 +14,7 @@ Options:
     --data same_branch=True          keep the core on its installed branch, such as 7.0
     --data keep_going=True           if an update cannot be downloaded, apply the others and exit with 1
     --data staging=NAME              update and check this staging site first
+    --data check_pages=False         keep the release even if a page that worked before now fails
 """
 
 from dataclasses import replace

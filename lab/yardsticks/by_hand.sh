@@ -90,7 +90,6 @@ binlog_format = ROW
 default_storage_engine = innodb
 innodb_autoinc_lock_mode = 2
 innodb_flush_log_at_trx_commit = 1
-transaction-isolation = READ-COMMITTED
 bind-address = 0.0.0.0
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so

@@ -146,6 +146,7 @@ class ActivateRelease(SiteRequest, verb="update"):
     dumps_database: bool = True  # False: only before database updates
     check_paths: Sequence[str] = ()  # the pages that must still work
     allows_downgrade: bool = False  # the release may have older versions of the core or of extensions
+    keeps_shared_files: bool = False  # it may change files that stay on the volume, without effect
 
 
 class RunAfterCommands(SiteRequest, verb="after"):
@@ -209,6 +210,7 @@ class ImportFile(SiteRequest, verb="bring"):
     files: int | None = None  # the number of files in the archive
     unpacked_bytes: int = 0  # the space that they take
     salts: Mapping[str, str] | None = field(default=None, repr=False)  # WordPress's constants on the old server
+    accepts_damage: bool = False  # changed values, and broken views and triggers
 
 
 class ExportSite(SiteRequest, verb="export"):
@@ -312,6 +314,7 @@ class ReplaceData(OneSiteRequest, verb="replace"):
     checksum: str
     salts: Mapping[str, str] = field(repr=False)
     has_tables: bool
+    accepts_damage: bool = False
 
 
 class BackupRequest(OneSiteRequest):

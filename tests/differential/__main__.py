@@ -11,16 +11,18 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
 from lab import access, reference
 from lab.layout import NODES, VIP
-from tests.differential import catalogue
+from tests.differential import behaviour, catalogue
 from tests.differential.client import Client
 from tests.differential.comparison import compare_responses
 from tests.differential.documented import find_explanation
+from tests.lab.nodes import find_active_node
 
 _SERVED_DIR = "$(sed -n 's/^[[:space:]]*DocumentRoot //p' /etc/apache2/sites-enabled/000-default.conf)"
 
@@ -48,6 +50,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("application", choices=catalogue.APPLICATIONS)
     parser.add_argument("server_name")
+    parser.add_argument("--long", action="store_true", help="add a job and a download of six minutes")
     arguments = parser.parse_args()
     password = Path("secrets/drupal_admin_password").read_text().strip()
     clients = {
@@ -58,7 +61,14 @@ def main() -> int:
         for role in ("visitor", "editor", "api")
     }
     count, explained, unexplained = 0, Counter(), []
-    with publish_probe():
+    active = next(node for node in NODES if node.name == find_active_node())
+    servers = [
+        behaviour.Server(node, address, arguments.server_name)
+        for node, address in ((active, VIP), (reference.SERVER, reference.SERVER.address))
+    ]
+    cases = (*behaviour.QUICK_CASES, *(behaviour.LONG_CASES if arguments.long else ()))
+    with publish_probe(), ThreadPoolExecutor(2 * len(cases)) as pool:
+        results = {case: [pool.submit(case[0], server) for server in servers] for case in cases}
         requests = chain(
             catalogue.list_server_requests(), catalogue.APPLICATIONS[arguments.application](clients, password)
         )
@@ -70,7 +80,13 @@ def main() -> int:
                 else:
                     unexplained.append(difference)
                     print(difference, flush=True)
-    print(json.dumps({"requests": count, "documented": dict(explained), "not documented": len(unexplained)}))
+        for (case, expected), futures in results.items():
+            answers = [future.result() for future in futures]
+            if answers != [expected] * 2:
+                unexplained.append(case)
+                print(f"{case.__name__}: the cluster and the reference give {answers}, not {expected!r}")
+    counts = {"requests": count, "cases": len(cases), "documented": dict(explained)}
+    print(json.dumps(counts | {"not documented": len(unexplained)}))
     return int(bool(unexplained))
 
 

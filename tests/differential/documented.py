@@ -33,10 +33,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule("body", "", r"<hr>\n<address>…</address>"),
         Rule("body", "", r"((<meta name=.generator.|<generator>|<!-- generator)[^\n]*\n?)+"),
     ),
-    "Browser caching": (
-        Rule("cache-control", "max-age=(1209600|0)"),
-        Rule("expires", "present", "", r"\.(js|png)|\{|/wp-admin$"),
-    ),
+    "Browser caching": (Rule("cache-control", r"no-cache|max-age=\d+", ""),),
     "Cached pages": (
         Rule("cache-control", r"max-age=\d+, public", "", "^visitor GET"),
         Rule("vary", "Cookie", "", "^visitor GET"),
@@ -57,7 +54,6 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "Long headers": (Rule("x-own", request="case=long-header"),),
     "Rules in writable folders": (Rule("cache-control|vary|x-litespeed-cache-control", request=r"\{image\}"),),
     "Read-only code": (Rule("body", reference=".*(update-core.php|version-control).*", request="^editor GET"),),
-    "Row IDs": (Rule("body|location|x-wp-upload-attachment-id", r".*\d\}?", r".*\d\}?", "^editor POST /wp-json"),),
 }
 
 

@@ -76,6 +76,20 @@ switch ($_GET['case'] ?? 'echo') {
         }
         send_slowly('flush');
         break;
+    case 'job':
+        set_time_limit(0);
+        for ($end = time() + (int) $_GET['seconds']; time() < $end; sleep(5)) {
+            echo str_repeat('.', 10000);
+            flush();
+        }
+        echo ' finished';
+        break;
+    case 'large':
+        header('Content-Type: application/octet-stream');
+        for ($count = 0; $count < (int) $_GET['megabytes']; $count++) {
+            echo $content;
+        }
+        break;
     case 'session':
         session_start();
         echo $_SESSION['visits'] = ($_SESSION['visits'] ?? 0) + 1;

@@ -97,7 +97,7 @@ def get_running_release() -> str:
 def install_old_release(code: str, old: Path) -> dict[str, Any]:
     """Reinstall the site with the older release and its content, and measure the page rate."""
     result: dict[str, Any] = {}
-    converge("tasks/reset.py", *CONFIRM, "--data", "layer=vip,drupal")
+    converge("tasks/reset.py", *CONFIRM, "--data", "layer=vip,backup,drupal", "--data", "before=False")
     time_task(result, "install_s", "tasks/drupal.py", "--data", f"site_code={code}", "--data", f"drupal_archive={old}")
     converge("tasks/vip.py", "--data", "failover=fast")
     wait_for_healthy_cluster(300)

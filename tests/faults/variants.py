@@ -26,7 +26,7 @@ from tests.lab.nodes import find_health_problem
 from webha.settings.folder import NEW_CLUSTER_SETTINGS
 
 _DEFAULT = [name for name in VARIANTS if name not in (PLAIN, PACKAGED)]
-_RESET = ("tasks/reset.py", "-y", "--data", "confirm=hacloud")
+_RESET = ("tasks/reset.py", "-y", "--data", "confirm=hacloud", "--data", "before=False")
 Result = dict[str, Any]
 
 

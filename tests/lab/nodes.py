@@ -130,6 +130,13 @@ def converge(*arguments: str, inventory: str = "inventory.py", **environment: st
     return run
 
 
+def erase_site() -> None:
+    """Remove the site and its restore points, so that the next deploy installs another."""
+    converge(
+        "tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,backup,drupal", "--data", "before=False"
+    )
+
+
 def run_interactively(*arguments: str) -> str:
     """Run pyinfra, press Enter at its prompt, assert that it succeeds, and return its output."""
     command = network.build_hub_command("pyinfra", "inventory.py", *arguments)

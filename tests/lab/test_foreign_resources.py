@@ -10,7 +10,7 @@ pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
 SETTINGS = f"{DOCROOT}/sites/default/settings.php"
 VALUES = f"{DOCROOT}/sites/default/settings.webha.php"
-RESET = ("tasks/reset.py", "--data", "confirm=hacloud")
+RESET = ("tasks/reset.py", "--data", "confirm=hacloud", "--data", "before=False")
 
 
 @pytest.fixture

@@ -28,6 +28,7 @@ from tests.lab.nodes import (
     ROOT,
     VIP,
     converge,
+    erase_site,
     everywhere,
     find_active_node,
     lab,
@@ -160,7 +161,7 @@ def record_peak_memory() -> Iterator[dict[str, int]]:
 def test_site_of_5_gb_and_100000_files_is_imported_with_bounded_memory(tmp_path: Path) -> None:
     """Neither the control machine nor a node may hold the whole site in memory."""
     source = project(tmp_path / "project.tar", "5.0.0")
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     for step in ("apache", "drupal", "vip"):
         converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "drupal_install=False")
     files, database = (

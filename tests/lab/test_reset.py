@@ -20,6 +20,7 @@ from tests.lab.nodes import (
     wait_for_healthy_cluster,
 )
 from tests.lab.states import CLUSTER, Machines
+from webha.backup.local_points import KEPT_DIR
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils]
 
@@ -58,7 +59,8 @@ class TestResetAndInterruptedDeploys:
         )
         on("nodoha2", "; ".join(f"echo '# theirs' > {path}" for path in unmanaged_files))
         machines.state = None  # no cluster remains for later tests
-        converge("tasks/reset.py", "--data", "confirm=hacloud")
+        assert "The erased data is saved" in converge("tasks/reset.py", "--data", "confirm=hacloud").text
+        assert set(everywhere(f"ls {KEPT_DIR}/*/config | wc -l; rm -r {KEPT_DIR}").values()) == {"1"}
         kept = on("nodoha2", f"cat {' '.join(unmanaged_files)}; dpkg-query -W -f='${{Status}}' pacemaker")
         assert kept == "# theirs\n# theirs\ninstall ok installed"
         on("nodoha2", f"rm -r /etc/apache2 {unmanaged_files[1]}; rmdir $(dirname {unmanaged_files[1]})")

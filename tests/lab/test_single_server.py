@@ -18,6 +18,7 @@ from tests.lab.nodes import (
     ROOT,
     VIP,
     converge,
+    erase_site,
     everywhere,
     find_active_node,
     lab,
@@ -46,16 +47,17 @@ echo salt > data/meta/_htcookiesalt; tar -C .. -c site; rm -rf "$(dirname "$PWD"
 
 
 def deploy_site(*data: str) -> None:
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
-    for step in ("apache", "drupal", "vip"):
+    erase_site()
+    for step in ("apache", "drupal", "backups", "vip"):
         converge(f"tasks/{step}.py", *data)
     wait_for_healthy_cluster()
 
 
-def compare_with_reference(application: str) -> None:
+def compare_with_reference(application: str, *options: str) -> None:
     lab("reference", timeout=900)
     try:
-        print(lab("run", sys.executable, "-m", "tests.differential", application, Settings.server_name, timeout=900))
+        command = (sys.executable, "-m", "tests.differential", application, Settings.server_name, *options)
+        print(lab("run", *command, timeout=900))
     finally:
         lab("cut", reference.SERVER.name)
 
@@ -158,11 +160,8 @@ class TestWordPress:
         rows = everywhere("mariadb -NBe 'SET wsrep_sync_wait=1; SELECT a FROM drupal.wp_old'")
         assert rows == dict.fromkeys(ADDRESSES, "42")
 
-    def test_status_reports_a_converted_myisam_table_that_differs_between_nodes_until_repaired(
-        self, tmp_path: Path
-    ) -> None:
-        run_sql("CREATE TABLE split (a INT PRIMARY KEY) ENGINE=MyISAM; INSERT INTO split VALUES (1), (2), (3)")
-        run_sql("ALTER TABLE split ENGINE=InnoDB; CREATE TABLE counts (a INT) ENGINE=MEMORY")
+    def test_status_reports_a_table_that_differs_between_nodes_until_repaired(self, tmp_path: Path) -> None:
+        run_sql("CREATE TABLE split (a INT PRIMARY KEY); SET wsrep_on = OFF; INSERT INTO split VALUES (1), (2), (3)")
         # A table that has just changed is compared only if nothing is written meanwhile.
         (problem,) = next(filter(None, (read_layer(tmp_path, "drupal")["problems"] for _ in range(10))))
         command = problem.partition("where NODE has the right rows: ")[2]
@@ -213,5 +212,5 @@ def test_dokuwiki_on_the_cluster_differs_from_a_single_server_only_as_documented
         "apache_packages": json.dumps([*Settings.apache_packages, *libraries]),
     }
     deploy_site(*(word for name, value in settings.items() for word in ("--data", f"{name}={value}")))
-    compare_with_reference("dokuwiki")
+    compare_with_reference("dokuwiki", "--long")
     assert set(everywhere(f"cat {DOCROOT}/.webha-site/.webha-writable/data/pages/compared.txt").values()) == {"Año"}

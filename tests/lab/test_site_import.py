@@ -13,6 +13,7 @@ from tests.lab.nodes import (
     ROOT,
     VIP,
     converge,
+    erase_site,
     everywhere,
     expect_refusal,
     lab,
@@ -48,7 +49,7 @@ def fetch(path: str) -> str:
 
 @pytest.fixture(scope="module", autouse=True)
 def _deployed_project(source: Path) -> None:
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     for step in ("apache", "drupal", "vip"):
         converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "drupal_install=False")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.nodes import VIP, converge, find_active_node, lab, on, pyinfra
+from tests.lab.nodes import VIP, converge, erase_site, find_active_node, lab, on, pyinfra
 from tests.lab.publisher import REDIRECTING_PLUGIN, URL, publish_plugin, run_publisher
 from tests.lab.test_wordpress import APP, run_site_steps
 from webha.patch.packages import hash_files
@@ -30,7 +30,7 @@ def published() -> Iterator[Path]:
 @pytest.fixture(scope="module")
 def source(tmp_path_factory) -> Path:
     """Return a folder with Debian's WordPress, which the cluster serves from it."""
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     run_site_steps()
     folder = tmp_path_factory.mktemp("source")
     code_dir = f"$(dirname $(realpath {get_document_root()}/index.php))"

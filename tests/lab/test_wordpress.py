@@ -21,6 +21,7 @@ from tests.lab.nodes import (
     VIP,
     Run,
     converge,
+    erase_site,
     everywhere,
     find_active_node,
     lab,
@@ -40,7 +41,7 @@ def run_site_steps(*options: str) -> list[Run]:
 
 @pytest.fixture(scope="module", autouse=True)
 def _installed() -> None:
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     run_site_steps()
 
 
@@ -257,7 +258,7 @@ def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path:
     (account / "mysql/user_wp.sql").write_bytes(gzip.decompress((export_dir / "database.sql.gz").read_bytes()))
     backup = shutil.make_archive(str(account), "gztar", tmp_path, account.name)
 
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "drupal_install=False")
     assert f"{account.name}/homedir/mail" in deploy.text.partition("not used for that: ")[2]
     converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
@@ -271,7 +272,7 @@ def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path:
 @pytest.mark.long
 def test_plain_php_app_shows_a_placeholder_page_until_a_custom_site_is_deployed(tmp_path: Path) -> None:
     """``app = "php"`` first serves a placeholder page, and then the site that tasks/site.py deploys."""
-    converge("tasks/reset.py", "--data", "confirm=hacloud", "--data", "layer=vip,drupal")
+    erase_site()
     php_app = ("--data", "app=php")
     for step in ("apache", "drupal", "vip"):
         converge(f"tasks/{step}.py", *php_app)

@@ -45,7 +45,7 @@ class LabSequence(Sequence):
         lab_folder.change_settings(**changes[number % len(changes)])
         self.run(name, "deploy")
 
-    def toggle_site(self, name: str, _number: int) -> None:
+    def toggle_site(self, _name: str, _number: int) -> None:
         """Remove the third site from the settings, or add it again. Its data must return with it."""
         site = self.sites[OTHER]
         if site.is_served:
@@ -53,7 +53,7 @@ class LabSequence(Sequence):
         site.is_served = not site.is_served
         names = (STAGING, OTHER) if site.is_served else (STAGING,)
         lab_folder.change_settings(further_sites={name: lab_folder.FURTHER_SITES[name] for name in names})
-        self.run(name, "deploy")
+        self.run(OTHER, "deploy", saves="" if site.is_served else "copy")
 
     def patch(self, _name: str, number: int) -> None:
         """Add a plugin from its publisher to the live site, whose source is first made equal to its release."""
@@ -77,6 +77,10 @@ class LabSequence(Sequence):
     def clean(self, name: str, _number: int) -> None:
         """Clean the site, which must change none of its rows and uploads."""
         self.run(name, "clean", "--site", name, *CONFIRM)
+
+    def live(self, name: str, _number: int) -> None:
+        """Make the sites live again, which must change none of their data and restore points."""
+        self.run(name, "live")
 
     def switch_folder(self, _name: str, number: int) -> None:
         """Let the other admin run the next commands. The second admin begins with a deploy, which must be refused."""

@@ -23,7 +23,7 @@ COMMANDS = (
         "rotate",
     ),
 )
-LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair", "clean")  # these need real nodes
+LAB_COMMANDS = ("deploy", "maintenance", "toggle-site", "patch", "repair", "clean", "live")  # these need real nodes
 INTERRUPTIBLE = ("restore", "restore-point", "restore-database", "copy", "update-with-commands", "import-again")
 
 Pair = tuple[str, str]

@@ -174,7 +174,7 @@ class Sequence:
         if site.export is None:
             self.export(name, number)
         dump, files = f"export-{name}/database.sql.gz", f"export-{name}/files.tar.gz"
-        arguments = ("import", "--site", name, "--database", dump, "--files", files)
+        arguments = ("import", "--site", name, "--database", dump, "--files", files, "--force")
         self.run(name, *arguments, codes=(REFUSED,))
         self.check_sites()
         self.driver.empty_database(name)

@@ -22,7 +22,7 @@ LIST_SCRIPT = load_script(
 TAG_DESCRIPTIONS = {
     repository.BEFORE_RESTORE_TAG: "saved before a restore or an import",
     repository.BEFORE_COPY_TAG: "saved before a copy",
-    repository.BEFORE_RESET_TAG: "saved before a reset",
+    repository.BEFORE_RESET_TAG: "saved before a reset or the site's removal",
     repository.FIRST_TAG: "made by a deploy",
     repository.QUIET_TAG: "the site was quiet",
     repository.INCONSISTENT_TAG: "database and files from different moments",

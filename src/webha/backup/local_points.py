@@ -7,13 +7,14 @@ from shlex import quote
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.backup.facts import RestorePoints
+from webha.backup.facts import RepositoryListing, RestorePoints
 from webha.ground import probe, shell
 from webha.ground.fact import Probe
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.node_progress import call_with_progress
+from webha.run.refusal import refuse_run
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.site.facts import SiteInstallation, SiteReleases
@@ -138,7 +139,7 @@ def save_before_reset(sites: Sequence[Site], nodes: Sequence[str], erased_reposi
 
     def save_sites() -> None:
         try:
-            points = [f"{_create_point(nodes, site, BEFORE_RESET_TAG)} ({site.name})" for site in sites]
+            points = {site.name: _create_point(nodes, site, BEFORE_RESET_TAG) for site in sites}
             if erased_repository:
                 all_nodes.run_on_all(
                     nodes, shell.build_script(load_script("backup/keep_repository"), erased_repository, copy)
@@ -147,10 +148,46 @@ def save_before_reset(sites: Sequence[Site], nodes: Sequence[str], erased_reposi
             raise PyinfraError(
                 f"nothing was erased, because it could not be saved first: {error}. {SKIP_HINT}"
             ) from error
+        names = ", ".join(f"{point} ({site})" for site, point in points.items())
         add_closing_note(
-            f"The erased data is saved as the restore point {', '.join(points)}"
+            f"The erased data is saved as the restore point {names}"
             + (f", in {copy} on each node" if erased_repository else "")
-            + f". It is kept for at least {KEEP_UNDO_DAYS} days. To get it back: {TaskHint('restore', live=True)}"
+            + f". It is kept for at least {KEEP_UNDO_DAYS} days. To get it back before another deploy: "
+            + str(TaskHint("restore", live=True))
         )
 
     yield from run_or_refuse(save_sites)
+
+
+@operation()
+def save_removed_site(site: Site, nodes: Iterable[str]) -> Commands:
+    """Create the last restore point of a site that is about to be removed. Run this on one node only.
+
+    + site: the site
+    + nodes: names of all nodes in the cluster
+
+    Example::
+
+        save_removed_site(site=settings.locate_further_site("shop"), nodes=["web1", "web2", "web3"])
+    """
+
+    def save_site() -> None:
+        try:
+            _create_point(nodes, site, BEFORE_RESET_TAG)
+        except PyinfraError as error:  # its data stays, and require_saved_site guards that
+            add_final_note(f"The site {site.name} could not be saved: {error}")
+
+    yield from run_or_refuse(save_site)
+
+
+def require_saved_site(site: Site, cluster: str) -> None:
+    """Refuse the run unless the site's newest restore point is the one from its removal."""
+    listing = host.get_fact(RepositoryListing, until="")
+    points = [
+        point for point in (listing.points if listing else ()) if (point.site, point.cluster) == (site.name, cluster)
+    ]
+    if not points or BEFORE_RESET_TAG not in points[-1].tags:
+        refuse_run(
+            f"no restore point has the last state of {site.name}. To get one, put the site back into further_sites, "
+            f"deploy, and remove it again. {SKIP_HINT}"
+        )

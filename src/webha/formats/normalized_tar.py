@@ -40,7 +40,15 @@ BLOCK_BYTES = 4096
 MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/import-formats.md
 _MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
 _PROGRESS_TEMPLATE = "{count} files, {mb} MB"
-_SETTINGS_NAMES = ("wp-config.php", "wp-config.local.php", ".env", "settings.php", "settings.local.php")
+_SETTINGS_NAMES = (
+    "wp-config.php",
+    "wp-config.local.php",
+    ".env",
+    "settings.php",
+    "settings.local.php",
+    ".htaccess",
+    ".user.ini",
+)
 _LFS_POINTER_SIZES = range(120, 150)  # three lines, of which only the size varies (git-lfs's specification)
 _MACOS_METADATA_NAMES = ("__MACOSX", ".DS_Store")
 

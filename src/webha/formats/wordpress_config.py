@@ -12,6 +12,7 @@ SALT_NAMES = tuple(
 _MANAGED_NAME = re.compile(
     r"DB_\w+|ABSPATH|WP_HOME|WP_SITEURL|COOKIEHASH|DISALLOW_FILE_(MODS|EDIT)|AUTOMATIC_UPDATER_DISABLED"
     r"|WP_AUTO_UPDATE_CORE|DISABLE_WP_CRON|FS_METHOD|FTP_\w+"
+    r"|WP_DEBUG\w*|SCRIPT_DEBUG|SAVEQUERIES|WP_CACHE|WPLANG|FS_CHMOD_\w+"
 )
 _MULTISITE_NAME = re.compile(r"(WP_ALLOW_)?MULTISITE|SUBDOMAIN_INSTALL|\w+_CURRENT_SITE|SUNRISE")
 _LAYOUT_NAME = re.compile(r"UPLOADS|(WP_CONTENT|WP_PLUGIN|WPMU_PLUGIN)_(DIR|URL)")
@@ -39,8 +40,10 @@ class WordpressConfig:
 
     @property
     def salts(self) -> dict[str, str]:
-        """The constants on which cookies and encrypted values depend."""
+        """The constants on which cookies, encrypted values and the stored texts depend."""
         values = {name: self.constants.get(name) for name in (*SALT_NAMES, "COOKIEHASH")}
+        if not (self.constants.get("DB_CHARSET") or "utf8").lower().startswith("utf8"):
+            values |= {name: self.constants.get(name) for name in ("DB_CHARSET", "DB_COLLATE")}
         if values["COOKIEHASH"] is None and (url := self.constants.get("WP_SITEURL")):
             # wp_cookie_constants in default-constants.php
             values["COOKIEHASH"] = md5(url.rstrip("/").encode(errors="replace"), usedforsecurity=False).hexdigest()

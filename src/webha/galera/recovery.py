@@ -5,6 +5,9 @@ from webha.galera.state import GaleraNodeState, GaleraNodeStates
 
 # Without grastate.dat, Galera skips its safe_to_bootstrap check
 _FORCE_BOOTSTRAP_COMMAND = f"rm -f {DATADIR}/grastate.dat; galera_new_cluster"
+_BOOTSTRAP_COMMAND = (
+    f"sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' {DATADIR}/grastate.dat && galera_new_cluster"
+)
 
 
 def describe_unknown_age_problem(members: GaleraNodeStates, site_database: str = "") -> str:
@@ -146,18 +149,14 @@ def _describe_recovery_steps(members: GaleraNodeStates) -> str:
         summary += f"; {qualifier}{most_advanced} is the most advanced (seqno {positions[most_advanced]})"
         bootstrap_node = most_advanced
     manual_intro = f"If {', '.join(unreachable)} never returns" if unreachable else "By hand"
-    # Once the others have moved on, Galera may admit a node that has commits of its own and let it keep them.
-    rejoin_warning = (
-        f"; if {', '.join(unreachable)} is ever started again, run 'rm /var/lib/mysql/grastate.dat' there first"
-        if unreachable
-        else ""
-    )
-    forced_alternative = f" (on {', '.join(without_position)} '{_FORCE_BOOTSTRAP_COMMAND}')" if without_position else ""
+    # A missing node may have commits of its own. A new history forces it to take a full copy when it returns.
+    bootstrap = _FORCE_BOOTSTRAP_COMMAND if unreachable else _BOOTSTRAP_COMMAND
+    needs_force = without_position and not unreachable
+    forced_alternative = f" (on {', '.join(without_position)} '{_FORCE_BOOTSTRAP_COMMAND}')" if needs_force else ""
     return (
         f"{summary}. {manual_intro}: on {', '.join(sorted([*with_history, *without_position]))} 'systemctl stop "
         "webha-galera-keeper; timeout 30 systemctl stop mariadb; systemctl kill -s KILL mariadb' (one that waits for "
-        f"the others does not stop by itself) and compare the output of 'galera_recovery'; on {bootstrap_node} \"sed "
-        "-i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat && "
-        f"galera_new_cluster\"{forced_alternative}; on the others 'systemctl start mariadb', one at a time; "
-        f"on all 'systemctl start webha-galera-keeper'{rejoin_warning}"
+        f"the others does not stop by itself) and compare the output of 'galera_recovery'; on {bootstrap_node} "
+        f"\"{bootstrap}\"{forced_alternative}; on the others 'systemctl start mariadb', one at a time; "
+        f"on all 'systemctl start webha-galera-keeper'"
     )

@@ -71,7 +71,7 @@ def repository(
             slug="mariadb",
             uri="https://deb.mariadb.org/11.8/debian",
             suite="trixie",
-            key="files/mariadb-keyring.pgp",
+            key="keys/mariadb-keyring.pgp",
             fingerprint="177F 4010 FE56 CA33 3630 0305 F165 6F24 C74C D1D8",
         )
     """

@@ -179,7 +179,7 @@ class GitSource(FolderSource):
             git("-C", str(clone), "remote", "add", "origin", self.checkout.url)
         git("-C", str(clone), "fetch", "--quiet", "--update-head-ok", str(self.checkout.path), f"{branch}:{branch}")
         return (
-            f"the updates are the commit {patch.commit[:10]}. Push and merge it, or the next update undoes them: "
+            f"the updates are the commit {patch.commit[:10]}. Push and merge it, or the next update is refused: "
             f"git -C {clone.name} push origin {branch}"
         )
 

@@ -67,6 +67,7 @@ class TaskOptions:
     before: bool = True
     check_pages: bool = True
     downgrade: bool = False
+    force: bool = False
     empty_files: bool = False
     closed: bool = False
     replace: bool = False

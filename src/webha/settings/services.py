@@ -236,7 +236,7 @@ class ServiceSettings:
     # reports it.
     site_mail_relay: Annotated[types.MailRelay | None, Setting("apache watch", Trait.DESTINATION, Risk.ALERTS)] = None
 
-    # False: the site does not need mail. PHP's mail() then fails, and nothing is queued or reported.
+    # False: the site does not need mail. Nothing is then queued or reported.
     site_mail: Annotated[bool, Setting("apache", Trait.INHERITED, Risk.ALERTS)] = True
 
     # The user name for logging in to the mail server (site_mail_relay). Write the password into

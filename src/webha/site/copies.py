@@ -200,5 +200,10 @@ def erase_further_site(where: Site) -> Commands:
         )
         add_final_note(f"the site {where.name} is erased. Its restore points and its files in secrets/ are kept.")
         if context.get_settings().repository is not None:
-            action = "this as far as its last restore point allows, put the site back into further_sites, and run"
+            action = "this, put the site back into further_sites, and run"
             add_undo_note(action, "restore", where.name, {})
+
+
+def has_data(site: Site) -> bool:
+    state = read_site_state(site)
+    return state is None or bool(state.tables)

@@ -22,7 +22,7 @@ from webha.site import settings_files
 from webha.site.decisions import build_trusted_host_patterns
 from webha.site.facts import AptCandidate, SiteInstallation, SiteReleases
 from webha.site.manifest import TWIG_CACHE, get_installer_path
-from webha.site.source import own_code
+from webha.site.source import guards, own_code
 from webha.site.source.archive import Release, find_application_root
 from webha.site.source.download import choose_release
 from webha.site.source.feed import read_release_settings
@@ -49,7 +49,7 @@ class FirstRelease:
 
 
 def plan_first_release(data: Settings) -> FirstRelease:
-    """Choose a deploy's release, and warn if the web installer stays open. Only the first node has a plan."""
+    """Choose a deploy's release. Only the first node has a plan."""
     if not context.is_first_node():
         return FirstRelease()
     state = host.get_fact(SiteInstallation, **data.site.storage)
@@ -60,7 +60,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
     elif not has_code:  # only an update follows a branch
         named = context.call_or_abort(_build_git_release, data, is_local, None)
     if named is not None and state is not None and not has_code:
-        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local, data.php_version)
+        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local, data)
         _add_source_note(data.site)
         _add_language_note(data.site, named)
         _add_settings_notes(data.site, named)
@@ -81,17 +81,23 @@ def plan_update(data: Settings) -> RequestedRelease:
         release = context.call_or_abort(_build_git_release, data, is_local, volume)
     else:
         release = _choose_release(data, None)
-    return context.call_or_abort(_resolve_compatible_release, release, is_local, data.php_version)
+    return context.call_or_abort(_resolve_compatible_release, release, is_local, data)
 
 
-def _resolve_compatible_release(release: Release, is_local: bool, php_version: str | None) -> RequestedRelease:
+def _resolve_compatible_release(release: Release, is_local: bool, data: Settings) -> RequestedRelease:
     """Resolve a release, and check a local archive against the node's PHP. A URL is checked after its download."""
     requested = resolve_release(release, is_local)
     if not (release.is_url or release.origin or release.package_version):
-        require_compatible_php(
-            Path(release.archive).expanduser(), release.app, context.get_debian_release(), php_version
-        )
+        _require_runnable_code(release, data)
     return requested
+
+
+def _require_runnable_code(release: Release, data: Settings) -> None:
+    archive = Path(release.archive).expanduser()
+    require_compatible_php(archive, release.app, context.get_debian_release(), data.php_version)
+    code = find_application_root(archive, release.app)
+    guards.require_decided_php_settings(code, data.php_settings)
+    guards.require_no_lfs_pointers(code)
 
 
 def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | None) -> Release | None:
@@ -110,7 +116,7 @@ def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | No
     if volume and resolve_release(release, is_local).name in volume.placed:
         return release
     release = own_code.build_commit(checkout, origin, data, read_running_version(site))
-    require_compatible_php(Path(release.archive), site.app, context.get_debian_release(), site.php_version)
+    _require_runnable_code(release, data)
     return release
 
 
@@ -150,6 +156,8 @@ def _add_settings_notes(site: ConfiguredSite, release: Release) -> None:
     source = Path(release.archive).expanduser()
     if site.source and not site.staging_of and source.is_file():
         settings = context.call_or_abort(read_old_settings, source, site.app)
+        if settings:
+            context.call_or_abort(settings.require_decision)
         for note in settings.describe_losses() if settings else ():
             summary.add_final_note(site.message_prefix + note)
 

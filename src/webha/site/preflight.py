@@ -6,7 +6,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.ground.verdict import Action
-from webha.run import context, summary, survey
+from webha.run import context, survey
 from webha.settings.further_sites import ALL_SITES
 from webha.settings.schema import Settings
 from webha.site.decisions import find_app_mismatches, find_data_conflicts
@@ -75,9 +75,9 @@ def require_clear_restore(data: Settings, requested: object, *, is_partial: bool
             f"({OptionHint('site', 'all')})"
         )
     if is_bare and requested == FIRST_SITE and data.further_sites:
-        summary.add_final_note(
-            f"Not restored: {', '.join(data.further_sites)}. Run {TaskHint('restore', site='NAME')} for each before "
-            "the next deploy, which would install new, empty sites."
+        raise PyinfraError(
+            f"the next deploy would install {', '.join(data.further_sites)} as new, empty sites: restore all sites "
+            f"({OptionHint('site', 'all')}), or take those out of further_sites"
         )
     if is_partial or not is_bare:
         context.call_or_abort(partial(data.select_sites, allow_all=not is_partial), requested)

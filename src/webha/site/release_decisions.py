@@ -137,8 +137,9 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     if not confirmed:
         return refuse(
             f"the database has changed since {target}: going back restores it as it was when {target} was replaced, "
-            "and discards what was written since (a dump of it stays beside the release): to go on, "
-            f"repeat with {OptionHint('confirm', 'CLUSTER')}, giving the cluster's name"
+            "and discards what was written since (a dump of it is kept for 30 days): to go on, "
+            f"repeat with {OptionHint('confirm', 'CLUSTER')}, giving the cluster's name. To keep the data, deploy "
+            f"the former code with {TaskHint('site', downgrade=True)}"
         )
     return Verdict(Action.RESTORE, f"the database goes back with the release {target}")
 
@@ -158,7 +159,7 @@ def _decide_rollback_without_dump(volume: ReleaseState, target: str) -> Verdict:
         return Verdict(Action.CHANGE, "only static files differ")
     return refuse(
         f"the database of the release {target} was not saved, so the site cannot be rolled back to it in one step. Go "
-        f"back one release at a time, or deploy its code again with {TaskHint('site')}, which keeps the current data"
+        f"back one release at a time, or keep the data and deploy its code with {TaskHint('site', downgrade=True)}"
     )
 
 

@@ -13,6 +13,7 @@ from shlex import quote
 from webha.ground.conversions import JsonSerializable
 from webha.ground.problem import STATUS_HINT, Problem, build_problem
 from webha.ground.text import split_lines
+from webha_node.system.hints import TaskHint
 from webha_node.system.sql import quote_identifier
 
 MAX_DETAILED_TABLES = 5  # tables that are reported together with their fix
@@ -24,8 +25,8 @@ _KEY_COLUMN = "webha_row"
 class TableProblem(JsonSerializable):
     """A table that is unsuitable for Galera, with the reason (``why``) and the SQL fix (``mend``).
 
-    If only one node has the correct rows, the fix must run on that node. It starts with USE, because a point-in-time
-    restore replays only statements that ran in the site's database.
+    The fix is empty if a deploy repairs the table. It starts with USE, because a point-in-time restore replays only
+    statements that ran in the site's database.
     """
 
     name: str
@@ -42,11 +43,7 @@ def parse_table_problems(database: str, output: str) -> tuple[TableProblem, ...]
     for line in filter(None, split_lines(output)):
         name, engine, auto_increment_column, has_primary_key = line.split("\t")
         if engine != "InnoDB":
-            problems.append(
-                TableProblem(
-                    name, f"is {engine}, which Galera does not replicate", _build_innodb_conversion_sql(database, name)
-                )
-            )
+            problems.append(TableProblem(name, f"is {engine}, which Galera does not replicate", ""))
         if has_primary_key != "1":
             problems.append(
                 TableProblem(name, "has no primary key", _build_primary_key_sql(database, name, auto_increment_column))
@@ -63,16 +60,18 @@ def build_table_problem(code: str, text: str, command: str, advice: str) -> Prob
 
 def describe_table_problems(problems: tuple[TableProblem, ...]) -> list[Problem]:
     """Return a problem with the fix for each of the first few tables, and one that lists the rest."""
-    found = [
-        build_table_problem(
-            "table-unsuitable", f"the table {table.name} {table.why}", f"mariadb -e {quote(table.mend)}", table.mend
-        )
-        for table in problems[:MAX_DETAILED_TABLES]
-    ]
+    found = [_describe_table_problem(table) for table in problems[:MAX_DETAILED_TABLES]]
     if others := [table.name for table in problems[MAX_DETAILED_TABLES:]]:
         text = f"the same is true of {len(others)} more tables: {', '.join(others)}"
         found.append(build_problem("table-unsuitable", text, STATUS_HINT, ""))
     return found
+
+
+def _describe_table_problem(table: TableProblem) -> Problem:
+    text = f"the table {table.name} {table.why}"
+    if not table.mend:
+        return build_problem("table-unsuitable", text, TaskHint("deploy"))
+    return build_table_problem("table-unsuitable", text, f"mariadb -e {quote(table.mend)}", table.mend)
 
 
 def _build_primary_key_sql(database: str, name: str, auto_increment_column: str) -> str:
@@ -80,15 +79,3 @@ def _build_primary_key_sql(database: str, name: str, auto_increment_column: str)
     key = f"PRIMARY KEY ({quote_identifier(auto_increment_column)})" if auto_increment_column else ""
     new_column = f"COLUMN {_KEY_COLUMN} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY INVISIBLE"
     return f"USE {quote_identifier(database)}; ALTER TABLE {quote_identifier(name)} ADD {key or new_column};"
-
-
-def _build_innodb_conversion_sql(database: str, name: str) -> str:
-    """Return the SQL that converts a table to InnoDB and replicates this node's rows to all nodes.
-
-    With ALTER TABLE … ENGINE alone, each node would keep its own rows.
-    """
-    old, new, backup = (quote_identifier(table) for table in (name, f"{name}_new", f"{name}_old"))
-    return (
-        f"USE {quote_identifier(database)}; CREATE TABLE {new} LIKE {old}; ALTER TABLE {new} ENGINE=InnoDB; "
-        f"INSERT INTO {new} SELECT * FROM {old}; RENAME TABLE {old} TO {backup}, {new} TO {old};"
-    )

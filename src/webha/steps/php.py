@@ -8,6 +8,7 @@ from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files, render_sites_slice
 from webha.apache.validation import build_fpm_validator, build_php_validator
+from webha.backup import local_points
 from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
 from webha.machine import validation
@@ -158,6 +159,14 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
     )
 
     for name in host.loop(tier.removed_sites):  # type: ignore[no-untyped-call]
+        if data.repository is not None:
+            local_points.save_removed_site(
+                name=f"Apache: last restore point of {name}",
+                site=data.locate_further_site(name),
+                nodes=[node.name for node in context.get_run_hosts()],
+                _if=context.is_first_node,
+            )
+
         for _, part in host.loop(list_site_parts(name)):  # type: ignore[no-untyped-call]
             remove_part(name=f"Apache: {part.name} removed", part=part)
         summary.add_result_note(

@@ -91,6 +91,7 @@ def plan_replacement(
     file_count: int = 0,
     *,
     guard: EmptyUploadGuard | None = None,
+    trusts_times: bool = False,
 ) -> Iterator[FilePlan]:
     """Compare the site's folder ``root`` with its replacement ``files``, and track the site's later changes.
 
@@ -103,7 +104,9 @@ def plan_replacement(
     settings = [f"/{folder}/{glob}" for glob in own_settings.list_shared_globs(uploads_of)] if uploads_of else []
     current = healing.find_readable_copy(brick, root)
     excluded = Exclusions(*EXCLUDED_PATHS, *settings)
-    comparison = Comparison(files, current, excluded, skips_empty_file=guard.keep_if_filled if guard else None)
+    comparison = Comparison(
+        files, current, excluded, trusts_times=trusts_times, skips_empty_file=guard.keep_if_filled if guard else None
+    )
     unwatched = Exclusions(*EXCLUDED_PATHS, f"/{RELEASES_DIR}")  # the caller holds the lock of the releases
     with watch_brick(Path(brick.brick), current, root, unwatched) as changes:
         started_at = time.time()

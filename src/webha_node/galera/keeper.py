@@ -12,7 +12,7 @@ Two nodes never both bootstrap, and a node that lacks a commit never bootstraps,
 - Before a bootstrap, every mariadbd is stopped, its position is read from its disk, and all nodes must belong to the
   same cluster. An acknowledged commit is on the disk of the node that accepted it (innodb_flush_log_at_trx_commit=1),
   and within one cluster the seqno orders all commits. The node with the highest seqno therefore has every commit.
-  Histories with the same UUID diverge only if an administrator bootstraps while a node is missing.
+  The manual's bootstrap without a node starts a new UUID, so histories with the same one do not diverge.
 - Nodes with the same UUID and seqno have the same state, so any of them may bootstrap. All nodes compute the same
   choice: first by safe_to_bootstrap, then by inventory order.
 - grastate.dat names no cluster during a schema change or a state transfer, and after an inconsistency. Such a node's

@@ -48,6 +48,10 @@ def _find_path_problems(values: Values) -> Iterable[Problem]:
     return path_problems.find_problems(values.name, values.nodes, values.render_port) if values.paths else ()
 
 
+def _build_activity_check(codes: tuple[str, ...], interval: float) -> Check:
+    return Check(codes, lambda values: site_activity.find_problems(values.root, values.brick, codes), interval)
+
+
 PATH_CHECK = Check(path_problems.CODES, _find_path_problems, interval=0)  # webha-watch runs it for fewer nodes
 CHECKS = (
     PATH_CHECK,
@@ -55,7 +59,8 @@ CHECKS = (
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
     Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=300),
     Check(site_limits.CODES, lambda values: site_limits.find_problems(values.root, values.brick, values.cluster), 30),
-    Check(site_activity.CODES, lambda values: site_activity.find_problems(values.root, values.brick)),
+    _build_activity_check(site_activity.ALERT_CODES, interval=60),
+    _build_activity_check(site_activity.NOTE_CODES, interval=0),
     Check((insecure_versions.CODE,), lambda values: insecure_versions.find_problems(values.root), is_in_status=False),
 )
 

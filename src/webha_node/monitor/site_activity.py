@@ -3,7 +3,7 @@
 import os
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
@@ -16,7 +16,7 @@ from webha_node.system.hints import TaskHint
 from webha_node.system.progress import format_duration
 from webha_node.web.front_page import LOGIN_FILE
 
-CODES = ("site-quiet", "site-quiet-visited", "mail-waiting")
+ALERT_CODES, NOTE_CODES = ("site-quiet-visited", "mail-waiting"), ("site-quiet",)
 ACCESS_LOG = Path("/var/log/apache2/access.log")
 MIN_VISITORS = 5  # addresses; an owner who tries the copy has fewer
 _LOG_TAIL_BYTES = 2 << 20
@@ -24,7 +24,11 @@ _LOG_TAIL_BYTES = 2 << 20
 _REQUEST_PATTERN = re.compile(rb'(?m)^(\S+) .*" [23]\d\d \S+ "https?://([\w.-]+\.[A-Za-z][\w-]+)[:/"]')
 
 
-def find_problems(volume: str, brick: str) -> Iterator[Problem]:
+def find_problems(volume: str, brick: str, codes: Container[str]) -> list[Problem]:
+    return [problem for problem in _check_sites(volume, brick) if problem.code in codes]
+
+
+def _check_sites(volume: str, brick: str) -> Iterator[Problem]:
     modes = mode.read_local_modes()
     for name in sorted(folder.name for folder in sites.CONFIG_DIR.glob("*")) or [sites.FIRST_SITE]:
         if (sites.CONFIG_DIR / name / LOGIN_FILE).exists():  # a staging site

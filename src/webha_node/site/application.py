@@ -76,6 +76,7 @@ class UpdateCommands:
     dumps_database: bool = True
     check_paths: Sequence[str] = ()
     allows_downgrade: bool = False
+    keeps_shared_files: bool = False
 
 
 @dataclass(frozen=True)

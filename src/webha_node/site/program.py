@@ -36,6 +36,7 @@ from webha_node.site import (
     ownership,
     release_store,
     replacement,
+    shared_changes,
     versions,
     web_server,
     writable,
@@ -118,18 +119,20 @@ def activate_release(application: Application, release: str, before: str, **comm
     ``before`` is the release name to give to code that is still stored directly at the top of the volume.
     """
     recover_interrupted_change(application)
-    if layout.get_current_release(application.root) != release:
-        if not UpdateCommands(**commands).allows_downgrade:
-            _require_no_downgrade(application.root, release)
+    current, update = layout.get_current_release(application.root), UpdateCommands(**commands)
+    if current != release:
+        if current and not update.allows_downgrade:
+            _require_no_downgrade(application.root, current, release)
+        if current and not update.keeps_shared_files:
+            shared_changes.require_effective_changes(application.root, current, release)
         writable.create_folders(application.root, release)
-        entry = change.change_release(application, release, before, print, commands=UpdateCommands(**commands))
+        entry = change.change_release(application, release, before, print, commands=update)
         print_change_result(application, entry)
     web_server.record_served_release(application.root)
 
 
-def _require_no_downgrade(root: Path, release: str) -> None:
-    current = layout.get_current_release(root)
-    if current and (downgrades := versions.find_downgrades(root, current, release)):
+def _require_no_downgrade(root: Path, current: str, release: str) -> None:
+    if downgrades := versions.find_downgrades(root, current, release):
         raise ChangeRefusedError(
             f"this would undo updates, which may be security fixes: {', '.join(downgrades[:10])}. Deploy code that has "
             f"them, such as the newest commit. If you want the older versions, add {OptionHint('downgrade', True)}"
@@ -254,6 +257,7 @@ def import_database_or_uploads(
     *,
     unpacked_bytes: int = 0,
     salts: dict[str, str] | None = None,
+    accepts_damage: bool = False,
 ) -> None:
     """Import a database dump or an archive of uploads from ``path``, and then delete that file.
 
@@ -261,7 +265,9 @@ def import_database_or_uploads(
     """
     try:
         if what == "database":
-            importer.import_database(application, application.site.database, Path(path), checksum, salts=salts)
+            importer.import_database(
+                application, application.site.database, Path(path), checksum, salts=salts, accepts_damage=accepts_damage
+            )
             reopen_imported_site(application)
             verify_imported_front_page(application)
         else:

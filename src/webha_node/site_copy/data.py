@@ -16,7 +16,7 @@ from webha_node.gluster.healing import LocalBrick
 from webha_node.site import apps, journal, layout, ownership, release_store, replacement, web_server, writable
 from webha_node.site.application import Application, UpdateCommands
 from webha_node.site.model import Site
-from webha_node.site.transfer import importer
+from webha_node.site.transfer import importer, local_settings
 from webha_node.sql import database
 from webha_node.sql.database import DatabaseError
 from webha_node.system.hints import TaskHint
@@ -63,7 +63,7 @@ def _replace_data(
     if app.family == apps.WORDPRESS.name:
         rewrite_style_sheets(files / app.shared, source.hosts.split(), target.hosts.split()[0])
     with ExitStack() as stack:
-        plan = stack.enter_context(plan_replacement(files, root, area.brick, uploads_of=app))
+        plan = stack.enter_context(plan_replacement(files, root, area.brick, uploads_of=app, trusts_times=True))
         table_bytes = database.measure_tables(source.database).with_indexes
         database.require_table_space(target.database, table_bytes, {Path(area.brick.brick): plan.growth})
         stack.callback(writable.delete_discarded_folders, root)
@@ -82,12 +82,14 @@ def _replace_data(
         layout.switch_release(root, request.new_release)
         web_server.follow_current_release(root)
         rewrite_urls = partial(_rewrite_wordpress_urls, application, source, request)
+        local_settings.copy_charset(Path(source.root), root, app)
         importer.import_database(
             application,
             target.database,
             area.dump_file,
             f"copy of {source.name}",
             rewrite_urls if app.family == apps.WORDPRESS.name else None,
+            accepts_damage=True,  # the original has it too
         )
     application.reload_web_server()
     try:

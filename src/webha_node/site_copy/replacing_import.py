@@ -40,7 +40,12 @@ def replace_data(site: Site, brick: LocalBrick, request: protocol.ReplaceData) -
             forget_rollbacks(root)
             importer.begin_import(site.database)
             importer.import_database(
-                application, site.database, Path(request.dump), request.checksum, salts=request.salts
+                application,
+                site.database,
+                Path(request.dump),
+                request.checksum,
+                salts=request.salts,
+                accepts_damage=request.accepts_damage,
             )
             Path(request.dump).unlink()
         elif request.has_tables:

@@ -106,15 +106,13 @@ def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
     if charset_warning:
         return [
             (
-                "LETTERS WERE LOST: the dump has text in another character set than it says "
-                f"({decode_for_display(charset_warning)}), and some characters became ?. Erase the site, "
-                "convert the dump (iconv -f windows-1252 -t utf-8), and import it again"
+                "the dump has text in another character set than it says "
+                f"({decode_for_display(charset_warning)}), so some letters become ?. Convert the dump "
+                "(iconv -f windows-1252 -t utf-8)"
             )
         ]
     return (
-        [f"{count} values did not fit, and were changed. The first: {decode_for_display(first_warning)}"]
-        if count
-        else []
+        [f"{count} values do not fit, and are changed. The first: {decode_for_display(first_warning)}"] if count else []
     )
 
 

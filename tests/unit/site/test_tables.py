@@ -15,7 +15,6 @@ CREATE TABLE keyed (a INT PRIMARY KEY);
 CREATE TABLE `unique` (a INT NOT NULL, UNIQUE (a));
 CREATE VIEW seen AS SELECT 1 AS a;
 CREATE SEQUENCE counted;
-CREATE TABLE cached_counts (a INT) ENGINE=MEMORY;
 """
 UNSUITABLE_TABLES = {
     "no key": "CREATE TABLE t (a INT, b TEXT); INSERT INTO t VALUES (1, 'x'), (1, 'x')",
@@ -28,8 +27,6 @@ UNSUITABLE_TABLES = {
     "a counter without a key of its own": (
         "CREATE TABLE t (a INT AUTO_INCREMENT, b TEXT, KEY (a)); INSERT INTO t (b) VALUES ('x'), ('x')"
     ),
-    "MyISAM": "CREATE TABLE t (a INT PRIMARY KEY, b TEXT) ENGINE=MyISAM; INSERT INTO t VALUES (1, 'x'), (2, 'x')",
-    "Aria without a key": "CREATE TABLE t (a INT, b TEXT) ENGINE=Aria; INSERT INTO t VALUES (1, 'x'), (1, 'x')",
 }
 
 
@@ -38,7 +35,7 @@ def find_table_problems(server):
 
 
 @PRESENT
-def test_tables_with_primary_keys_views_sequences_and_memory_tables_pass_the_galera_suitability_check(server):
+def test_tables_with_primary_keys_views_and_sequences_pass_the_galera_suitability_check(server):
     server.run_query(SUITABLE_TABLES)
     assert find_table_problems(server) == ()
 
@@ -46,14 +43,24 @@ def test_tables_with_primary_keys_views_sequences_and_memory_tables_pass_the_gal
 @PRESENT
 @pytest.mark.parametrize("statements", UNSUITABLE_TABLES.values(), ids=UNSUITABLE_TABLES)
 def test_suggested_sql_fixes_a_table_unsuitable_for_galera_and_keeps_its_rows(server, statements):
-    server.run_query(f"DROP TABLE IF EXISTS t, t_old; {statements}")
+    server.run_query(f"DROP TABLE IF EXISTS t; {statements}")
     before = server.run_query("SELECT * FROM t")
     problems = find_table_problems(server)
     assert {problem.name for problem in problems} == {"t"}
     server.run_query(" ".join(problem.mend for problem in problems))
-    server.run_query("DROP TABLE IF EXISTS t_old")
     assert find_table_problems(server) == ()
     assert server.run_query("SELECT * FROM t") == before
+
+
+@PRESENT
+@pytest.mark.parametrize("engine", ["MyISAM", "Aria", "MEMORY"])
+def test_table_that_galera_does_not_replicate_is_left_to_the_deploy(server, engine):
+    server.run_query(f"DROP TABLE IF EXISTS t; CREATE TABLE t (a INT PRIMARY KEY) ENGINE={engine}")
+    (problem,) = tables.describe_table_problems(find_table_problems(server))
+    assert (problem.text, "deploy" in problem.command) == (
+        f"the table t is {engine}, which Galera does not replicate",
+        True,
+    )
 
 
 def test_missing_primary_key_report_gives_sql_for_five_tables_and_only_names_the_rest():

@@ -110,5 +110,3 @@ def describe_leftovers(root: ArchiveContents, app: App, deployed: Container[str]
         code = root.settings_files.get(root.top + name, b"").decode(errors="replace")
         if listed := format_names(dict.fromkeys(_HOST_SETTING.findall(re.sub(r"(?s)/\*.*?\*/", "", code)))):
             yield f"{name} refers to a path or a cache of the old server, in {listed}. Correct or remove that"
-    if listed := format_names(name for name in new_names if root.top + name in root.lfs_pointers):
-        yield f"the code has Git LFS pointers in place of files: {listed}. Fetch the files with git lfs pull"

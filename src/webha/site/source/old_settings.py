@@ -33,6 +33,17 @@ class OldSettings:
     config: WordpressConfig
     local_text: str
 
+    def require_decision(self) -> None:
+        """Raise ReleaseError if the site may need settings that it would lose, until the owner has decided."""
+        config = self.config
+        has_computed_salts = any(config.constants.get(name, "") is None for name in SALT_NAMES)
+        has_losses = config.own_names or config.includes or config.layout_names or "MULTISITE" in config.constants
+        if self.file_name != ".env" and not self.local_text and (has_losses or has_computed_salts):
+            raise ReleaseError(
+                f"{'; '.join(self.describe_losses())}. Create {LOCAL_SETTINGS_FILE} beside wp-settings.php in "
+                "site_source. If the site needs none of this, the line <?php is enough"
+            )
+
     def describe_losses(self) -> Iterator[str]:
         """Yield a note for each part of the file that does not reach the cluster. No note has a value."""
         local = parse_config(self.local_text)

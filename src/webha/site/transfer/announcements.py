@@ -3,6 +3,7 @@
 from pyinfra import logger
 
 from webha.formats.errors import ReleaseError
+from webha.run import context
 from webha.settings.configured_site import ConfiguredSite
 from webha.site.source.old_settings import read_configured_settings
 
@@ -14,4 +15,6 @@ def read_salts(site: ConfiguredSite) -> dict[str, str]:
     except ReleaseError as error:
         logger.warning("Warning: %sWordPress's salts cannot be taken from site_source: %s", site.message_prefix, error)
         return {}
+    if settings:
+        context.call_or_abort(settings.require_decision)
     return settings.config.salts if settings else {}

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from hashlib import sha256
 
 from webha.settings.schema import Settings
 from webha.site.state import SiteState
@@ -49,6 +50,15 @@ def compare_uploads(source: Mapping[str, str], site: Mapping[str, str]) -> Uploa
     )
 
 
+def list_conflicts(source: Mapping[str, str], site: Mapping[str, str], app: App) -> list[str]:
+    """Return the site's uploads that differ from the source's, except empty ones and those that the site generates."""
+    return [
+        path
+        for path in compare_uploads(source, site).replaced
+        if site[path] != sha256().hexdigest() and path.partition("/")[0] not in (".htaccess", *app.made)
+    ]
+
+
 def build_change(what: str, source: UploadsArchive, difference: UploadDifference, remote_path: str) -> Change:
     """Return the request for a node that has got the ``sent_paths`` as the archive ``remote_path``."""
     return Change(
@@ -85,8 +95,9 @@ def describe_missing_consent(data: Settings, *, has_data: bool, is_quiet: bool =
         return f"the site is saved before it is replaced, so first remove backups = False and run {TaskHint('deploy')}"
     if has_data and not (is_quiet or data.site.is_quiet or data.live):
         return (
-            "the site is live. This would erase everything that its visitors and "
-            f"editors have added, such as orders. If you want that, add {OptionHint('live', True)}"
+            "the site is live. This would erase everything that its visitors and editors have added, such as orders, "
+            "and run the new data's cron jobs and mail at once. To rehearse a move, first set site_quiet = True and "
+            f"run {TaskHint('deploy')}. If no other server runs this site, add {OptionHint('live', True)}"
         )
     if data.confirm != data.cluster_name:
         return f"this replaces the site's data. To go on, repeat with {OptionHint('confirm', data.cluster_name)}"

@@ -12,7 +12,7 @@ from webha.formats.unsupported_sites import OLD_DRUPAL_SIGN
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.settings.schema import Settings
-from webha.site.source import leftovers, own_code
+from webha.site.source import guards, leftovers, own_code
 from webha.site.source.archive import find_application_root, find_upload_links, read_archive_version
 from webha.site.source.git import Checkout
 from webha.site.source.old_settings import read_old_settings
@@ -111,6 +111,10 @@ class InputCheck:
                 "logged out. To avoid that, put a copy of the file beside wp-settings.php"
             )
         self._check_php(source, app)
+        guards.require_decided_php_settings(code, self._data.php_settings)
+        guards.require_no_lfs_pointers(code)
+        if settings:
+            settings.require_decision()
 
     def _check_php(self, archive: Path, app: App) -> None:
         if chosen := self._data.php_version:

@@ -18,6 +18,7 @@ from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands, build_upload_dir_command, require_free_space
+from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -90,6 +91,7 @@ def import_data(
         files=uploads.file_count if uploads else None,
         unpacked_bytes=uploads.unpacked_bytes if uploads else 0,
         salts=salts or None,
+        accepts_damage=context.get_settings().force,
     )
 
     def send_and_import() -> None:

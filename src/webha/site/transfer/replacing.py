@@ -8,6 +8,7 @@ from urllib.parse import quote
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.formats.archive_listing import print_selection
+from webha.formats.site_locator import format_names
 from webha.galera.datadir import DATADIR
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
@@ -20,6 +21,7 @@ from webha.run.refusal import refuse_run
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note
+from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site.facts import SiteReleases
 from webha.site.modes import read_mode
@@ -37,7 +39,7 @@ from webha_node.site.model import Site
 from webha_node.site.transfer import mirror
 from webha_node.site.unpacking import MAX_BUFFER_BYTES
 from webha_node.system.disk_space import round_to_blocks
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 
 _TITLES = {"files": "uploads", "private": "private files"}
 
@@ -53,6 +55,7 @@ class ReplacementPlan:
     upload_bytes: int  # of the files that differ
     has_data: bool  # False if there is nothing to save
     has_tables: bool
+    accepts_damage: bool = False
 
 
 def plan_replacement(
@@ -103,7 +106,25 @@ def plan_replacement(
     if problem := next(filter(None, problems), ""):
         refuse_run(site.message_prefix + problem)
     command = _format_command(data)
-    return ReplacementPlan(dump, uploads, salts, command, upload_bytes, has_data, bool(state.tables))
+    return ReplacementPlan(dump, uploads, salts, command, upload_bytes, has_data, bool(state.tables), data.force)
+
+
+def require_no_other_uploads(site: ConfiguredSite, nodes: Iterable[str], uploads: Mapping[str, UploadsArchive]) -> None:
+    """Refuse a plain import whose uploads the site has with other content, because it would keep those."""
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
+    states = [volume for volume in volumes.values() if volume and volume.running]
+    kinds = [what for what, source in uploads.items() if states and source.checksum not in states[0].imported]
+    if not kinds:
+        return
+    for what, listing in _list_uploads(
+        NodeRunner(TRANSFER_TIMEOUT_SECONDS, site.root), find_active_node(volumes), kinds
+    ).items():
+        if paths := differences.list_conflicts(uploads[what].listing, listing, site.app):
+            refuse_run(
+                f"{site.message_prefix}the site has other {_TITLES[what]} under the same names: {format_names(paths)}. "
+                f"To take the new ones, add {OptionHint('replace', True)}. "
+                f"To keep the site's, add {OptionHint('force', True)}"
+            )
 
 
 def _get_title(what: str) -> str:
@@ -120,7 +141,7 @@ def _format_command(data: Settings) -> str:
         **{name: str(expand_path(path)) for name, path in paths.items() if path},
         confirm=data.cluster_name,
         max_delete=data.max_delete or "",
-        **({"live": True} if data.live else {}),
+        **{name: True for name in ("live", "force") if getattr(data, name)},
     ).line
 
 
@@ -165,7 +186,12 @@ def replace_site_data(plan: ReplacementPlan, nodes: Iterable[str], where: Site) 
             sent = [_send_change(all_nodes, node, what, plan.uploads[what], listings[what]) for what in listings]
             changes = [asdict(change) for change, _ in sent]
             request = protocol.ReplaceData(
-                changes, dump_path if dump else "", dump.checksum if dump else "", plan.salts, plan.has_tables
+                changes,
+                dump_path if dump else "",
+                dump.checksum if dump else "",
+                plan.salts,
+                plan.has_tables,
+                plan.accepts_damage,
             )
             output = call_with_progress(all_nodes, node, request)
         except (PyinfraError, OSError, ValueError) as error:

@@ -82,7 +82,7 @@ CLUSTER_WIDE_CODES = (
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
     *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
-    *("volume-full", "site-closed", "site-limit", "site-quiet", "site-quiet-visited", "mail-waiting"),
+    *("volume-full", "site-closed", "site-limit", "site-quiet-visited", "mail-waiting"),
     *PATH_CODES,
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from webha_node.site import apps, layout
 from webha_node.site.application import Application
-from webha_node.site.own_settings import has_managed_header
+from webha_node.site.own_settings import has_managed_header, is_managed_file
 from webha_node.site.transfer import local_settings, table_prefix, upload_staging
 from webha_node.sql import database, import_checks, sequences, system_versioning
 from webha_node.sql.collations import make_collation_mapper
@@ -23,7 +23,7 @@ from webha_node.sql.login import Login, open_temporary_login
 from webha_node.sql.transactions import group_inserts
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.files import rewrite_keeping_permissions, write_atomically
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web import object_cache
 from webha_node.web.account import find_account
@@ -98,6 +98,7 @@ def import_database(
     adapt: Callable[[], None] | None = None,
     *,
     salts: Mapping[str, str] | None = None,
+    accepts_damage: bool = False,
 ) -> None:
     """Import a plain or gzipped dump into the empty database, run pending updates, and print a summary.
 
@@ -118,11 +119,13 @@ def import_database(
         database.unlock_account(application.site.user)  # an interrupted restore leaves it locked
         value_warnings = _load_foreign_dump(database_name, path, login)
         sequences.convert_tables_to_sequences(database_name, login)
-        messages = [
-            *import_checks.describe_imported_objects(database_name, IMPORT_MARKER_TABLE),
-            *value_warnings,
-            *import_checks.find_view_and_trigger_problems(database_name, login),
-        ]
+        damage = [*value_warnings, *import_checks.find_view_and_trigger_problems(database_name, login)]
+        if damage and not accepts_damage:
+            begin_import(database_name)
+            raise ChangeError(
+                f"the dump was not imported: {'; '.join(damage)}. To accept that, add {OptionHint('force', True)}"
+            )
+        messages = [*import_checks.describe_imported_objects(database_name, IMPORT_MARKER_TABLE), *damage]
         if detect_current_app(application.root).family == apps.WORDPRESS.name:
             messages += _adopt_wordpress_settings(application.root, database_name, login, salts)
     _add_settings_include(application.root)
@@ -161,14 +164,23 @@ def get_uploads_dir(root: Path, *, private: bool) -> Path:
 
 
 def prepare_uploads_dir(root: Path, *, private: bool) -> Path:
-    """Return the folder of the public or the private files. The latter is created, and its setting is printed."""
+    """Return the folder of the public or the private files. The latter is created, and Drupal is told about it."""
     uploads_dir = get_uploads_dir(root, private=private)
     if private:
         uploads_dir.mkdir(mode=0o750, exist_ok=True)
         # The first release may have brought some of them, owned by root.
         subprocess.run(["chown", "-RP", f"{find_account(root).user}:", uploads_dir], check=True)
-        print(f"The site's settings.php needs: $settings['file_private_path'] = '{uploads_dir.relative_to(root)}';")
+        _set_private_path(root, str(uploads_dir.relative_to(root)))
     return uploads_dir
+
+
+def _set_private_path(root: Path, folder: str) -> None:
+    path, line = root / apps.DRUPAL.settings, f"$settings['file_private_path'] = '{folder}';"
+    if is_managed_file(path):
+        path = path.with_name("settings.local.php")
+    if not path.exists() or line not in path.read_text(errors="surrogateescape").splitlines():
+        local_settings.append_php(path, find_account(root).user, [line])
+        print(f"file_private_path is set in {path}")
 
 
 def import_uploads(

@@ -15,15 +15,18 @@ _SALT_COMMENT = "// of the imported site"
 
 
 def append_lines(root: Path, app: App, lines: Iterable[str], replaced_ending: str = "") -> Path:
-    """Add lines of PHP to the file, in place of the lines with ``replaced_ending``, and return its path."""
-    path = root / app.shared / LOCAL_SETTINGS_FILE
+    return append_php(root / app.shared / LOCAL_SETTINGS_FILE, find_account(root).user, lines, replaced_ending)
+
+
+def append_php(path: Path, group: str, lines: Iterable[str], replaced_ending: str = "") -> Path:
+    """Add lines of PHP to a settings file, in place of the lines with ``replaced_ending``, and return its path."""
     text = path.read_text(errors="surrogateescape") if path.exists() else ""
     if replaced_ending:
         text = re.sub(rf"(?m)^.*{re.escape(replaced_ending)}\r?\n", "", text)
     if not (text := text.rstrip()):
         path.touch()
         path.chmod(0o640)
-        shutil.chown(path, group=find_account(root).user)
+        shutil.chown(path, group=group)
     opening_tag = "<?php\n" if not text or text.endswith("?>") else "\n"
     rewrite_keeping_permissions(path, text + opening_tag + "".join(f"{line}\n" for line in lines))
     return path
@@ -40,6 +43,17 @@ def keep_salts(root: Path, app: App, salts: Mapping[str, str], site_url: str) ->
         for name, value in {"COOKIEHASH": cookie_hash, **salts}.items()
     ]
     return f"the old server's salts are kept in {append_lines(root, app, lines, _SALT_COMMENT)}"
+
+
+def copy_charset(source: Path, root: Path, app: App) -> None:
+    """Make a copy read its database in the character set in which the original has written it."""
+    texts = [
+        path.read_text(errors="surrogateescape") if path.exists() else ""
+        for path in (top / app.shared / LOCAL_SETTINGS_FILE for top in (source, root))
+    ]
+    lines = [line for line in texts[0].splitlines() if re.match(r"defined\('DB_(CHARSET|COLLATE)'\)", line)]
+    if missing := [line for line in lines if line not in texts[1]]:
+        append_lines(root, app, missing)
 
 
 def _quote_for_php(value: str) -> str:

@@ -1,0 +1,32 @@
+"""Refuse code that would run wrongly or unprotected on the cluster."""
+
+import re
+from collections.abc import Container
+
+from webha.formats.errors import ReleaseError
+from webha.formats.normalized_tar import ArchiveContents
+from webha.formats.site_locator import format_names
+
+# A prepended script is often a login check or a firewall, and without short tags a script is sent as text.
+_GUARD_PATTERN = re.compile(
+    rb"(?mi)^(?:\xef\xbb\xbf)?[ \t]*(?:php_(?:value|flag)[ \t]+)?(auto_(?:pre|ap)pend_file|short_open_tag)[ \t=]+"
+    rb"""(?![ \t=]|["']?(?:none|off|0)?["']?[ \t\r]*$)"""
+)
+
+
+def require_decided_php_settings(code: ArchiveContents, php_settings: Container[str]) -> None:
+    """Raise ReleaseError if the code relies on a PHP setting in a file that PHP ignores here."""
+    for path, content in code.settings_files.items():
+        name = path.removeprefix(code.top)
+        if name.rpartition("/")[2] in (".htaccess", ".user.ini") and name in code.names:
+            for key in (match.decode().lower() for match in _GUARD_PATTERN.findall(content)):
+                if key not in php_settings:
+                    raise ReleaseError(
+                        f"{name} sets {key}, but PHP takes its settings only from php_settings: add {key} there, and "
+                        'deploy. If the site does not need it, give it the value ""'
+                    )
+
+
+def require_no_lfs_pointers(code: ArchiveContents) -> None:
+    if listed := format_names(sorted(name for name in code.names if code.top + name in code.lfs_pointers)):
+        raise ReleaseError(f"the code has Git LFS pointers in place of files: {listed}. Fetch them with git lfs pull")
