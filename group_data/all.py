@@ -414,7 +414,7 @@ proxy_protocol_checks = False
 # reports it.
 site_mail_relay = None
 
-# False: the site does not need mail. PHP's mail() then fails, and nothing is queued or reported.
+# False: the site does not need mail. Nothing is then queued or reported.
 site_mail = True
 
 # The user name for logging in to the mail server (site_mail_relay). Write the password into

@@ -90,6 +90,9 @@ PLAIN_SITE = (
     {"cron": ""},
     {"first": ""},
     {"foreign links": ""},
+    {"mode": '{"instance": "3f9c0a1b77de", "live_since": 1}'},
+    {"mount": "/gluster\nexists"},
+    {"tables": ""},
 )
 # The answers of a node that has no record of its deployment, and no secrets.
 NO_RECORD = ({"program version": "", "backup target": "", "private files": ""}, {"private files": ""})

@@ -46,7 +46,8 @@ def test_deploy_sets_up_the_cluster_components_in_the_expected_order(plan):
 
 def test_a_full_restore_runs_every_operation_of_a_deploy():
     plan, restore = prepare("deploy.py", **BACKUPS), prepare("tasks/restore.py", **BACKUPS).operations
-    assert sorted(name for name in restore if not name.startswith("Restore: ")) == sorted(plan.operations)
+    expected = sorted(name for name in plan.operations if name != "Backup: first restore point")
+    assert sorted(name for name in restore if not name.startswith("Restore: ")) == expected
 
 
 @pytest.mark.parametrize(("part", "changes_site"), [("database", True), ("settings", False)])

@@ -165,11 +165,12 @@ def test_passwords_are_rendered_only_into_the_sites_php_settings_properly_quoted
 
 
 @pytest.mark.parametrize("template", SETTINGS)
-def test_site_php_settings_check_for_a_running_restore_before_taking_the_per_request_file_locks(rendered, template):
+def test_site_php_settings_take_the_per_request_file_locks_before_checking_for_a_running_restore(rendered, template):
+    """A restore waits for the locks, so no request passes the check unnoticed."""
     for text in rendered[template][NAMES[0]]:
         gates = [
             text.index(path)
-            for path in ("/run/webha/site.restoring", "/run/webha/pages.gate", "/run/webha/pages.inside")
+            for path in ("/run/webha/pages.gate", "/run/webha/pages.inside", "/run/webha/site.restoring")
         ]
         assert gates == sorted(gates)
 

@@ -23,7 +23,7 @@ def render_mail_files(mail: MailSettings | None, data: Settings) -> list[File]:
     password_path, delivery_path = get_site_file(MAIL_PASSWORD_PATH, account), get_site_file(DELIVERY_PATH, account)
     delivery = render.render(
         "apache/msmtp.sh.j2",
-        options=mail and join(_list_options(mail.relay, password_path)),
+        relay_options=mail and join(_list_options(mail.relay, password_path)),
         sender=mail and join([f"--from={mail.sender}"]),
         requires_tls=mail and mail.relay.requires_tls,
         has_account=mail and mail.relay.user,

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-from webha.apache import host_values, manifest, page_cache, private_files, state
+from webha.apache import host_values, manifest, page_cache, state
 from webha.apache.facts import SERVER_CONF
 from webha.apache.handler import WebTier
 from webha.apache.networks import format_networks
@@ -15,6 +15,7 @@ from webha.machine.sizing import THREADS_PER_PROCESS, Sizes
 from webha.run.context import call_or_abort, get_current_node
 from webha.secrets import certificates
 from webha.settings.schema import Settings
+from webha.site import private_files
 from webha_node.site import htaccess, php_sources, writable
 from webha_node.site.brick_root import BRICK_ROOT_SUFFIX
 from webha_node.site.webroot import get_document_root

@@ -23,6 +23,7 @@ from webha_node.site.updates.script import get_script_path
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 from webha_node.system.progress import COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE
 from webha_node.system.sites import CONFIG_DIR, add_label
+from webha_node.upkeep.drain import DRAIN_PID_FILE
 
 CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
 MAIL_SERVICE, MAIL_TIMER = "webha-mail.service", "webha-mail.timer"
@@ -74,6 +75,7 @@ MOUNT_WITH_LOCAL_RELEASES = replace(
     files=(
         *DOCROOT_MOUNT.files,
         *map(str, (LOCAL_RELEASES_DIR, mode.LOCAL_DIR, SET_ASIDE_DIR, SERVED_RELEASE_FILE, PROGRESS_FILE)),
+        str(DRAIN_PID_FILE),
         *map(str, (COMMAND_PROGRESS_FILE, SERVICE_PROGRESS_FILE)),
     ),
     stop=f"{DOCROOT_MOUNT.stop}; systemctl stop {FETCH_UNIT} 2>/dev/null || :",

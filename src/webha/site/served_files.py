@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from posixpath import basename, dirname, normpath
 from shlex import quote
 
-from webha.apache import private_files
 from webha.ground import probe
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
@@ -18,6 +17,7 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.settings.schema import Settings
+from webha.site import private_files
 from webha_node.site import brick_root, brick_rules, htaccess, php_sources, writable
 from webha_node.site.apps import App
 from webha_node.site.webroot import get_document_root

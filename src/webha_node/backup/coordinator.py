@@ -19,6 +19,7 @@ from webha_node.site.transfer.importer import IMPORT_MARKER_TABLE
 from webha_node.system import sites, vip
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.hints import TaskHint
+from webha_node.system.sites import MOUNT_CACHE_SECONDS
 from webha_node.web.account import find_account
 
 MAX_START_SPREAD_SECONDS = 60.0  # the timers of all nodes fire within this time
@@ -118,7 +119,7 @@ def run_on_one_node(
                 elif time.time() < busy_at + delay:
                     fcntl.lockf(file, fcntl.LOCK_UN)
                 else:
-                    time.sleep(locks.MOUNT_CACHE_SECONDS)
+                    time.sleep(MOUNT_CACHE_SECONDS)
                     if not _is_job_finished(values, state_keys, started_at):
                         job()
                     return
@@ -147,7 +148,7 @@ def _get_start_delay(values: Values) -> float:
 def hold_backup_lock(values: Values) -> Generator[None]:
     """Hold the lock for making and restoring restore points. Raises RepositoryBusyError."""
     with locks.hold_lock(locks.BACKUP, Path(values.root)):
-        time.sleep(locks.MOUNT_CACHE_SECONDS)
+        time.sleep(MOUNT_CACHE_SECONDS)
         yield
 
 

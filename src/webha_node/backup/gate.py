@@ -54,8 +54,11 @@ def close_gate(timeout: float, label: str = "") -> ClosedGate | None:
 
 def wait_until_empty(timeout: float, label: str = "") -> bool:
     """Wait for a moment at which no request or command of the site runs. Return False on timeout."""
-    with _open_lock_file(INSIDE_LOCK_FILE, label) as inside:
-        return _acquire_lock(inside, time.monotonic() + timeout)
+    try:
+        with _open_lock_file(INSIDE_LOCK_FILE, label) as inside:
+            return _acquire_lock(inside, time.monotonic() + timeout)
+    except FileNotFoundError:  # the site's PHP-FPM has not started since the boot
+        return True
 
 
 def _open_lock_file(path: Path, label: str = "") -> IO[str]:

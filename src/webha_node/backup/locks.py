@@ -17,8 +17,7 @@ from webha_node.backup.repository import BackupError, BackupRefusedError
 from webha_node.system import sites
 from webha_node.system.commands import wait_until
 from webha_node.system.hints import TaskHint
-
-MOUNT_CACHE_SECONDS = 1.5  # a node's mount may show a file this long after another node has replaced it
+from webha_node.system.sites import MOUNT_CACHE_SECONDS
 
 
 class Lock(NamedTuple):

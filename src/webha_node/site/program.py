@@ -21,7 +21,6 @@ from pathlib import Path
 from typing import Any
 
 from webha_node import protocol
-from webha_node.backup.locks import MOUNT_CACHE_SECONDS
 from webha_node.gluster import healing
 from webha_node.site import (
     change,
@@ -52,7 +51,7 @@ from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.files import open_lock_file
 from webha_node.system.hints import OptionHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
-from webha_node.system.sites import get_site_path, get_site_root, get_volume_mount
+from webha_node.system.sites import MOUNT_CACHE_SECONDS, get_site_path, get_site_root, get_volume_mount
 from webha_node.values import load_values
 from webha_node.web import apache, object_cache
 

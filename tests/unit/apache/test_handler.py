@@ -8,7 +8,7 @@ import pytest
 
 from webha.apache.facts import WebConfiguration
 from webha.apache.handler import WebNode, WebTier, choose_web_tier
-from webha.apache.limits import choose_body_limit, choose_request_timeout
+from webha.apache.limits import choose_body_limit, choose_overdue_seconds, choose_request_timeout
 from webha.settings.schema import Settings
 
 from ..prepared import get_cached_plan
@@ -74,7 +74,8 @@ def test_choosing_mod_php_or_fpm_is_refused_if_settings_conflict_or_nodes_use_di
 def test_apache_request_size_limit_and_timeout_are_derived_from_the_php_settings():
     limits = [choose_body_limit({"post_max_size": size}) for size in ("32M", "4G", "0")]
     assert limits == [1 << 30, 4 << 30, 0]
-    assert [choose_request_timeout({"max_execution_time": seconds}) for seconds in (30, 600)] == [300, 660]
+    assert [choose_overdue_seconds({"max_execution_time": seconds}) for seconds in (30, 600)] == [300, 660]
+    assert [choose_request_timeout({"disable_functions": name}) for name in ("exec", "posix_kill")] == [86400, 300]
 
 
 def test_deployed_php_handler_and_page_cache_lifetime_are_read_from_a_nodes_config_files(tmp_path):

@@ -3,18 +3,22 @@
 import os
 import shutil
 import subprocess
+from functools import reduce
 
 import pytest
 
 from tests.mail_server import PASSWORD, USER, run_mail_server
 from webha.alerts.channels import render_channels_file
 from webha.apache.mail import render_mail_files
-from webha.apache.manifest import MAIL_PASSWORD_PATH
+from webha.apache.manifest import DELIVERY_PATH, MAIL_PASSWORD_PATH
+from webha.apache.quiet import get_block
 from webha.secrets import credentials
 from webha.secrets.mail import MailSettings, describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
 from webha_node.monitor.alerts.channels import Channels, SendError, read_channels
 from webha_node.monitor.alerts.message import Message
+from webha_node.site.mode import get_quiet_marker
+from webha_node.site.state_folders import MAIL_DIR
 from webha_node.system.smtp import Relay
 
 from ..prepared import prepare
@@ -32,25 +36,50 @@ def server(request):
         yield server
 
 
+class Mailer:
+    """A site's mail scripts, with their files in ``folder``."""
+
+    def __init__(self, folder, relay, trust_file="system", **settings):
+        self.folder, data = folder, Settings(settings)
+        self.home, self.quiet_marker = folder / "home", folder / "quiet"
+        paths = {
+            MAIL_PASSWORD_PATH: f"{folder}/webha-mail-password",
+            f"{data.site.root}/{MAIL_DIR}": self.home,
+            get_quiet_marker(data.site.root): self.quiet_marker,
+            get_block(data.site).sendmail: "true",
+            f"PATH={os.path.dirname(DELIVERY_PATH)}": f"PATH={folder}",  # noqa: PTH120 (a node's path)
+            "/usr/sbin/sendmail": f"{folder}/missing",
+            "file=system": f"file={trust_file}",
+        }
+        self.home.mkdir(exist_ok=True)
+        for file in render_mail_files(relay and MailSettings(relay, SENDER), data):
+            assert file.mode == "640" or PASSWORD not in file.content
+            path = folder / file.path.rpartition("/")[2]
+            path.write_text(reduce(lambda text, item: text.replace(*map(str, item)), paths.items(), file.content))
+            path.chmod(0o700)
+        fake_program(folder, "hostname", "echo node.mail.test")
+        fake_program(folder, "logger", f'echo "$*" >> {folder}/log')
+
+    def run(self, *arguments, text=""):
+        command = [self.folder / "sendmail", *arguments]
+        return subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+
+    def send(self, recipient, *arguments):
+        return self.run("-t", *arguments, text=f"To: {recipient}\nSubject: a subject\n\nA body.\n")
+
+    def count_waiting(self):
+        return len(list(self.home.glob(".msmtpqueue/*.mail")))
+
+
 @pytest.fixture(params=["site", "alert"])
 def send(request, server, tmp_path, monkeypatch):
     """A function that sends one mail, and returns an error message or an empty string."""
 
     def send_as_site(relay, trust_file):
-        for file in render_mail_files(MailSettings(relay, SENDER)):
-            text = file.content.replace(MAIL_PASSWORD_PATH, f"{tmp_path}/webha-mail-password")
-            assert file.mode == "640" or PASSWORD not in text
-            (tmp_path / file.path.rpartition("/")[2]).write_text(text.replace("file=system", f"file={trust_file}"))
-        fake_program(tmp_path / "bin", "hostname", "echo node.mail.test")
-        result = subprocess.run(
-            ["sh", tmp_path / "sendmail"],
-            input="To: ops@mail.test\nSubject: a subject\n\nA body.\n",
-            env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        return result.stderr if result.returncode else ""
+        mailer = Mailer(tmp_path, relay, trust_file)
+        errors = mailer.send("ops@mail.test").stderr
+        assert mailer.count_waiting() == bool(errors)
+        return errors
 
     def send_as_alert(relay, trust_file):
         monkeypatch.setenv("SSL_CERT_FILE", str(trust_file))
@@ -115,7 +144,7 @@ def test_alerts_survive_a_blocked_site_account_only_with_their_own_account(serve
     read_channels().send("mail", MESSAGE)
     (mail,) = server.take_mails()
     assert f"From: {USER}" in mail
-    assert not any(PASSWORD in file.content for file in render_mail_files(read_mail_settings(settings)))
+    assert not any(PASSWORD in file.content for file in render_mail_files(read_mail_settings(settings), settings))
 
 
 def test_smtp_user_setting_is_refused_without_a_mail_relay_and_a_password(tmp_path, monkeypatch):
@@ -135,7 +164,43 @@ def test_warning_is_shown_if_a_mail_relay_is_configured_without_a_sender_address
     assert describe_sender_problem(read_mail_settings(Settings(relay | {"site_mail_from": SENDER}))) == ""
 
 
-@pytest.mark.parametrize("relay", [None, "mail.test"])
-def test_php_sendmail_path_is_set_only_if_a_mail_relay_is_configured(relay):
-    rendered = prepare("tasks/apache.py", site_mail_relay=relay).rendered
-    assert {"sendmail_path" in text for _, name, _, text in rendered if name.endswith(".ini.j2")} == {bool(relay)}
+def test_php_uses_the_queue_also_without_a_relay():
+    rendered = prepare("tasks/apache.py").rendered
+    assert {"sendmail_path" in text for _, name, _, text in rendered if name.endswith(".ini.j2")} == {True}
+
+
+@pytest.mark.parametrize("port", [None, 9], ids=["no relay", "relay is down"])
+def test_mail_that_cannot_leave_waits_and_is_sent_once(server, tmp_path, port):
+    mailer = Mailer(tmp_path, port and Relay(f"{server.address}:{port}"))
+    assert [mailer.send("ops@mail.test", "-F", "The Shop").returncode for _ in range(3)] == [0] * 3
+    mailer.run("-q")
+    assert (mailer.count_waiting(), server.take_mails()) == (3, [])
+    mailer = Mailer(tmp_path, Relay(f"{server.address}:2525"))
+    for _ in range(2):
+        mailer.run("-q")
+    assert (mailer.count_waiting(), len(server.take_mails())) == (0, 3)
+
+
+def test_quiet_site_neither_sends_nor_queues_mail(server, tmp_path):
+    Mailer(tmp_path, None).send("ops@mail.test")
+    mailer = Mailer(tmp_path, Relay(f"{server.address}:2525"))
+    mailer.quiet_marker.touch()
+    mailer.send("ops@mail.test")
+    mailer.run("-q")
+    assert (mailer.count_waiting(), server.take_mails()) == (1, [])
+
+
+@pytest.mark.usefixtures("server")
+def test_full_queue_refuses_new_mail_and_old_mail_expires(tmp_path, monkeypatch):
+    monkeypatch.setattr("webha.apache.mail.MAX_QUEUED_MAILS", 2)
+    mailer = Mailer(tmp_path, None)
+    assert [mailer.send("ops@mail.test").returncode for _ in range(3)] == [0, 0, 75]
+    os.utime(min(mailer.home.glob(".msmtpqueue/*.mail")), (0, 0))
+    mailer.run("-q")
+    assert mailer.count_waiting() == 1
+    assert "1 unsent mails were given up" in (tmp_path / "log").read_text()
+
+
+def test_site_that_has_declined_mail_queues_nothing(tmp_path):
+    mailer = Mailer(tmp_path, None, site_mail=False)
+    assert (mailer.send("ops@mail.test").returncode != 0, mailer.count_waiting()) == (True, 0)

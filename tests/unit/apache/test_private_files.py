@@ -28,6 +28,9 @@ PUBLIC = (
     "blog.html",
     "changelog.txt",
     "app.dist.js",
+    "photo-copy.jpg",
+    "icon-save-button.svg",
+    "terms-original.html",
 )
 
 

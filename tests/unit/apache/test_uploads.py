@@ -256,7 +256,8 @@ def test_headers_expiry_and_webp_rules_of_a_plugin_apply_without_the_mount(
     wordpress: Site, webp_rules: str, block: str
 ) -> None:
     headers = (
-        'ExpiresByType image/webp "access plus 1 hour"\n<FilesMatch "\\.webp$">\nHeader set X-Plugin 1\n</FilesMatch>'
+        'ExpiresActive On\nExpiresByType image/webp "access plus 1 hour"\n'
+        '<FilesMatch "\\.webp$">\nHeader set X-Plugin 1\n</FilesMatch>'
     )
     assert wordpress.set_rules(f"{headers}\n{IF_WEBP}{webp_rules}\n{block}".replace("\n", "\r\n")) == ""
     assert wordpress.compare_without_mount(wordpress.image)[1] == "photo"
@@ -308,7 +309,7 @@ def test_denials_and_redirects_above_the_uploads_apply_without_the_mount(
 def test_browsers_do_not_keep_a_temporary_redirect_of_an_upload(wordpress: Site) -> None:
     wordpress.set_rules("RewriteEngine On\nRewriteRule \\.jpg$ /wp-login.php [R=302,L]")
     status, _, headers = wordpress.compare(wordpress.image)
-    assert (status, dict(headers)["Cache-Control"]) == (302, "max-age=0")
+    assert (status, {"Cache-Control", "Expires"} & dict(headers).keys()) == (302, set())
 
 
 def test_script_that_guards_the_uploads_runs_in_the_document_root(wordpress: Site) -> None:
@@ -439,3 +440,15 @@ def test_closed_site_serves_only_the_nodes_own_checks(wordpress: Site) -> None:
         assert wordpress.request(wordpress.image)[0] == 200
     finally:
         marker.unlink()
+
+
+@pytest.mark.parametrize("rule", ["Header set Content-Disposition attachment", "ForceType application/octet-stream"])
+def test_page_among_the_uploads_stays_a_download_and_unindexed_if_its_htaccess_says_so(
+    wordpress: Site, rule: str
+) -> None:
+    wordpress.upload(
+        "forms/.htaccess", f'<IfModule mod_headers.c>\n  {rule}\nHeader set X-Robots-Tag "noindex"\n</IfModule>'
+    )
+    protected, other = (dict(wordpress.compare(wordpress.upload(name))[2]) for name in ("forms/1/a.SVG", "b.svg"))
+    assert (protected["Content-Disposition"], protected["X-Robots-Tag"]) == ("attachment", "noindex")
+    assert not {"Content-Disposition", "X-Robots-Tag"} & other.keys()

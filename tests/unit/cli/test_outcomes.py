@@ -240,9 +240,9 @@ def test_eviction_needs_no_login_to_the_evicted_node(folder: Path, program: str)
 
 
 @pytest.mark.parametrize("name", ["backup", "restore"])
-def test_backup_or_restore_from_a_folder_without_the_target_leaves_the_timers_alone(folder: Path, name: str) -> None:
-    outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME[name], "-y --data backup_target=null")
-    assert_ending(outcome, 3, "backup_target is None")
+def test_backup_or_restore_from_a_folder_that_declines_backups_leaves_the_timers_alone(folder: Path, name: str) -> None:
+    outcome = run_command(folder, Fault(), "webha", COMMAND_BY_NAME[name], "-y --data backups=False")
+    assert_ending(outcome, 3, "backups is False")
     assert not outcome.has_changed
 
 

@@ -57,6 +57,7 @@ def test_webha_refresh_updates_a_project_folder_from_an_earlier_version_and_keep
     assert run_refresh(project).exit_code == 0
     after = read_files(project)
     del after[folder.CHECKSUMS_FILE]
+    assert after.pop(".gitignore").startswith(before.pop(".gitignore"))
     kept = {name: text for name, text in before.items() if name in USER_FILES or text == "mine"}
     assert after == folder.build_package_files() | kept
     assert prepare("deploy.py", root=project).operations

@@ -68,7 +68,7 @@ def render_files(settings):
     """Return each node's files that hold a secret. The staging site has a settings.php of its own."""
     files = [
         *build_credential_files(settings.backup_target, settings.backup_host_key),
-        *render_mail_files(read_mail_settings(settings), settings.site.account),
+        *render_mail_files(read_mail_settings(settings), settings),
         *render_staging_files(settings.by_site["test"].site),
         *map(render_password_script, read_devices(settings.fencing, list(ADDRESSES))),
         render_status_password(settings),

@@ -32,12 +32,15 @@ def record_packages(file, **settings):
 @pytest.mark.parametrize(
     ("settings", "steps"),
     [
-        ({}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS]),
-        ({"firewall": False}, ["Network: packages", COMBINED_OPERATION, *STEPS]),
-        ({"wsrep_sst_method": "rsync"}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS]),
+        ({}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
+        ({"firewall": False}, ["Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
         (
-            {"backup_target": "/srv/points"},
+            {"wsrep_sst_method": "rsync"},
             ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"],
+        ),
+        (
+            {"backups": False},
+            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS],
         ),
     ],
 )
@@ -52,7 +55,7 @@ def test_combined_package_installation_covers_the_packages_of_every_deploy_step(
 @pytest.mark.parametrize("step", ["firewall", "galera", "apache", "cluster", "gluster"])
 def test_deploy_step_run_on_its_own_installs_its_packages(step):
     (names,) = record_packages(f"tasks/{step}.py").values()
-    extra_packages = {"firewall": {"python3"}, "apache": {"php-fpm", "haproxy", "socat"}}
+    extra_packages = {"firewall": {"python3"}, "apache": {"php-fpm", "haproxy", "socat", "msmtp", "nftables"}}
     assert names == set(DEFAULTS[f"{step}_packages"]) | extra_packages.get(step, set())
 
 

@@ -10,7 +10,7 @@ NAME = "www.gonzalonazareno.com"
 
 
 def run_status(answers=None):
-    return refused("tasks/status.py", answers, suite=CONVERGED)
+    return refused("tasks/status.py", answers, suite=CONVERGED, backups=False)
 
 
 def status_on_nodoha2(within="", **changed):

@@ -37,7 +37,7 @@ def test_command_keeps_the_backup_settings_that_its_folder_lacks(plan_values, ta
     deployed = plan_values("watch.py", {}, **BACKUPS)
     assert deployed["backup"]["keep"]["daily"] == "90"
     assert plan_values(task, deployed, failover="fast") == deployed
-    assert "backup" not in plan_values("watch.py", deployed)
+    assert "backup" not in plan_values("watch.py", deployed, backups=False)
 
 
 def test_command_adds_the_values_that_an_earlier_version_did_not_deploy(plan_values):
@@ -46,7 +46,7 @@ def test_command_adds_the_values_that_an_earlier_version_did_not_deploy(plan_val
 
 
 def test_backup_turns_backups_on_but_does_not_shorten_the_deployed_retention(plan_values):
-    deployed = plan_values("backup.py", plan_values("watch.py", {}), **BACKUPS)
+    deployed = plan_values("backup.py", plan_values("watch.py", {}, backups=False), **BACKUPS)
     assert deployed == plan_values("watch.py", {}, **BACKUPS)
     assert plan_values("backup.py", deployed, backup_target=BACKUPS["backup_target"]) == deployed
 

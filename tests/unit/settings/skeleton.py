@@ -103,6 +103,7 @@ def extract_structure(template: str, text: str) -> list[str]:
         "haproxy.cfg.j2": _parse_apache,  # also one directive per line
         ".nft.j2": _parse_nft,
         ".php.j2": _parse_php,
+        "sendmail.sh.j2": lambda text: re.sub(r"HOME=[\w/.-]+ ", "", text).splitlines(),
         ".sh.j2": str.splitlines,
     }
     return next(parse for ending, parse in parsers.items() if template.endswith(ending))(text)

@@ -123,7 +123,11 @@ def test_command_line_settings_apply_to_the_named_site_only():
         ("deploy.py", {"site": "blgo", "server_name": "x.example.org"}, "there is no site 'blgo'"),
         ("deploy.py", {"further_sites": {"a": {"server_name": "nodoha2"}}}, "leads to a node"),
         ("tasks/copy_site.py", {"origin": "main", "to": "blog"}, "same application"),
-        ("tasks/copy_site.py", {"origin": "test", "to": "main", "confirm": "hacloud"}, "needs a restore point"),
+        (
+            "tasks/copy_site.py",
+            {"origin": "test", "to": "main", "confirm": "hacloud", "backups": False},
+            "needs a restore point",
+        ),
         ("tasks/erase_site.py", {"site": "blog", "confirm": "hacloud"}, "still in use"),
         ("tasks/restore.py", {"site": "blog", "backup_target": "/srv/points"}, "restore all sites"),
     ],

@@ -86,13 +86,13 @@ def test_inspection_is_due_each_hour_after_a_change_and_to_confirm_a_finding(cha
 @pytest.mark.parametrize(
     ("last", "days", "code"),
     [
-        (None, 0.5, "backup-pending"),
+        (None, 0.5, "backup-none"),
         (None, 3, "backup-none"),
         (BACKUPS.last, 6, "backup-pending"),
         (BACKUPS.last, 9, "drill-old"),
     ],
 )
-def test_first_backup_or_drill_is_a_note_until_it_is_overdue(last, days, code):
+def test_missing_backup_is_a_problem_and_the_first_drill_is_a_note_until_it_is_overdue(last, days, code):
     points = replace(BACKUPS, last=last, drill=None, scheduled_at=time.time() - days * DAY)
     report = build_report(build_nodes_with(points=points), EXPECTED)
     assert [finding.code for finding in report.layers["backup"].findings] == [code]
@@ -108,13 +108,13 @@ def test_note_that_needs_no_action_appears_only_in_the_verbose_status():
 @pytest.mark.parametrize(
     ("last", "days", "code"),
     [
-        (None, 0.5, "backup-pending"),
+        (None, 0.5, "backup-none"),
         (None, 3, "backup-none"),
         (BACKUPS.last, 6, "backup-pending"),
         (BACKUPS.last, 9, "drill-old"),
     ],
 )
-def test_first_backup_or_drill_after_a_move_of_the_target_is_due_from_that_move(last, days, code):
+def test_first_drill_after_a_move_of_the_target_is_due_from_that_move(last, days, code):
     now = time.time()
     points = replace(BACKUPS, last=last, drill=None, scheduled_at=now - 100 * DAY, moved_at=now - days * DAY)
     report = build_report(build_nodes_with(points=points), EXPECTED)

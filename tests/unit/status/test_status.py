@@ -53,9 +53,9 @@ def test_status_of_a_healthy_cluster_gives_a_short_summary_of_each_component():
     }
 
 
-def test_status_shows_backups_as_off_and_healthy_without_a_backup_target():
-    layer = build_report(build_healthy_nodes(), build_expected_stack(backup_target=None)).layers["backup"]
-    assert (layer.healthy, layer.state) == (True, "off (backup_target = None)")
+def test_status_shows_backups_as_off_and_healthy_if_the_owner_has_declined_them():
+    layer = build_report(build_healthy_nodes(), build_expected_stack(backups=False)).layers["backup"]
+    assert (layer.healthy, layer.state) == (True, "off (backups = False)")
 
 
 @pytest.mark.parametrize("size", ["2", "3"])

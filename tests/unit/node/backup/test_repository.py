@@ -17,7 +17,7 @@ from webha.backup import service_run
 from webha.backup.health import find_backup_problems
 from webha.backup.state import BackupState, LastBackup
 from webha.run.remote import NodeRefusedError
-from webha_node.backup import coordinator, drill, locks, record, repository, restore
+from webha_node.backup import coordinator, drill, locks, record, repository, restore, undo
 from webha_node.backup.coordinator import Values
 from webha_node.backup.repository import BackupError, LocalBackupError, explain_restic_error
 from webha_node.protocol import Restore
@@ -105,9 +105,9 @@ def test_restic_repository_check_distinguishes_present_absent_and_unknown(progra
         repository.is_initialized()
 
 
-def test_missing_backup_configuration_tells_the_user_to_set_backup_target(monkeypatch, tmp_path):
+def test_missing_backup_configuration_tells_the_user_to_deploy(monkeypatch, tmp_path):
     monkeypatch.setattr(repository, "ENVIRONMENT_FILE", tmp_path / "none")
-    with pytest.raises(BackupError, match="set backup_target"):
+    with pytest.raises(BackupError, match="deploy again"):
         repository.read_environment()
 
 
@@ -290,7 +290,7 @@ def test_backup_restore_and_drill_are_refused_only_for_lack_of_space(cluster, mo
     is_refusal = isinstance(error, NoSpaceError)
     monkeypatch.setattr(repository, "is_initialized", lambda: True)
     monkeypatch.setattr(repository, "remove_stale_locks", Mock(side_effect=error))
-    monkeypatch.setattr(coordinator, "is_importing", lambda _: False)
+    monkeypatch.setattr(undo, "is_importing", lambda _: False)
     monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
     locks.prepare_control_dir(cluster.staging_area.root)
     for job in (

@@ -115,12 +115,11 @@ def test_pruning_keeps_the_last_backup_made_before_an_unverified_recovery(tmp_pa
 
 @NEEDS_RESTIC
 @pytest.mark.usefixtures("environment")
-def test_move_to_an_empty_target_raises_an_alert_only_when_its_first_backup_is_overdue(tmp_path, monkeypatch):
+def test_move_to_an_empty_target_is_a_problem_until_it_has_a_restore_point(tmp_path, monkeypatch):
     monkeypatch.setattr(program, "list_further_sites", list)
     monkeypatch.setattr("pathlib.Path.is_mount", lambda _: True)
     locks.update_backup_state(tmp_path, begun="/former", last={"point": "0a1b2c3d"})
     site, control_dir = SimpleNamespace(root=tmp_path), tmp_path / CONTROL_DIR_NAME
     program.initialize_repository(SimpleNamespace(root=tmp_path, site=site, control_dir=control_dir))
     state = record.read_backup_state(control_dir) | {"schedule_age": 100 * DAY}
-    assert list(find_problems(state, 2 * DAY, time.time())) == []
-    assert [problem.code for problem in find_problems(state, 2 * DAY, time.time() + 3 * DAY)] == ["backup-none"]
+    assert [problem.code for problem in find_problems(state, 2 * DAY, time.time())] == ["backup-none"]

@@ -1,6 +1,6 @@
 """Which copy wins a repair."""
 
-from itertools import product
+from itertools import permutations, product
 
 import pytest
 
@@ -39,8 +39,14 @@ def test_copy_wins_only_if_the_case_is_clear(copies, winner):
     assert decisions.choose_winners({"x": by_node(*copies)}).get("x") == winner
 
 
-@pytest.mark.parametrize("choose", [decisions.choose_winners, decisions.choose_after_interruption])
-def test_empty_shorter_or_missing_copy_never_wins_without_the_owner(choose):
+def test_repair_after_a_power_cut_keeps_what_most_bricks_have_confirmed():
+    for confirmed, other in permutations((GONE, EMPTY, SHORT, FULL), 2):
+        for copies in set(permutations((confirmed, confirmed, other._replace(gfid="other")))):
+            assert by_node(*copies)[decisions.choose_after_interruption({"x": by_node(*copies)})["x"]] == confirmed
+
+
+def test_empty_shorter_or_missing_copy_never_wins_without_the_owner():
+    choose = decisions.choose_winners
     for copies in product((GONE, EMPTY, SHORT, FULL, ROTTEN, NEWER), repeat=3):
         if len(set(copies)) > 1 and (node := choose({"x": by_node(*copies)}).get("x")):
             winner = by_node(*copies)[node]

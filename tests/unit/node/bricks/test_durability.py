@@ -38,7 +38,7 @@ def test_file_system_without_the_attribute_is_reported_and_not_tried_again():
         (brick / ".glusterfs").mkdir()
         durability.make_synchronous(brick)
         assert not durability.needs_attribute(brick)
-        assert durability.describe_risk(brick) == f"{brick} is on tmpfs, which cannot make its files synchronous"
+        assert durability.describe_risk(brick) == f"{brick} is on tmpfs without the mount option sync"
 
 
 @pytest.mark.parametrize(("boot", "survives"), [("first", True), ("second", False)])
@@ -53,3 +53,18 @@ def test_unsynced_staged_files_are_discarded_only_after_a_reboot(tmp_path, monke
     with unsynced_files.track_writes(folder, marker):
         assert (folder / "x").exists() == survives
     assert not marker.exists()
+
+
+@pytest.mark.parametrize(
+    ("mount", "risk"),
+    [
+        ("ext4 rw,relatime", ""),
+        ("xfs rw,wsync", ""),
+        ("xfs rw,noatime", "on XFS without the mount option wsync"),
+        ("btrfs rw,subvol=/", "on btrfs without the mount option sync"),
+        ("zfs rw,xattr standard", "on ZFS without the property sync=always"),
+        ("zfs rw,xattr always", ""),
+    ],
+)
+def test_file_system_that_can_undo_acknowledged_uploads_is_named_with_its_remedy(mount, risk):
+    assert durability.describe_mount_risk("/gluster", mount) == (risk and f"/gluster is {risk}")

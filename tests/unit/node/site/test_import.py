@@ -38,12 +38,12 @@ def root(server, tmp_path):
     return create_volume(tmp_path)
 
 
-def import_dump(root: Path, tmp_path: Path, text: str | bytes) -> None:
+def import_dump(root: Path, tmp_path: Path, text: str | bytes, **options: bool) -> None:
     """Prepare a dump as the control machine does, then import it as the node does."""
     dumps.convert_dump.cache_clear()
     (tmp_path / "d.sql").write_bytes(text.encode() if isinstance(text, str) else text)
     prepared = dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache")
-    importer.import_database(FakeSite(root), "drupal", prepared.path, prepared.checksum)
+    importer.import_database(FakeSite(root), "drupal", prepared.path, prepared.checksum, **options)
 
 
 def run_sql_as_site(statement: str, password: str = PASSWORD) -> str:
@@ -202,21 +202,24 @@ def test_check_after_import_reports_a_broken_trigger_without_changing_data(serve
         ),
     )
     server.run_query("DROP DATABASE crm")
-    import_dump(root, tmp_path, dumped)
+    with pytest.raises(ChangeError, match="a trigger of the table t fails"):
+        import_dump(root, tmp_path, dumped)
+    import_dump(root, tmp_path, dumped, accepts_damage=True)
     output = capsys.readouterr().out
     assert "a trigger of the table t fails (UPDATE): ERROR 1142" in output or "ERROR 1146" in output
     assert "near" not in output
     assert run_sql_as_site("SELECT GROUP_CONCAT(a) FROM t") == "1,2"
 
 
-def test_dump_import_reports_values_that_the_database_server_altered(root, tmp_path, capsys):
+def test_dump_whose_values_the_database_server_would_alter_is_refused_and_can_be_repeated(root, tmp_path):
     """The first dump declares the wrong character set, in a way that only the server can detect."""
-    import_dump(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
-    assert "LETTERS WERE LOST: " in capsys.readouterr().out
+    with pytest.raises(ChangeError, match="some letters become"):
+        import_dump(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     out_of_range_dump = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
-    importer.database.drop_all_objects("drupal")
-    import_dump(root, tmp_path, out_of_range_dump)
-    assert "1 values did not fit, and were changed. The first: Out of range" in capsys.readouterr().out
+    with pytest.raises(ChangeError, match="1 values do not fit, and are changed. The first: Out of range"):
+        import_dump(root, tmp_path, out_of_range_dump)
+    import_dump(root, tmp_path, out_of_range_dump, accepts_damage=True)
+    assert run_sql_as_site("SELECT MAX(i) FROM n") == "127"
 
 
 def test_dump_without_a_header_is_imported_with_mysqldumps_session_settings(root, tmp_path):

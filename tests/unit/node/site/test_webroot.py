@@ -38,7 +38,7 @@ def test_document_root_serves_code_from_the_local_disk_and_uploads_from_the_shar
     webroot.update_document_root(root)
     assert resolve_served_path("core/lib/Drupal.php") == layout.LOCAL_RELEASES_DIR / LOCAL / "core/lib/Drupal.php"
     assert resolve_served_path("sites/default/files/a.png") == root / "sites/default/files/a.png"
-    assert not [path.name for path in webroot.get_document_root().iterdir() if path.name.startswith(".webha")]
+    assert [path.name for path in webroot.get_document_root().glob(".webha*")] == [".webha-sources"]
 
 
 def test_brick_root_follows_the_rules_of_the_document_root_or_is_removed(root, tmp_path, monkeypatch):

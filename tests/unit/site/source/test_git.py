@@ -237,22 +237,29 @@ def test_git_repository_with_sha256_commits_is_fetched_and_built_repeatedly(tmp_
         assert (checkout.build(origin) / "index.php").read_text() == text
 
 
-def test_update_warns_only_if_its_commit_is_an_ancestor_of_the_running_one(repository, tmp_path, monkeypatch):
+def test_update_is_refused_only_if_its_commit_is_an_ancestor_of_the_running_one(repository, tmp_path, monkeypatch):
     first, second = repository.commit("<?php // 1"), repository.commit("<?php // 2")
     repository.git("checkout", "-b", "other", first)
     sibling = repository.commit("<?php // 3")
     monkeypatch.setattr(deploy_plan, "CACHE_DIR", tmp_path / "cache")
 
-    def warns(commit, running):
+    def is_refused(commit, running):
         data = Settings({"app": "php", "site_source": repository.path.as_uri(), "site_ref": commit})
         stored = resolve_release(Release("", None, data.site.app, GitOrigin("", commit, "")), True).name
         volume = SimpleNamespace(running=f"git-{running[:10]}-0a1b2c3d-local", placed=[stored])
-        with patch.object(deploy_plan.logger, "warning") as warning:
+        with patch.object(deploy_plan, "refuse_run") as refusal:
             deploy_plan._build_git_release(data, True, volume)
-        return warning.called
+        return refusal.called
 
-    assert warns(first, second)
-    assert not any([warns(second, first), warns(second, second), warns(sibling, second), warns(first, "0" * 40)])
+    assert is_refused(first, second)
+    assert not any(
+        [
+            is_refused(second, first),
+            is_refused(second, second),
+            is_refused(sibling, second),
+            is_refused(first, "0" * 40),
+        ]
+    )
 
 
 @pytest.mark.parametrize(

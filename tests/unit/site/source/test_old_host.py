@@ -5,9 +5,10 @@ import subprocess
 
 import pytest
 
+from webha.formats.errors import ReleaseError
 from webha.formats.wordpress_config import SALT_NAMES, parse_config, parse_env
 from webha.settings.schema import Settings
-from webha.site.source import leftovers, old_settings
+from webha.site.source import guards, leftovers, old_settings
 from webha.site.source.archive import find_application_root
 from webha.site.source.composer import pack_project
 from webha_node.site.apps import DRUPAL, WORDPRESS
@@ -63,13 +64,12 @@ def test_archive_and_folder_both_leave_out_uploads_old_settings_and_tools(tmp_pa
     [
         (archives.prefix_names("staging/", SITE | {"wp-config.php": CONFIG}), "other sites, with their settings"),
         ({"db/old.sql.gz": "x"}, "database dumps: db/old.sql.gz"),
-        ({"backup.zip": "x"}, "archives, which visitors may be able to download: backup.zip"),
+        ({"backup.zip": "x"}, "archives: backup.zip"),
         ({"wp-config.php.bak": CONFIG}, "with their passwords: wp-config.php.bak"),
         ({"wp-content/debug.log": "x"}, "logs of the old server: wp-content/debug.log"),
         ({"wp-content/object-cache.php": "x"}, "drop-ins"),
         ({"wp-content/mu-plugins/kinsta-mu-plugins.php": "x"}, "plugins of the old hosting provider"),
         ({".maintenance": "x"}, "maintenance flag"),
-        ({"wp-content/themes/own/logo.png": POINTER}, "Git LFS pointers in place of files: wp-content/themes/own/logo"),
     ],
 )
 def test_leftover_of_the_old_host_is_named_until_it_has_been_deployed(tmp_path, files, warning):
@@ -154,3 +154,25 @@ def test_fixtures_in_drupals_core_are_not_reported_as_uploads():
     uploads = leftovers.find_uploads(DRUPAL, "web")
     assert "web/sites/default/files/logo.png" in uploads
     assert "web/core/modules/contact/tests/files/sites/default/files/cube.jpeg" not in uploads
+
+
+def test_git_lfs_pointer_in_place_of_a_file_is_refused(tmp_path):
+    for contents in read_both_forms(tmp_path, SITE | {"wp-content/themes/own/logo.png": POINTER}, WORDPRESS):
+        with pytest.raises(ReleaseError, match="Git LFS pointers in place of files: wp-content/themes/own/logo"):
+            guards.require_no_lfs_pointers(contents)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "key"),
+    [
+        (".user.ini", "; Wordfence WAF\r\nauto_prepend_file = '/home/a/wordfence-waf.php'\r\n", "auto_prepend_file"),
+        ("members/.htaccess", "\ufeffphp_value auto_prepend_file login.php", "auto_prepend_file"),
+        (".htaccess", "<IfModule mod_php.c>\n\tphp_flag Short_Open_Tag On\n</IfModule>", "short_open_tag"),
+    ],
+)
+def test_php_setting_that_protects_the_site_must_be_in_php_settings(tmp_path, name, text, key):
+    harmless = {"a/.user.ini": "auto_prepend_file =\r\nshort_open_tag = Off\n;auto_append_file = x"}
+    for contents in read_both_forms(tmp_path, SITE | harmless | {name: text}, WORDPRESS):
+        with pytest.raises(ReleaseError, match=f"{name} sets {key}"):
+            guards.require_decided_php_settings(contents, {})
+        guards.require_decided_php_settings(contents, {key: ""})

@@ -149,6 +149,7 @@ def test_site_export_is_downloaded_in_chunks_into_a_new_folder(monkeypatch, tmp_
     out = tmp_path / "out"
     run_operation(operations.export_site, str(out), "hacloud", NAMES, LOCATION)
     assert {path.name: path.read_bytes() for path in out.iterdir()} == {
+        ".gitignore": b"*\n",
         "code.tar.gz": b"code",
         "database.sql.gz": b"db",
         "files.tar.gz": b"",

@@ -119,7 +119,8 @@ def test_source_that_lacks_most_uploads_is_refused_as_the_wrong_folder(folder, d
     ("changes", "has_data", "refusal"),
     [
         ({}, True, ""),
-        ({"backup_target": None}, True, "set backup_target"),
+        ({"backup_target": None}, True, ""),
+        ({"backups": False}, True, "remove backups = False"),
         ({"confirm": None}, True, "confirm=hacloud"),
         ({"site_quiet": False}, True, "such as orders"),
         ({"site_quiet": False, "live": True}, True, ""),

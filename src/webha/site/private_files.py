@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable
 
-_COPY_SUFFIX = r"(~|[._-](bak|bkp?|backup|old|orig|original|save|sw[op]|copy|dist)[\w.-]*)$"
+_COPY_SUFFIX = r"(~|[._-](bak|bkp?|backup|old|orig|original|save|sw[op]|copy|dist)[\d._-]*)$"
 _COMPRESSED = r"(gz|bz2|xz|zst)"
 _NO_ASSET = r"(?!.*\.(css|js|mjs|map|png|jpe?g|gif|svg|webp|avif|ico|woff2?|pdf|mp[34])$)"
 # Denied in all folders: dumps, logs, and copies of scripts and settings.
