@@ -28,7 +28,7 @@ def provide_backup_target() -> Iterator[None]:
     yield
     clear()
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup")
-    converge("tasks/backups.py", "tasks/watch.py")  # turn backups and their monitoring off for the other tests
+    converge("tasks/backups.py", "tasks/watch.py")  # the other tests have their points on the volume
 
 
 def status(data: tuple[str, ...] = TARGET_OPTIONS) -> dict[str, Any]:

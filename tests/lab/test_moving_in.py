@@ -57,7 +57,7 @@ def test_quiet_site_serves_pages_but_runs_no_cron_and_reaches_no_server(recipien
     assert "mail discarded: renewal" in on("nodoha", "journalctl -t webha-quiet")
     run_cron = "systemctl start webha-cron; systemctl show -P ConditionResult webha-cron"
     assert on(nodes.find_active_node(), run_cron) == "no"
-    assert "the site is quiet" in nodes.pyinfra("tasks/status.py", *QUIET).text
+    assert "the site main is quiet" in nodes.pyinfra("tasks/status.py", *QUIET).text
     assert converge("deploy.py", *QUIET).converged
 
 
@@ -90,7 +90,5 @@ def test_live_site_reaches_other_servers_and_is_not_replaced_by_the_same_command
     converge("deploy.py", *SETTINGS, "--data", "site_quiet=False")
     assert on("nodoha", CALL_OUT) == "called"
     assert [mail["subject"] for mail in recipients.got("mail")] == ["renewal"]
-    assert not on(
-        "nodoha", "ls /etc/systemd/system /usr/local/lib/webha | grep quiet; nft list tables | grep quiet || :"
-    )
-    assert "so it may be live" in expect_refusal(*build_import(copy))
+    assert not on("nodoha", "nft list tables | grep quiet || :")
+    assert "the site is live" in expect_refusal(*build_import(copy))

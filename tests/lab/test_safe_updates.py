@@ -126,14 +126,16 @@ def test_update_to_an_older_version_of_a_plugin_needs_consent(sites: HostedSites
 @pytest.mark.usefixtures("order_page")
 def test_deploy_that_changes_php_lets_running_payments_finish(sites: HostedSites) -> None:
     with place_orders(0, 13, 20) as customers:
-        sites.run("deploy", "--step", "apache", "--data", 'php_settings={"max_input_vars": 1234}')
+        sites.run(
+            "deploy", "--step", "apache", "--data", "site=shop", "--data", 'php_settings={"max_input_vars": 1234}'
+        )
         sites.run("deploy", "--step", "apache")
     assert (set(customers.confirmed) - list_orders(), customers.failures) == (set(), [])
 
 
 def test_php_setting_that_breaks_the_pages_is_refused(sites: HostedSites) -> None:
     breaking = 'php_settings={"disable_functions": "strpos"}'
-    output = sites.run("deploy", "--step", "apache", "--data", breaking, code=3)
+    output = sites.run("deploy", "--step", "apache", "--data", "site=shop", "--data", breaking, code=3)
     assert "with the new PHP settings" in output
     assert set(nodes.everywhere("grep -rlw strpos /etc/webha /etc/php || :").values()) == {""}
     assert is_front_page_complete()

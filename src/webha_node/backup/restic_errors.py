@@ -108,5 +108,6 @@ def _flatten_output(output: str) -> str:
             messages.append(line.strip())
             continue
         if isinstance(entry, dict) and (text := entry.get("message") or entry.get("error")):
-            messages.append(str(text.get("message") if isinstance(text, dict) else text))
+            # Before version 0.17, restic names only the file that it could not read.
+            messages.append(str(text.get("message") or entry.get("item", "") if isinstance(text, dict) else text))
     return " ".join(" ".join(messages).split())  # a line break would cut the message off when it is passed on

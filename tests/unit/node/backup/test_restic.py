@@ -8,9 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from webha_node.backup import extraction, locks, program, record, repository, retention, selection
+from webha_node.backup import extraction, local_repository, locks, program, record, repository, retention, selection
 from webha_node.backup.consistency import CONTROL_DIR_NAME
 from webha_node.monitor.backup_problems import find_problems
+from webha_node.site.mode import QUIET_AS_COPY, Mode
+from webha_node.system.disk_space import NoSpaceError
 
 from ...stubs import fake_program
 
@@ -123,3 +125,73 @@ def test_move_to_an_empty_target_is_a_problem_until_it_has_a_restore_point(tmp_p
     program.initialize_repository(SimpleNamespace(root=tmp_path, site=site, control_dir=control_dir))
     state = record.read_backup_state(control_dir) | {"schedule_age": 100 * DAY}
     assert [problem.code for problem in find_problems(state, 2 * DAY, time.time())] == ["backup-none"]
+
+
+@NEEDS_RESTIC
+@pytest.mark.usefixtures("initialized_repository")
+def test_rehearsal_neither_prunes_nor_replaces_the_live_points_until_it_goes_live(tmp_path, monkeypatch):
+    def use_cluster(mode):
+        monkeypatch.setattr(repository, "read_local_modes", lambda: {"main": mode})
+
+    def save(day):
+        tags = ("webha", *repository.list_owner_tags("main"))
+        repository.save_snapshot(tmp_path / "backup.env", "ha", tags, (19_000 + day) * DAY, 0)
+        retention.prune_snapshots("ha", {"daily": "1"})
+
+    def list_days():
+        points = repository.list_restore_points("ha")
+        latest = selection.select_restore_point(selection.list_candidates(points, "main", "ha", "latest"), "latest")
+        return [point.timestamp / DAY - 19_000 for point in (*points, latest)]
+
+    live, twin = Mode("live", "", 1.0), Mode("twin", QUIET_AS_COPY)
+    for mode, day in ((live, 0), (twin, 10), (twin, 20)):
+        use_cluster(mode)
+        save(day)
+    for mode in (live, Mode("third", QUIET_AS_COPY)):
+        use_cluster(mode)
+        assert list_days() == [0, 20, 0]
+    use_cluster(Mode("twin", "", (19_000 + 25) * DAY))
+    save(30)
+    assert list_days() == [30, 30]
+
+
+@NEEDS_RESTIC
+@pytest.mark.usefixtures("initialized_repository")
+@pytest.mark.parametrize("is_append_only", [False, True])
+def test_snapshot_that_lacks_an_unreadable_file_is_no_restore_point(tmp_path, monkeypatch, is_append_only):
+    (tmp_path / "point").mkdir()
+    (tmp_path / "point/secret").touch(0)
+    if os.geteuid() == 0:
+        drop = "setpriv --bounding-set -dac_override,-dac_read_search"
+        fake_program(tmp_path / "bin", "restic", f'exec {drop} {shutil.which("restic")} "$@"')
+        monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
+    with repository.ENVIRONMENT_FILE.open("a") as file:
+        file.write(f"{repository.APPEND_ONLY_VARIABLE}=1\n" * is_append_only)
+    with pytest.raises(repository.BackupError, match="secret"):
+        repository.save_snapshot(tmp_path / "point", "ha", ("webha",), 1.5e9, 0)
+    assert repository.list_restore_points("ha") == []
+
+
+@NEEDS_RESTIC
+def test_full_repository_on_the_volume_gives_up_old_points_but_never_the_last(environment, tmp_path, monkeypatch):
+    monkeypatch.setattr(local_repository, "LOCAL_REPOSITORY", environment.name)
+    monkeypatch.setattr(local_repository, "compute_room", lambda used, *_: 3_500_000 - used)
+    repository.run_restic("init")
+    (tmp_path / "point").mkdir()
+
+    def save(day, size):
+        (tmp_path / "point/upload").write_bytes(os.urandom(size))
+        local_repository.require_room(str(tmp_path), tmp_path / "point", size, "ha", "webha")
+        repository.save_snapshot(tmp_path / "point", "ha", ("webha",), (19_000 + day) * DAY, 0)
+
+    for day in range(4):
+        save(day, 1_000_000)
+    assert [point.timestamp / DAY - 19_000 for point in repository.list_restore_points("ha")] == [1, 2, 3]
+    with pytest.raises(NoSpaceError, match="set backup_target"):
+        save(4, 3_000_000)
+    assert len(repository.list_restore_points("ha")) == 1
+
+
+def test_repository_on_the_volume_takes_a_quarter_at_most_and_leaves_a_tenth_free():
+    gigabytes = [local_repository.compute_room(5 * 10**9, 100 * 10**9, free * 10**9) / 1e9 for free in (80, 12, 8)]
+    assert gigabytes == [20, 2, -2]

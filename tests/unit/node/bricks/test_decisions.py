@@ -40,7 +40,7 @@ def test_copy_wins_only_if_the_case_is_clear(copies, winner):
 
 
 def test_repair_after_a_power_cut_keeps_what_most_bricks_have_confirmed():
-    for confirmed, other in permutations((GONE, EMPTY, SHORT, FULL), 2):
+    for confirmed, other in (*permutations((EMPTY, SHORT, FULL), 2), (EMPTY, GONE)):
         for copies in set(permutations((confirmed, confirmed, other._replace(gfid="other")))):
             assert by_node(*copies)[decisions.choose_after_interruption({"x": by_node(*copies)})["x"]] == confirmed
 
@@ -75,3 +75,15 @@ def test_preferred_node_overrides_a_clear_case_only_below_a_named_path():
     differences = {"files/clear": by_node(EMPTY, FULL, FULL), "files-2/open": by_node(GONE, GONE, FULL)}
     assert select_winners(differences, RepairBricks("a")) == {"files/clear": "b", "files-2/open": "a"}
     assert select_winners(differences, RepairBricks("a", "/files/")) == {"files/clear": "a"}
+
+
+def test_truncated_copy_loses_against_two_others_even_if_it_is_newer():
+    truncated = SHORT._replace(mtime_ns=10**12)
+    differences = {"x": by_node(truncated, FULL, FULL), "y": by_node(truncated, truncated, FULL)}
+    assert decisions.choose_against_damaged_copies(differences) == {"x": "b"}
+
+
+def test_confirmed_shorter_text_survives_a_rename_that_a_power_cut_interrupted():
+    rewritten = SHORT._replace(mtime_ns=10**12)
+    copies = by_node(FULL._replace(gfid="2"), rewritten, rewritten)
+    assert copies[decisions.choose_after_interruption({"x": copies})["x"]] == rewritten

@@ -1,13 +1,23 @@
 """Site updates and rollbacks, with a failure or a power loss at any step."""
 
 import json
+import shutil
 from unittest.mock import Mock
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import application, change, file_list, journal, layout, local_releases, release_store
+from webha_node.site import (
+    application,
+    change,
+    file_list,
+    journal,
+    layout,
+    local_releases,
+    release_store,
+    shared_changes,
+)
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.refusal import ChangeError
 
@@ -269,3 +279,23 @@ def test_release_is_marked_as_undone_until_an_update_to_it_succeeds(root):
     assert marker.exists()
     update_site(FakeSite(root))
     assert not marker.exists()
+
+
+def test_update_names_the_changes_in_sites_that_would_not_reach_the_site(root):
+    old, new = (layout.get_release_dir(root, release) / layout.BUNDLED_SHARED_DIR for release in (OLD, NEW))
+    files = {  # the old release, the new release and the volume
+        "default/services.yml": ("1", "2", "1"),
+        "all/modules/added.php": (None, "2", None),
+        "default/changed-on-both.php": ("1", "2", "2"),
+        "default/edited-on-the-volume.php": ("1", "1", "3"),
+        "default/default.settings.php": ("1", "2", "1"),
+    }
+    shutil.rmtree(new, ignore_errors=True)
+    for name, texts in files.items():
+        for folder, text in zip((old, new, root / "sites"), texts, strict=True):
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            if text:
+                (folder / name).write_text(text)
+    assert shared_changes.list_ineffective_changes(root, OLD, NEW) == [
+        f"{root}/sites/{name}" for name in ("all/modules/added.php", "default/services.yml")
+    ]

@@ -216,7 +216,7 @@ def test_dump_whose_values_the_database_server_would_alter_is_refused_and_can_be
     with pytest.raises(ChangeError, match="some letters become"):
         import_dump(root, tmp_path, SHOP.encode().replace("Peña".encode(), b"Pe\xa4a"))
     out_of_range_dump = mysqldump("CREATE TABLE n (i TINYINT PRIMARY KEY);\nINSERT INTO n VALUES (1),(999);\n")
-    with pytest.raises(ChangeError, match="1 values do not fit, and are changed. The first: Out of range"):
+    with pytest.raises(ChangeError, match=r"1 values do not fit, and are changed. The first: Out of range"):
         import_dump(root, tmp_path, out_of_range_dump)
     import_dump(root, tmp_path, out_of_range_dump, accepts_damage=True)
     assert run_sql_as_site("SELECT MAX(i) FROM n") == "127"

@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+from dataclasses import replace
 
 import pytest
 
@@ -176,3 +177,20 @@ def test_php_setting_that_protects_the_site_must_be_in_php_settings(tmp_path, na
         with pytest.raises(ReleaseError, match=f"{name} sets {key}"):
             guards.require_decided_php_settings(contents, {})
         guards.require_decided_php_settings(contents, {key: ""})
+
+
+@pytest.mark.parametrize(
+    "line", ["define('SMTP_PASSWORD', 'secret');", "require 'keys.php';", "define('AUTH_KEY', getenv('KEY'));"]
+)
+def test_setting_that_the_site_would_lose_is_refused_until_it_has_a_local_settings_file(line):
+    settings = old_settings.OldSettings("wp-config.php", parse_config(CONFIG + line), "")
+    with pytest.raises(ReleaseError, match=r"Create wp-config\.local\.php") as refusal:
+        settings.require_decision()
+    assert "secret" not in str(refusal.value)
+    replace(settings, local_text="<?php").require_decision()
+    replace(settings, config=parse_config(f"{CONFIG}define('WP_DEBUG', false);")).require_decision()
+
+
+@pytest.mark.parametrize(("charset", "kept"), [("latin1", "latin1"), ("utf8", None), ("utf8mb4", None), ("", None)])
+def test_import_keeps_a_character_set_in_which_the_old_site_stored_its_text(charset, kept):
+    assert parse_config(f"{CONFIG}define('DB_CHARSET', '{charset}');").salts.get("DB_CHARSET") == kept

@@ -2,6 +2,7 @@
 
 import os
 from dataclasses import replace
+from hashlib import sha256
 
 import pytest
 
@@ -141,3 +142,8 @@ def test_interrupted_import_is_not_finished_by_one_that_has_fewer_parts():
     assert "run the first command" in differences.describe_missing_parts(interrupted, {"database"})
     assert not differences.describe_missing_parts(interrupted, {"database", "files", "private"})
     assert differences.describe_missing_parts(replace(state, replacement=Replacement("copy")), {"database", "files"})
+
+
+def test_plain_import_names_uploads_that_the_site_has_with_other_content():
+    site = {"logo.png": "old", "same.png": "new", "empty.png": sha256().hexdigest(), ".htaccess": "a", "css/a.css": "a"}
+    assert differences.list_conflicts(dict.fromkeys(site, "new"), site, DRUPAL) == ["logo.png"]
