@@ -14,16 +14,17 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation
 from webha.run.remote import get_fact_from_hosts
 from webha.run.summary import add_final_note
+from webha_node.monitor.conditions import FORMER_TABLE_PREFIX
 from webha_node.system.sql import quote_identifier
 
-_NEW_TABLE, _OLD_PREFIX = "webha_converting", "webha_old_"
+_NEW_TABLE = "webha_converting"
 _QUERY = (
     "SELECT HEX(table_schema), HEX(table_name), COALESCE(table_rows, 1) > 0, (SELECT COUNT(*) "
     "FROM information_schema.triggers WHERE event_object_schema = table_schema AND event_object_table = table_name) "
     "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') "
     "AND table_type = 'BASE TABLE' AND table_schema NOT IN ('mysql', 'sys', 'information_schema', "
     f"'performance_schema') AND table_name <> '{_NEW_TABLE}' "
-    f"AND LEFT(table_name, {len(_OLD_PREFIX)}) <> '{_OLD_PREFIX}'"
+    f"AND LEFT(table_name, {len(FORMER_TABLE_PREFIX)}) <> '{FORMER_TABLE_PREFIX}'"
 )
 # Writes are refused from the start, so none is lost during the copy. Large tables replicate in fragments.
 _PREPARATION = (
@@ -62,7 +63,7 @@ class UnreplicatedTables(Probe[tuple[LocalTable, ...]]):
 
 def build_conversion_sql(table: LocalTable, *, keeps_old: bool) -> str:
     """Return the SQL that replicates this node's rows. With ALTER TABLE alone, each node would keep its own."""
-    name, old = quote_identifier(table.name), quote_identifier(f"{_OLD_PREFIX}{table.name}"[:64])
+    name, old = quote_identifier(table.name), quote_identifier(f"{FORMER_TABLE_PREFIX}{table.name}"[:64])
     return (
         f"USE {quote_identifier(table.database)}; DROP TABLE IF EXISTS {_NEW_TABLE}; "
         f"CREATE TABLE {_NEW_TABLE} LIKE {name}; ALTER TABLE {_NEW_TABLE} ENGINE=InnoDB ROW_FORMAT=DYNAMIC; "
@@ -98,7 +99,7 @@ def replicated_tables(nodes: Iterable[str]) -> Commands:
     for table in tables:
         keeps_old = (table.database, table.name) in filled or None in others
         statements += build_conversion_sql(table, keeps_old=keeps_old)
-        remark = f". The rows that other nodes had are in {_OLD_PREFIX}{table.name} there" if keeps_old else ""
+        remark = f". The rows that other nodes had are in {FORMER_TABLE_PREFIX}{table.name} there" if keeps_old else ""
         add_final_note(
             f"The table {table.database}.{table.name} is converted to InnoDB, so that all nodes have it{remark}."
         )

@@ -21,13 +21,14 @@ for d in / /var {brick}; do [ ! -d $d ] || [ -w $d ] || echo $d; done
 f=$(LC_ALL=C mktemp -p {scratch} webha.XXXXXX 2>&1) && rm -f "$f" || \
 case $f in *Read-only*|*Input/output*) echo {scratch};; esac"""
 # A UNIQUE key on entire NOT NULL columns serves as the primary key and is listed as such.
+FORMER_TABLE_PREFIX = "webha_old_"  # of a converted table whose rows differed between the nodes
 _TABLE_CHECK_QUERY = (
     "SET NAMES utf8mb4; SELECT t.table_name, t.engine, MAX(IF(c.extra LIKE '%auto_increment%', c.column_name, '')), "
     "MAX(c.column_key='PRI') FROM information_schema.tables t JOIN information_schema.columns c USING (table_schema, "
     "table_name) "
     # Without its own condition on the schema, MariaDB reads the columns of every database, the views of sys included.
     "WHERE t.table_schema='{0}' AND c.table_schema='{0}' AND t.table_type IN ('BASE TABLE', "
-    "'SYSTEM VERSIONED') GROUP BY t.table_name, t.engine "
+    f"'SYSTEM VERSIONED') AND t.table_name NOT RLIKE '^{FORMER_TABLE_PREFIX}' GROUP BY t.table_name, t.engine "
     "HAVING t.engine<>'InnoDB' OR NOT MAX(c.column_key='PRI')"
 )
 
