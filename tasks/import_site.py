@@ -14,7 +14,7 @@ Options:
     --data confirm=CLUSTER    the cluster's name, to replace them
     --data live=True          the site is live afterwards; with replace, it may also be live before
     --data max_delete=COUNT   the number of uploads that this may delete; by default half, or 100
-    --data force=True         accept changed values and broken views, and keep uploads that differ
+    --data force=True         accept changed values, broken views and lost settings; keep uploads that differ
 
 See docs/moving-in.md.
 """
@@ -65,15 +65,21 @@ if context.is_cluster_node():
         for what, path in (("files", uploads_path), ("private", private_path))
         if path
     }
-    salts = announcements.read_salts(data.site) if dump and context.is_first_node() else {}
-
-    if not (data.replace or data.force) and context.is_command_run() and context.is_first_node():
-        replacing.require_no_other_uploads(data.site, names, uploads)
+    salts = announcements.read_salts(data.site, is_forced=data.force) if dump and context.is_first_node() else {}
 
     machine.managed_files(
         name=f"{step}: programs on the nodes",
         files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
     )
+
+    if uploads and not (data.replace or data.force):
+        replacing.require_no_other_uploads(
+            name=f"{step}: no other uploads have these names",
+            uploads=uploads,
+            nodes=names,
+            where=location,
+            _if=context.is_first_node,
+        )
 
     modes.prepare_arrival(step, data, names)
 
@@ -95,6 +101,7 @@ if context.is_cluster_node():
             nodes=names,
             where=location,
             salts=salts,
+            accepts_damage=data.force,
             _if=context.is_first_node,
         )
     elif context.is_first_node():

@@ -75,7 +75,7 @@ def follow_status_advice(scene: Scene) -> None:
 
 def parse_bootstrap_advice(text: str) -> tuple[str, str] | None:
     """Return the node and the galera_new_cluster command that the status advises."""
-    match = re.search(r'on (nodoha\d?) "(sed [^"]*galera_new_cluster)"', text)
+    match = re.search(r'on (nodoha\d?) "((?:sed|rm) [^"]*galera_new_cluster)"', text)
     return (match[1], match[2]) if match else None
 
 

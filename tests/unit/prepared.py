@@ -93,6 +93,7 @@ PLAIN_SITE = (
     {"mode": '{"instance": "3f9c0a1b77de", "live_since": 1}'},
     {"mount": "/gluster\nexists"},
     {"tables": ""},
+    {"repositories": "/var/www/html/drupal/.webha-backup/repository/config"},
 )
 # The answers of a node that has no record of its deployment, and no secrets.
 NO_RECORD = ({"program version": "", "backup target": "", "private files": ""}, {"private files": ""})

@@ -48,10 +48,10 @@ class LocalRepository(Probe[tuple[str, ...]]):
 
     def command(self, folder: str) -> str:
         paths = f"{quote(folder)} {quote(folder)}/config {KEPT_DIR}/*/config"
-        return probe.build_script({"paths": f'for p in {paths}; do [ ! -e "$p" ] || echo "$p"; done'})
+        return probe.build_script({"repositories": f'for p in {paths}; do [ ! -e "$p" ] || echo "$p"; done'})
 
     def answer(self, answers: probe.Answers) -> tuple[str, ...]:
-        return tuple(answers["paths"].lines)
+        return tuple(answers["repositories"].lines)
 
 
 @operation()

@@ -16,7 +16,8 @@ class StagingSettings:
     """The settings that only an entry of ``further_sites`` can have."""
 
     staging_of: Annotated[
-        types.SiteName | None, Setting("apache drupal watch", Trait.PER_SITE | Trait.HARMFUL_WHEN_SET, Risk.OUTAGE)
+        types.SiteName | None,
+        Setting("apache drupal backups watch", Trait.PER_SITE | Trait.HARMFUL_WHEN_SET, Risk.OUTAGE),
     ] = None
     staging_allow: Annotated[Sequence[types.Destination], Setting("apache", Trait.PER_SITE)] = ()
 
@@ -107,7 +108,7 @@ class SiteSettings:
 
     # List the pages that must still work after an update. Example: ["/checkout/"]. The front page, the login page and
     # a few pages that these link to are always checked too. If an update breaks a page, the update is rolled back.
-    site_check_paths: Annotated[Sequence[types.UrlPath], Setting("drupal", Trait.INHERITED | Trait.SOURCE)] = []
+    site_check_paths: Annotated[Sequence[types.UrlPath], Setting("apache drupal", Trait.INHERITED | Trait.SOURCE)] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
     # updates, and the nodes send an alert if an installed version is insecure. `webha init` sets update_checks to True.
@@ -147,7 +148,7 @@ class SiteSettings:
     # The archives in the site's code that visitors may download, as paths below the web root. A "*" stands for any part
     # of a name. Example: ["downloads/*.zip"]. Other archives in the code answer 403. Archives among the uploads need no
     # entry.
-    site_downloads: Annotated[Sequence[types.PathPattern], Setting("apache", Trait.INHERITED)] = []
+    site_downloads: Annotated[Sequence[types.PathPattern], Setting("apache drupal", Trait.INHERITED)] = []
 
     # The number of earlier releases of the site's code to keep for a rollback.
     site_keep: Annotated[int, accept_number(0, 100), Setting("drupal", Trait.INHERITED)] = 2
@@ -227,7 +228,7 @@ class SiteSettings:
     # directory, it must be a network share (such as NFS) that every node mounts at the same path. None: keep them on
     # the nodes' own disks, in at most a quarter of the volume. They then do not survive the loss of all machines.
     backup_target: Annotated[
-        types.BackupTarget | None, Setting("backups packages watch programs", Trait.DESTINATION, Risk.BACKUPS)
+        types.BackupTarget | None, Setting("backups watch programs", Trait.DESTINATION, Risk.BACKUPS)
     ] = None
 
     # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".

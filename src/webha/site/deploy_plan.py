@@ -63,7 +63,7 @@ def plan_first_release(data: Settings) -> FirstRelease:
         to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local, data)
         _add_source_note(data.site)
         _add_language_note(data.site, named)
-        _add_settings_notes(data.site, named)
+        _add_settings_notes(data.site, named, is_forced=data.force)
     if data.site.staging_of and state is not None and not has_code:
         summary.add_final_note(
             f"The staging site {data.site_name} is empty: webha copy {data.site.staging_of} {data.site_name} fills it."
@@ -151,12 +151,12 @@ def _add_source_note(site: ConfiguredSite) -> None:
         summary.add_final_note(site.message_prefix + note)
 
 
-def _add_settings_notes(site: ConfiguredSite, release: Release) -> None:
+def _add_settings_notes(site: ConfiguredSite, release: Release, *, is_forced: bool) -> None:
     """Name the settings in the old server's wp-config.php that a first release does not bring."""
     source = Path(release.archive).expanduser()
     if site.source and not site.staging_of and source.is_file():
         settings = context.call_or_abort(read_old_settings, source, site.app)
-        if settings:
+        if settings and not is_forced:
             context.call_or_abort(settings.require_decision)
         for note in settings.describe_losses() if settings else ():
             summary.add_final_note(site.message_prefix + note)

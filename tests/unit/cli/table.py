@@ -58,6 +58,7 @@ ARGUMENTS = {
     "promote": f"test main --data {STAGING}",
     "patch": "--data app=wordpress",
     "upgrade": "",
+    "erase": "--site blog --confirm hacloud --no-before",
     "recover": "--off nodoha2,nodoha3 --confirm hacloud",
 }
 # The job of these commands is a node program. The job of the others begins with their first change.

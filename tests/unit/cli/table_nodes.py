@@ -55,6 +55,7 @@ _OUTPUTS = {
     '"do": "save"': _POINT["point"],
     '"do": "export"': "/var/tmp/export.tar",  # noqa: S108 (on the node)
     '"do": "drush"': DRUSH_OUTPUT,
+    '"do": "list-uploads"': "{}",
     '"do": "look"': "done []",
     '"do": "restore"': "the previous state is saved as the restore point 4e5f6a7b\nrestored the file",
     '"do": "rollback"': json.dumps({"running": OLD_RELEASE, "before": RELEASE, "why": ""}),

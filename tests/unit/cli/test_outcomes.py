@@ -60,7 +60,13 @@ def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_comman
 ) -> None:
     outcome = cell.run(folder)
     if read_promised_nodes(cell.command.name) == "a majority":
-        endings = ("restore point 0a1b2c3d", "To undo the restore:", "the release 2.0.0-aaaaaaaa runs", "same names")
+        endings = (
+            "restore point 0a1b2c3d",
+            "To undo the restore:",
+            "the release 2.0.0-aaaaaaaa runs",
+            "same names",
+            "is live",
+        )
         assert_ending(outcome, 0, *endings)
         assert ("restored the file" in outcome.output) == (cell.command.name == "restore")
         assert "This run left out nodoha3." in outcome.output

@@ -26,7 +26,18 @@ from .table_nodes import Fault
 from .test_outcomes import COMMAND_BY_NAME, assert_ending, get_refusal_code
 
 # From the tables in docs/team.md.
-EMERGENCY_COMMANDS = ("status", "backup", "repair", "rollback", "evict", "maintenance", "back", "recover", "restore")
+EMERGENCY_COMMANDS = (
+    "status",
+    "backup",
+    "repair",
+    "rollback",
+    "evict",
+    "maintenance",
+    "back",
+    "recover",
+    "restore",
+    "live",
+)
 REFUSALS = {
     "stale settings": (["deploy"], "alert_url,backup_target"),
     "stale secrets": (["deploy", "rotate"], "webha pull"),

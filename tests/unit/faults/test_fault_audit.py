@@ -152,8 +152,7 @@ def test_failure_benchmark_extracts_the_galera_bootstrap_command_from_the_status
     line = f"galera   PROBLEM  - no primary component: {describe_recovery_options({'nodoha': None, **states})}"
     name, command = parse_bootstrap_advice(f"hosts  fine\n{line}\n")
     assert name == "nodoha3"
-    assert command.startswith("sed -i ")
-    assert command.endswith("&& galera_new_cluster")
+    assert command == "rm -f /var/lib/mysql/grastate.dat; galera_new_cluster"
     assert parse_bootstrap_advice("hosts  fine") is None
 
 

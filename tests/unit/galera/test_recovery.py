@@ -43,9 +43,7 @@ def test_galera_recovery_advice_after_losing_a_node_shows_how_to_bootstrap_the_m
         f"If {C} never returns: on {A}, {B} 'systemctl stop webha-galera-keeper; timeout 30 systemctl stop mariadb;"
         in advice
     )
-    assert f"on {B} \"sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/'" in advice
-    assert "&& galera_new_cluster" in advice
-    assert f"if {C} is ever started again, run 'rm /var/lib/mysql/grastate.dat' there" in advice
+    assert f'on {B} "rm -f /var/lib/mysql/grastate.dat; galera_new_cluster"' in advice
 
 
 def test_galera_recovery_advice_names_no_most_advanced_node_if_a_seqno_is_unknown():
@@ -63,7 +61,7 @@ def test_galera_recovery_advice_mentions_automatic_recovery_if_all_nodes_are_rea
 
 
 def test_galera_recovery_advice_prefers_the_safe_to_bootstrap_node_if_seqnos_are_equal():
-    assert f'on {B} "sed' in get_advice(stopped(412), stopped(412, safe=True), None)
+    assert f'on {B} "rm' in get_advice(stopped(412), stopped(412, safe=True), None)
 
 
 def test_galera_recovery_advice_ignores_safe_to_bootstrap_on_a_node_that_is_behind():

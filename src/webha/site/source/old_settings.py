@@ -20,6 +20,7 @@ from webha.site.source.leftovers import get_docroot
 from webha.site.source.wp_content import find_lone_content
 from webha_node.site.apps import BEDROCK, WORDPRESS, App, detect_app_in_directory
 from webha_node.site.transfer.local_settings import LOCAL_SETTINGS_FILE
+from webha_node.system.hints import OptionHint
 
 _CONFIG_PATHS = ("wp-config.php", "../wp-config.php")  # from the docroot, in the order of wp-load.php
 _ENV_PATH = "../.env"
@@ -33,15 +34,19 @@ class OldSettings:
     config: WordpressConfig
     local_text: str
 
-    def require_decision(self) -> None:
-        """Raise ReleaseError if the site may need settings that it would lose, until the owner has decided."""
+    @property
+    def needs_decision(self) -> bool:
+        """Whether the site would lose settings, and the owner has not yet chosen those that it needs."""
         config = self.config
         has_computed_salts = any(config.constants.get(name, "") is None for name in SALT_NAMES)
         has_losses = config.own_names or config.includes or config.layout_names or "MULTISITE" in config.constants
-        if self.file_name != ".env" and not self.local_text and (has_losses or has_computed_salts):
+        return self.file_name != ".env" and not self.local_text and bool(has_losses or has_computed_salts)
+
+    def require_decision(self) -> None:
+        if self.needs_decision:
             raise ReleaseError(
                 f"{'; '.join(self.describe_losses())}. Create {LOCAL_SETTINGS_FILE} beside wp-settings.php in "
-                "site_source. If the site needs none of this, the line <?php is enough"
+                f"site_source. If the site needs none of this, add {OptionHint('force', True)}"
             )
 
     def describe_losses(self) -> Iterator[str]:

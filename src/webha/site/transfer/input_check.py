@@ -105,6 +105,7 @@ class InputCheck:
             if settings.config.salts:
                 self.found.append(f"salts in {settings.file_name}, which an import keeps")
             self.notes += settings.describe_losses()
+            self.needs += ["a wp-config.local.php with the old settings that still apply"] * settings.needs_decision
         elif app is WORDPRESS:
             self.notes.append(
                 "wp-config.php is missing or a broken link, so the cluster uses its own salts, and everybody is "
@@ -113,8 +114,6 @@ class InputCheck:
         self._check_php(source, app)
         guards.require_decided_php_settings(code, self._data.php_settings)
         guards.require_no_lfs_pointers(code)
-        if settings:
-            settings.require_decision()
 
     def _check_php(self, archive: Path, app: App) -> None:
         if chosen := self._data.php_version:

@@ -18,7 +18,6 @@ from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.verdict import Action
 from webha.machine.operations import Commands, build_upload_dir_command, require_free_space
-from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -47,7 +46,13 @@ TRANSFER_TIMEOUT_SECONDS = 24 * 3600
 
 @operation()
 def import_data(
-    what: str, path: ImportFile | None, nodes: Iterable[str], where: Site, salts: Mapping[str, str] | None = None
+    what: str,
+    path: ImportFile | None,
+    nodes: Iterable[str],
+    where: Site,
+    salts: Mapping[str, str] | None = None,
+    *,
+    accepts_damage: bool = False,
 ) -> Commands:
     """Import a database dump or an archive of uploads into the site. Run this on one node only.
 
@@ -60,6 +65,7 @@ def import_data(
     + nodes: names of all nodes in the cluster
     + where: location of the site
     + salts: with a dump of WordPress, the constants of its old server on which cookies and encrypted values depend
+    + accepts_damage: import a dump although values change, or views and triggers fail
 
     Example::
 
@@ -91,7 +97,7 @@ def import_data(
         files=uploads.file_count if uploads else None,
         unpacked_bytes=uploads.unpacked_bytes if uploads else 0,
         salts=salts or None,
-        accepts_damage=context.get_settings().force,
+        accepts_damage=accepts_damage,
     )
 
     def send_and_import() -> None:

@@ -6,10 +6,12 @@ from dataclasses import asdict, dataclass, field
 from urllib.parse import quote
 
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import host
 
 from webha.formats.archive_listing import print_selection
 from webha.formats.site_locator import format_names
 from webha.galera.datadir import DATADIR
+from webha.ground import shell
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.manifest import SCRATCH_DIR, UPLOAD_DIR
 from webha.ground.verdict import Action
@@ -109,22 +111,33 @@ def plan_replacement(
     return ReplacementPlan(dump, uploads, salts, command, upload_bytes, has_data, bool(state.tables), data.force)
 
 
-def require_no_other_uploads(site: ConfiguredSite, nodes: Iterable[str], uploads: Mapping[str, UploadsArchive]) -> None:
-    """Refuse a plain import whose uploads the site has with other content, because it would keep those."""
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
-    states = [volume for volume in volumes.values() if volume and volume.running]
-    kinds = [what for what, source in uploads.items() if states and source.checksum not in states[0].imported]
-    if not kinds:
-        return
-    for what, listing in _list_uploads(
-        NodeRunner(TRANSFER_TIMEOUT_SECONDS, site.root), find_active_node(volumes), kinds
-    ).items():
-        if paths := differences.list_conflicts(uploads[what].listing, listing, site.app):
-            refuse_run(
-                f"{site.message_prefix}the site has other {_TITLES[what]} under the same names: {format_names(paths)}. "
-                f"To take the new ones, add {OptionHint('replace', True)}. "
-                f"To keep the site's, add {OptionHint('force', True)}"
-            )
+@operation()
+def require_no_other_uploads(
+    uploads: Mapping[str, UploadsArchive], nodes: Iterable[str], where: ConfiguredSite
+) -> Commands:
+    """Refuse a plain import whose uploads the site has with other content. Run this on one node only.
+
+    + uploads: the public (``files``) and the private files to import
+    + nodes: names of all nodes in the cluster
+    + where: the site
+
+    Example::
+
+        require_no_other_uploads(uploads={"files": archive}, nodes=["web1", "web2", "web3"], where=settings.site)
+    """
+    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volume = volumes.get(host.name)
+    kinds = [what for what in uploads if volume and volume.running and uploads[what].checksum not in volume.imported]
+    if kinds and host.state.is_executing:
+        listings = _list_uploads(NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), find_active_node(volumes), kinds)
+        for what, listing in listings.items():
+            if paths := differences.list_conflicts(uploads[what].listing, listing, where.app):
+                raise shell.RefusedError(
+                    f"the site has other {_TITLES[what]} under the same names: {format_names(paths)}. To take the new "
+                    f"ones, add {OptionHint('replace', True)}. To keep the site's, add {OptionHint('force', True)}"
+                )
+    host.noop("no upload is in the way")
+    yield from ()
 
 
 def _get_title(what: str) -> str:

@@ -4,7 +4,7 @@ import json
 import os
 import sys
 import time
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from subprocess import PIPE, Popen
 from unittest.mock import Mock
 
@@ -295,7 +295,7 @@ def test_backup_restore_and_drill_are_refused_only_for_lack_of_space(cluster, mo
     locks.prepare_control_dir(cluster.staging_area.root)
     for job in (
         lambda: coordinator.create_restore_point(cluster, ()),
-        lambda: restore._save_if_requested(cluster, Restore(save_first=True)),
+        lambda: restore._save_if_requested(ExitStack(), cluster, Restore(save_first=True)),
         lambda: drill.run_restore_drill(cluster),
     ):
         with pytest.raises(BackupError, match=str(error)) as on_node:
