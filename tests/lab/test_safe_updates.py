@@ -70,7 +70,7 @@ def test_update_that_leaves_blank_pages_is_undone(sites: HostedSites, code: Path
 
 
 def test_broken_front_page_does_not_block_later_updates(sites: HostedSites, code: Path) -> None:
-    broken = "add_action('template_redirect', fn () => unknown_function());"
+    broken = "add_action('wp_footer', fn () => unknown_function());"
     update_shop(sites, code, broken, "--no-check-pages")
     update_shop(sites, code, f"{broken} // an attempt")
     update_shop(sites, code, "// the fix")

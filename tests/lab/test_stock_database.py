@@ -62,15 +62,21 @@ def test_ids_are_consecutive_whichever_node_writes() -> None:
     assert run_as_site("nodoha3", "SELECT GROUP_CONCAT(id ORDER BY id) FROM posts") == "1,2,3,4,5,6"
 
 
-def test_command_that_inserts_on_a_passive_node_loses_no_row_of_the_active_one() -> None:
+def test_command_that_inserts_on_a_passive_node_loses_no_acknowledged_row() -> None:
+    """Two nodes can choose the same ID. MariaDB then repeats the statement, or reports a deadlock."""
     active = nodes.find_active_node()
-    writers = [active, next(node for node in nodes.ADDRESSES if node != active)]
+    writers = sorted([active, next(node for node in nodes.ADDRESSES if node != active)])
     run_as_site(active, "CREATE TABLE posts (id SERIAL PRIMARY KEY, node TEXT)")
+
+    def count_acknowledged(node: str) -> str:
+        insert = quote(f"INSERT INTO posts (node) VALUES ('{node}');")
+        return nodes.on(node, f"yes {insert} | head -500 | mariadb -fvv -u trial -ptrial trial | grep -c 'Query OK'")
+
     with ThreadPoolExecutor(2) as pool:
-        list(pool.map(lambda node: run_as_site(node, f"INSERT INTO posts (node) VALUES ('{node}');" * 500), writers))
+        acknowledged = list(pool.map(count_acknowledged, writers))
     for node in nodes.ADDRESSES:
         counts = run_as_site(node, "SET wsrep_sync_wait = 1; SELECT COUNT(*) FROM posts GROUP BY node")
-        assert counts.split() == ["500", "500"]
+        assert counts.split() == acknowledged
 
 
 @pytest.mark.parametrize("engine", ["MyISAM", "Aria", "CSV"])
