@@ -20,6 +20,7 @@ from webha_node.gluster.counters import read_counters
 from webha_node.system.boot import BOOT_ID_FILE
 
 pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils]
+RECORDS = f"{EXCHANGE_DIR_NAME}/record.*.json"
 
 
 class Uploads:
@@ -133,8 +134,33 @@ def test_file_is_healed_although_one_brick_had_no_room_for_its_handle(uploads: U
 
 def wait_for_comparison_after_boot() -> None:
     """That comparison would also repair what the following tests damage."""
-    count_records = f"grep -lf {BOOT_ID_FILE} {BRICK}/{EXCHANGE_DIR_NAME}/record.*.json | wc -l"
+    count_records = f"grep -lf {BOOT_ID_FILE} {BRICK}/{RECORDS} | wc -l"
     nodes.wait_until(lambda: "0" not in nodes.everywhere(count_records).values(), 200, "the bricks are compared", 3)
+
+
+def test_truncated_copy_on_the_active_brick_is_repaired_without_a_person(uploads: Uploads) -> None:
+    wait_for_comparison_after_boot()
+    uploads.damage("truncate -s 2 a", nodes.find_active_node())
+    a_quarter_hour_ago = f'"compared_at": {time.time() - 901}'
+    nodes.on("nodoha", f"sed -Ei 's/\"compared_at\": [0-9.]+/{a_quarter_hour_ago}/' {nodes.DOCROOT}/{RECORDS}")
+    nodes.wait_until(
+        lambda: set(nodes.everywhere(f"cat {uploads.stored}/a || :").values()) == {"photo"}, 120, "repaired"
+    )
+    uploads.assert_everywhere("a:photo b:photo c:photo")
+
+
+def test_text_written_after_a_power_cut_has_interrupted_a_rename_survives_the_boot(uploads: Uploads) -> None:
+    prepare_passive_node()
+    uploads.change("echo a long draft > d")
+    wait_for_comparison_after_boot()
+    node = nodes.find_active_node()
+    uploads.damage("mv d a", node)
+    nodes.lab("cut", node)
+    nodes.on(min(set(nodes.ADDRESSES) - {node}), f"echo new > {uploads.mounted}/a")
+    nodes.lab("boot", node)
+    nodes.wait_after_boot(240)
+    wait_for_comparison_after_boot()
+    assert nodes.everywhere(f"cat {uploads.stored}/a") == dict.fromkeys(nodes.ADDRESSES, "new")
 
 
 def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:

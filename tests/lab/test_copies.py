@@ -3,12 +3,15 @@
 The tests build on each other, and need a cluster with one site. ``WEBHA_LAB_FOLDER`` works as in test_power_cuts.py.
 """
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from lab import lifecycle
 from tests.faults.cluster_folder import ClusterFolder
+from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.alert_recipients import AlertRecipients
 from tests.lab.test_moving_in import CALL_OUT, recipients
@@ -83,3 +86,28 @@ def test_site_without_data_has_no_open_installer_and_is_quiet_after_its_import(
     assert (read_order(), is_quiet()) == ("7", True)
     run(cluster, "live")
     assert not is_quiet()
+
+
+def test_repeated_import_brings_new_files_in_a_plugins_own_folder(cluster: ClusterFolder, tmp_path: Path) -> None:
+    site = cluster.sites[0]
+    gallery = "wp-content/gallery" if site.app == "wordpress" else "gallery"
+    for folder in (site.upload_path, gallery):
+        (tmp_path / folder).mkdir(parents=True)
+        (tmp_path / folder / "photo.txt").write_text("since the rehearsal")
+    writable = ("--data", f"writable_folders={json.dumps({gallery: 'public'})}")
+    run(cluster, "deploy", *writable)
+    run(cluster, "import", "--replace", "--live", "--confirm", "hacloud", "--files", str(tmp_path), *writable)
+    assert nodes.lab("run", "curl", "-s", f"http://{nodes.VIP}/{gallery}/photo.txt") == "since the rehearsal"
+
+
+def test_rehearsed_rebuild_is_quiet_and_its_point_does_not_become_the_latest(cluster: ClusterFolder) -> None:
+    nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
+    run(cluster, "deploy", *TARGET_OPTIONS)
+    run(cluster, "backup", *TARGET_OPTIONS)
+    nodes.boot_packaged_nodes(lifecycle.get_running_suite() or "")
+    run(cluster, "restore", *TARGET_OPTIONS)
+    nodes.on("nodoha", "mariadb drupal -e 'UPDATE orders SET id = 8'")
+    run(cluster, "backup", *TARGET_OPTIONS)
+    assert is_quiet()
+    run(cluster, "restore", "--part", "database", "--confirm", "hacloud", *TARGET_OPTIONS)
+    assert read_order() == "7"

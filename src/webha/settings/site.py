@@ -228,7 +228,7 @@ class SiteSettings:
     # directory, it must be a network share (such as NFS) that every node mounts at the same path. None: keep them on
     # the nodes' own disks, in at most a quarter of the volume. They then do not survive the loss of all machines.
     backup_target: Annotated[
-        types.BackupTarget | None, Setting("backups watch programs", Trait.DESTINATION, Risk.BACKUPS)
+        types.BackupTarget | None, Setting("backups watch", Trait.DESTINATION, Risk.BACKUPS)
     ] = None
 
     # The SFTP server's public SSH host key, such as "ssh-ed25519 AAAA…".

@@ -102,3 +102,11 @@ def test_webha_refresh_refuses_an_empty_folder_and_a_clone_of_the_source_reposit
         (tmp_path / name).mkdir(parents=True)
     (tmp_path / "inventory.py").touch()
     assert "update it with git" in run_refresh(tmp_path).output
+
+
+def test_git_ignores_the_dumps_and_archives_that_the_manual_puts_into_the_folder(project: Path) -> None:
+    assert run_refresh(project).exit_code == 0
+    private = ["site.sql", "site.sql.gz", "files.tar.gz", "backup.zip", "export/code.tar.gz", "uploads/invoice.pdf"]
+    subprocess.run(["git", "init", "-q", project], check=True)
+    command = ["git", "-C", str(project), "check-ignore", *private, "group_data/all.py", "site/plugin/schema.sql"]
+    assert subprocess.check_output(command, text=True).split() == private

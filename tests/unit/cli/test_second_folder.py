@@ -147,7 +147,7 @@ def test_deploy_turns_off_what_another_folder_has_turned_on_only_if_that_setting
     assert not run_in_second_folder(parent, "stale settings", "webha", DEPLOY, options).has_changed
     outcome = run_in_second_folder(parent, "stale settings", "webha", DEPLOY, f"{options} --revert backup_target")
     assert outcome.exit_code == 0, outcome.output
-    assert "changed     Backup: folder on the volume" in outcome.output
+    assert "changed     Backup: credentials, page gate and timers" in outcome.output
 
 
 @pytest.mark.parametrize(("step", "exit_code"), [("drupal", 3), ("backups", 3), ("firewall", 0)])

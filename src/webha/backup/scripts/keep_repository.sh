@@ -3,7 +3,7 @@
 set -eu
 trap 'rm -rf "$2.new"' EXIT
 install -d -m 700 "${2%/*}"
-cp -r "$1" "$2.new"
+cp -R "$1" "$2.new"
 sync -f "$2.new"
 mv "$2.new" "$2"
 sync "${2%/*}"
