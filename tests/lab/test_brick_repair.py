@@ -3,10 +3,12 @@
 ``WEBHA_LAB_FOLDER`` and ``WEBHA_LAB_CHECKOUT`` work as in test_power_cuts.py.
 """
 
+import json
 import os
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from shlex import quote
 
 import pytest
 
@@ -141,8 +143,9 @@ def wait_for_comparison_after_boot() -> None:
 def test_truncated_copy_on_the_active_brick_is_repaired_without_a_person(uploads: Uploads) -> None:
     wait_for_comparison_after_boot()
     uploads.damage("truncate -s 2 a", nodes.find_active_node())
-    a_quarter_hour_ago = f'"compared_at": {time.time() - 901}'
-    nodes.on("nodoha", f"sed -Ei 's/\"compared_at\": [0-9.]+/{a_quarter_hour_ago}/' {nodes.DOCROOT}/{RECORDS}")
+    record = json.loads(nodes.on("nodoha", f"cat {nodes.DOCROOT}/{RECORDS}"))
+    aged = quote(json.dumps(record | {"compared_at": time.time() - 901}))  # saves waiting for a quarter of an hour
+    nodes.on("nodoha", f"set -- {nodes.DOCROOT}/{RECORDS}; echo {aged} > ${{1%.*.json}}.aged.json; rm $1")
     nodes.wait_until(
         lambda: set(nodes.everywhere(f"cat {uploads.stored}/a || :").values()) == {"photo"}, 120, "repaired"
     )

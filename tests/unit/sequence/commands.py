@@ -52,7 +52,7 @@ class Command:
         parser.add_argument("sites", nargs="*")
         for name in (*_RESTORE_OPTIONS, *_OTHER_OPTIONS):
             parser.add_argument(f"--{name}")
-        for name in ("replace", "live"):
+        for name in ("replace", "live", "force"):
             parser.add_argument(f"--{name}", action="store_true")
         self._arguments, self._options = arguments, parser.parse_args(arguments)
         origin, target = self._options.sites or (LIVE, self._options.site or LIVE)

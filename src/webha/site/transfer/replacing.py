@@ -20,7 +20,7 @@ from webha.run.context import call_or_abort
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.refusal import refuse_run
-from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note
 from webha.settings.configured_site import ConfiguredSite
@@ -129,7 +129,10 @@ def require_no_other_uploads(
     volume = volumes.get(host.name)
     kinds = [what for what in uploads if volume and volume.running and uploads[what].checksum not in volume.imported]
     if kinds and host.state.is_executing:
-        listings = _list_uploads(NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), find_active_node(volumes), kinds)
+        try:
+            listings = _list_uploads(NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root), find_active_node(volumes), kinds)
+        except NodeRefusedError as error:
+            raise shell.RefusedError(str(error)) from error
         for what, listing in listings.items():
             if paths := differences.list_conflicts(uploads[what].listing, listing, where.app):
                 raise shell.RefusedError(
