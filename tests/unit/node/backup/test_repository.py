@@ -292,6 +292,7 @@ def test_backup_restore_and_drill_are_refused_only_for_lack_of_space(cluster, mo
     monkeypatch.setattr(repository, "remove_stale_locks", Mock(side_effect=error))
     monkeypatch.setattr(undo, "is_importing", lambda _: False)
     monkeypatch.setattr(undo, "block_pages_during_restore", nullcontext)
+    monkeypatch.setattr(undo.gate, "wait_until_empty", lambda *_: True)
     monkeypatch.setattr(cluster.staging_area, "reserve", nullcontext)
     locks.prepare_control_dir(cluster.staging_area.root)
     for job in (
