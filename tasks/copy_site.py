@@ -7,6 +7,7 @@ Options:
     --data origin=FROM        the site to copy (required)
     --data to=TO              the site to overwrite (required)
     --data confirm=CLUSTER    the cluster's name, to overwrite a site that is not staging
+    --data live=True          let the copy run cron and send mail beside its original
     --data before=False       do not back up a staging site first
 
 See docs/staging.md.
@@ -26,7 +27,8 @@ if context.is_cluster_node():
 
     install_programs("Copy", nodes)
 
-    modes.prepare_arrival("Copy", target, names)
+    is_duplicate = not target.live and origin.site.staging_of != target.site_name
+    modes.prepare_arrival("Copy", target, names, modes.Event.DUPLICATE if is_duplicate else modes.Event.IMPORT)
 
     if context.is_first_node():
         if target.site.app.family == "wordpress":
@@ -45,4 +47,4 @@ if context.is_cluster_node():
             name="Copy: old releases removed", keep=target.site.releases_to_keep, nodes=names, where=target.site
         )
 
-    modes.finish_arrival("Copy", target, names, goes_live=False)
+    modes.finish_arrival("Copy", target, names, goes_live=target.live)

@@ -25,6 +25,8 @@ queue_only
 begin acl
 check:
   deny !condition = ${{if match{{$sender_helo_name}}{{[.]}}}}
+  deny local_parts = gone : left
+    message = 550 5.1.1 no such user
   accept authenticated = *
   accept condition = ${{if match{{$received_port}}{{25}}}}
 begin authenticators

@@ -341,6 +341,7 @@ class CreateRestorePoint(BackupRequest, verb="make"):
     """Create a restore point on this node now."""
 
     tags: Sequence[str]
+    is_unserved: bool = False  # no node is active, so none can answer a request to pause the site
 
 
 class CloseForImport(BackupRequest, verb="close"):

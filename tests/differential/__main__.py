@@ -22,7 +22,6 @@ from tests.differential import behaviour, catalogue
 from tests.differential.client import Client
 from tests.differential.comparison import compare_responses
 from tests.differential.documented import find_explanation
-from tests.lab.nodes import find_active_node
 
 _SERVED_DIR = "$(sed -n 's/^[[:space:]]*DocumentRoot //p' /etc/apache2/sites-enabled/000-default.conf)"
 
@@ -61,7 +60,8 @@ def main() -> int:
         for role in ("visitor", "editor", "api")
     }
     count, explained, unexplained = 0, Counter(), []
-    active = next(node for node in NODES if node.name == find_active_node())
+    has_address = f"ip -4 -o address show | grep -qF ' {VIP}/'"
+    active = next(node for node in NODES if not subprocess.call(access.build_ssh_command(node, has_address)))
     servers = [
         behaviour.Server(node, address, arguments.server_name)
         for node, address in ((active, VIP), (reference.SERVER, reference.SERVER.address))

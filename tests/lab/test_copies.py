@@ -50,6 +50,7 @@ def read_order() -> str:
 
 def test_first_deploy_has_made_a_restore_point_on_the_nodes(cluster: ClusterFolder) -> None:
     assert "made by a deploy" in run(cluster, "points")
+    assert "torn" not in run(cluster, "points", "--json")
     run(cluster, "drill")
     run(cluster, "status")
     assert not is_quiet()

@@ -123,6 +123,18 @@ def test_cron_job_ends_when_its_node_is_no_longer_active(sites: HostedSites, cod
         nodes.everywhere(f"systemctl stop {unit}")
 
 
+def test_node_that_becomes_active_has_no_old_values_in_apcu(sites: HostedSites) -> None:  # noqa: ARG001
+    former = nodes.find_active_node()
+    assert run_php("shop", "apcu_store('stock', 5); echo apcu_fetch('stock');") == "5"
+    nodes.on(former, "attrd_updater -n webha-ready -U 0")
+    nodes.wait_after_boot()
+    for node in sorted(set(nodes.ADDRESSES) - {former}):
+        nodes.on(former, f"crm_standby -N {node} -v on; crm_resource --wait")
+    nodes.everywhere("crm_standby -D")
+    nodes.wait_after_boot()
+    assert (nodes.find_active_node(), run_php("shop", "echo (int) apcu_fetch('stock');")) == (former, "0")
+
+
 @pytest.mark.long
 def test_script_that_lifts_its_time_limit_runs_for_six_minutes(sites: HostedSites) -> None:  # noqa: ARG001
     job = "set_time_limit(0); for ($end = time() + 360; time() < $end;) sleep(1); echo 'finished';"

@@ -79,7 +79,7 @@ def measure_bulk_commands(count: int) -> Figures:
     cluster.limit_memory()
     results["restore on bare nodes"] = measure_writing(LARGE, checksum, "restore")
     for name in ("copy", "copy again"):
-        results[name] = measure_writing(EMPTY, checksum, "copy", LARGE.name, EMPTY.name, *CONFIRM)
+        results[name] = measure_writing(EMPTY, checksum, "copy", LARGE.name, EMPTY.name, "--live", *CONFIRM)
     return results
 
 

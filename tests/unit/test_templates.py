@@ -1,6 +1,8 @@
 """What the tasks render for the default inventory."""
 
 import re
+import shutil
+import subprocess
 
 import pytest
 from jinja2 import UndefinedError
@@ -149,6 +151,23 @@ def test_token_coefficient_setting_is_written_to_corosync_conf():
 def test_drupal_settings_php_returns_503_only_during_installation(rendered):
     texts = rendered["drupal/settings.php.j2"][NAMES[0]]
     assert ["http_response_code(503)" in text for text in texts] == [False, True]
+
+
+@pytest.mark.skipif(not shutil.which("php"), reason="needs php-cli")
+@pytest.mark.parametrize(
+    ("own", "level"),
+    [
+        ("null", "READ COMMITTED"),
+        ("['host' => 'old']", "REPEATABLE READ"),
+        ("['isolation_level' => 'SERIALIZABLE']", "SERIALIZABLE"),
+        ("['init_commands' => ['isolation' => 'SET SESSION tx_isolation=\"READ-COMMITTED\"']]", "READ COMMITTED"),
+    ],
+)
+def test_drupal_keeps_the_isolation_level_of_its_own_settings(rendered, tmp_path, own, level):
+    (tmp_path / "cluster.php").write_text(rendered["drupal/settings.webha.php.j2"][NAMES[0]][0])
+    entry = "$databases['default']['default']"
+    script = f"$app_root = ''; {entry} = {own}; include 'cluster.php'; echo {entry}['isolation_level'];"
+    assert subprocess.check_output(["php", "-r", script], cwd=tmp_path, text=True) == level
 
 
 SETTINGS = ("drupal/settings.php.j2", "drupal/settings.webha.php.j2", "wordpress/wp-config.php.j2", "php/webha.php.j2")

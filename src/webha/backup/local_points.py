@@ -85,7 +85,8 @@ def local_repository_folder(folder: str, password: str, nodes: Iterable[str]) ->
 def _create_point(nodes: Iterable[str], site: Site, tag: str) -> str:
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
     node = choose_active_node(volumes, str(host.name))
-    output = call_with_progress(NodeRunner(_TIMEOUT_SECONDS, site.root), node, protocol.CreateRestorePoint([tag]))
+    request = protocol.CreateRestorePoint([tag], all(volume and not volume.holds for volume in volumes.values()))
+    output = call_with_progress(NodeRunner(_TIMEOUT_SECONDS, site.root), node, request)
     return list_final_messages(output)[-1]
 
 

@@ -18,7 +18,7 @@ from webha.settings.schema import Settings
 from webha.site.facts import SiteInstallation
 from webha_node import protocol
 from webha_node.site.mode import MODE_FILE, QUIET_AS_COPY, QUIET_BY_SETTING, Mode, parse_mode
-from webha_node.system.hints import TaskHint
+from webha_node.system.hints import OptionHint, TaskHint
 
 _QUIET_TEXT = "The site is quiet: it runs no cron, sends no mail and calls no other server."
 
@@ -26,6 +26,7 @@ _QUIET_TEXT = "The site is quiet: it runs no cron, sends no mail and calls no ot
 class Event(Enum):
     DEPLOY = auto()
     IMPORT = auto()  # an import or a copy is about to bring data
+    DUPLICATE = auto()  # the same, and the data's origin keeps running on this cluster
     RESTORE = auto()
     GO_LIVE = auto()
 
@@ -55,7 +56,7 @@ def choose_quiet_reason(mode: Mode, event: Event, *, has_data: bool, is_quiet_by
     if is_quiet_by_setting:
         return None if mode.quiet == QUIET_BY_SETTING else QUIET_BY_SETTING
     is_new = not mode.quiet and not mode.live_since
-    if event in (Event.IMPORT, Event.RESTORE):
+    if event in (Event.IMPORT, Event.DUPLICATE, Event.RESTORE):
         return QUIET_AS_COPY if is_new and not has_data else None
     if event is Event.GO_LIVE:
         return "" if mode.quiet or is_new else None
@@ -88,7 +89,13 @@ def site_mode(event: Event, where: ConfiguredSite, nodes: Iterable[str]) -> Comm
         return
     is_expected = {Event.DEPLOY: where.install, Event.RESTORE: state.code != "none"}.get(event, False)
     has_data = bool(state.tables) or is_expected
-    reason = choose_quiet_reason(read_mode(where), event, has_data=has_data, is_quiet_by_setting=where.is_quiet)
+    mode = read_mode(where)
+    reason = choose_quiet_reason(mode, event, has_data=has_data, is_quiet_by_setting=where.is_quiet)
+    if event is Event.DUPLICATE and not (reason or mode.quiet):
+        raise shell.RefusedError(
+            f"{where.name} is live, so both sites would run cron and send mail with the same keys. First set "
+            f"site_quiet = True for it, and run {TaskHint('deploy')}. If you want both, add {OptionHint('live', True)}"
+        )
     if reason is None:
         host.noop("the site keeps its mode")
         return

@@ -182,15 +182,15 @@ def get_uptime_seconds() -> float:
     return time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
 
 
-def create_restore_point(values: Values, tags: tuple[str, ...]) -> str:
+def create_restore_point(values: Values, tags: tuple[str, ...], *, is_unserved: bool = False) -> str:
     """Create a restore point, record the outcome on the volume, and return the restore point's ID.
 
-    The caller must hold the backup lock.
+    The caller must hold the backup lock. ``is_unserved`` says that no node is active.
     """
     started_at = time.time()
     try:
         with values.staging_area.reserve("making a backup"):
-            summary = _stage_and_upload(values, tags, started_at)
+            summary = _stage_and_upload(values, tags, started_at, is_unserved)
     except Exception as error:  # the status must show any failure
         reason = str(error) or type(error).__name__
         is_local = isinstance(error, LocalBackupError | LocalBrickError | NoSpaceError)
@@ -218,13 +218,13 @@ def _prepare_repository(control_dir: Path) -> None:
     repository.remove_stale_locks()
 
 
-def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float) -> dict[str, object]:
+def _stage_and_upload(values: Values, tags: tuple[str, ...], started_at: float, is_unserved: bool) -> dict[str, object]:
     staging_area, folder = values.staging_area, values.control_dir
     _prepare_repository(folder)
     for _ in range(MAX_COPY_ATTEMPTS):
         # A tagged backup precedes a restore. It must not wait: the broken release may be the reason for the restore.
         release = staging_area.read_release_state() if tags else wait_for_stable_release(staging_area)
-        snapshot = staging_area.take_snapshot(values.is_active_node)
+        snapshot = staging_area.take_snapshot(lambda: is_unserved or values.is_active_node())
         if snapshot.release_state == release:
             break
     else:

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from collections.abc import Sequence
 from pathlib import Path
 
 from webha_node.backup import repository, retention
@@ -33,11 +34,24 @@ def require_room(root: str, folder: Path, size: int, cluster: str = "", tag: str
     if room is None or size <= room:
         return
     while (needed := _measure_new_bytes(folder)) > (room := measure_room(root) or 0):
-        if not (tag and retention.remove_oldest_points(cluster, tag)):
+        spare = retention.list_spare_points(cluster, tag) if tag else []
+        if not spare or needed > room + _measure_own_bytes(spare):
             raise NoSpaceError(
                 f"the restore point needs {needed / 1e6:.0f} MB, but only {max(0, room) / 1e6:.0f} MB are left of the "
                 f"{MAX_PERCENT} % of the volume that restore points may use: set backup_target (docs/backup.md)"
             )
+        retention.remove_older_half(spare, cluster, tag)
+
+
+def _measure_own_bytes(points: Sequence[repository.RestorePoint]) -> int:
+    """Return the size of the data that only these points have."""
+
+    def measure_bytes(*ids: str) -> int:
+        return int(json.loads(repository.run_restic("stats", "--json", "--mode", "raw-data", *ids))["total_size"])
+
+    all_ids = {snapshot["id"] for snapshot in json.loads(repository.run_restic("snapshots", "--json"))}
+    other_ids = [name for name in sorted(all_ids) if not name.startswith(tuple(point.id for point in points))]
+    return measure_bytes() - (measure_bytes(*other_ids) if other_ids else 0)
 
 
 def _measure_new_bytes(folder: Path) -> int:

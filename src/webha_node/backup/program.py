@@ -47,10 +47,10 @@ def run_scheduled_backup(values: Values) -> None:
     )
 
 
-def run_immediate_backup(values: Values, tags: list[str]) -> None:
+def run_immediate_backup(values: Values, tags: list[str], is_unserved: bool = False) -> None:
     """Create a restore point on this node now and print its ID."""
     with coordinator.hold_backup_lock(values):
-        print(coordinator.create_restore_point(values, tuple(tags)))
+        print(coordinator.create_restore_point(values, tuple(tags), is_unserved=is_unserved))
 
 
 def close_for_import(values: Values, parts: str, command: str, has_data: bool) -> None:

@@ -44,16 +44,23 @@ def prune_snapshots(
         repository.run_restic("prune")
 
 
-def remove_oldest_points(cluster: str, tag: str) -> bool:
-    """Free the space of the older half of a site's points. Return False if only the newest and undo points are left."""
+def list_spare_points(cluster: str, tag: str) -> list[RestorePoint]:
+    """Return a site's points that may go early: neither the newest good one, nor one that a recovery or undo needs."""
     recent = time.time() - KEEP_UNDO_DAYS * _DAY_SECONDS
     points = _list_own_snapshots(cluster, tag)
-    newest = [point for point in points if point.is_regular][-1:]
-    spare = [point for point in points if point not in newest and (point.timestamp < recent or not _is_undo(point))]
-    _forget(spare[: (len(spare) + 1) // 2], cluster, tag)
-    if spare:
-        repository.run_restic("prune", "--max-unused", "0")
-    return bool(spare)
+    regular = [point for point in points if point.is_regular]
+    trusted = [point for point in points if DOUBTED_TAG not in point.tags]
+    needed = {
+        *regular[-1:],
+        *[point for point in regular if point in trusted][-1:],
+        *_select_around_recoveries(trusted),
+    }
+    return [point for point in points if point not in needed and (point.timestamp < recent or not _is_undo(point))]
+
+
+def remove_older_half(points: Sequence[RestorePoint], cluster: str, tag: str) -> None:
+    _forget(points[: (len(points) + 1) // 2], cluster, tag)
+    repository.run_restic("prune", "--max-unused", "0")
 
 
 def _list_own_snapshots(cluster: str, tag: str) -> list[RestorePoint]:

@@ -6,12 +6,14 @@ MariaDB starts with it, and does not run init_connect for root, so no monitor wa
 """
 
 import math
+import threading
 import time
 from typing import NoReturn
 
 from webha_node.system import sql
 from webha_node.system.commands import run
 from webha_node.system.vip import is_vip_local
+from webha_node.web import fpm
 
 PASSIVE_STATEMENT = "SET SESSION wsrep_sync_wait = 7"  # for reads, updates, deletions and insertions
 JOB_UNITS = ("webha-cron*.service", "webha-mail*.service")
@@ -38,6 +40,9 @@ class RoleFollower:
         self._active_since = min(self._active_since, now) if is_active else math.inf
         if was_active and not is_active:  # the next node runs the same jobs
             run("systemctl", "--no-block", "stop", *JOB_UNITS)
+        if is_active and not was_active:  # APCu has missed the other node's writes
+            for path in fpm.list_health_sockets():
+                threading.Thread(target=fpm.clear_apcu, args=(path,), daemon=True).start()
         statement = _SET_ACTIVE if now - self._active_since >= SETTLE_SECONDS else _SET_PASSIVE
         if statement != self._statement or now - self._applied_at >= _REPEAT_SECONDS:
             self._connection.query(statement, _QUERY_TIMEOUT_SECONDS)

@@ -1,4 +1,4 @@
-"""Mark the files that a release's .htaccess files would run as PHP, such as pages that end in .html.
+"""Mark the files that a release's .htaccess files would run as PHP or CGI, such as pages that end in .html.
 
 Apache ignores those handlers, and would send the source. It denies each file that has a marker instead
 (templates/apache/webha-protection.conf.j2).
@@ -17,7 +17,7 @@ from webha_node.system.files import sync_file_system
 LINK_NAME = ".webha-sources"  # in the DocumentRoot; it leads to a tree with an empty file for each source
 _MARKERS_DIR_NAME = ".source-markers"  # next to the DocumentRoot; it holds one such tree per release
 _RUNS_AS_PHP = re.compile(r"\.ph(p|ar|tml)$")
-_OPENING_TAG = re.compile(rb"<\?(?!xml|xpacket)", re.IGNORECASE)
+_OPENING_TAG = re.compile(rb"<\?(?!xml|xpacket)|\A#!", re.IGNORECASE)
 
 
 def ensure_markers(root: Path, release: str) -> Path:
@@ -42,10 +42,11 @@ def remove_markers(root: Path, release: str) -> None:
 
 
 def find_sources(folder: Path) -> Iterator[Path]:
-    """Yield the files with PHP code to which a .htaccess in or below ``folder`` gives PHP's handler."""
+    """Yield the scripts in a cgi-bin, and those to which a .htaccess in or below ``folder`` gives a handler."""
     inherited: dict[str, list[str]] = {}
     for parent, _, names in os.walk(folder):
         patterns = inherited[parent] = list(inherited.get(str(Path(parent).parent), ()))
+        patterns += [""] * (Path(parent).name == "cgi-bin")
         rules = Path(parent, htaccess.FILE_NAME)
         if htaccess.FILE_NAME in names and rules.is_file():
             patterns += list_handler_patterns(rules.read_text(encoding="utf-8-sig", errors="replace"))
@@ -57,7 +58,7 @@ def find_sources(folder: Path) -> Iterator[Path]:
 
 
 def list_handler_patterns(text: str) -> Iterator[str]:
-    """Yield a pattern for the file names in each directive that chooses PHP."""
+    """Yield a pattern for the file names in each directive that chooses PHP or CGI."""
     section = ""  # matches every name
     for line in htaccess.split_lines(text):
         directive, *arguments = (word.strip("\"'") for word in line.removesuffix(">").split())
@@ -66,9 +67,9 @@ def list_handler_patterns(text: str) -> Iterator[str]:
             section = f"^{translate(arguments[0])}" if (directive, len(arguments)) == ("<files", 1) else arguments[-1]
         elif directive.startswith("</files"):
             section = ""
-        elif directive in ("addhandler", "addtype") and arguments and re.search("php|fcgi", arguments[0].lower()):
+        elif directive in ("addhandler", "addtype") and arguments and re.search("php|cgi", arguments[0].lower()):
             yield from (rf"(?i)\.{re.escape(suffix.lstrip('.'))}(\.|$)" for suffix in arguments[1:])
-        elif directive in ("sethandler", "forcetype") and arguments and re.search("php|fcgi", arguments[0].lower()):
+        elif directive in ("sethandler", "forcetype") and arguments and re.search("php|cgi", arguments[0].lower()):
             yield section
 
 

@@ -16,24 +16,32 @@ _IGNORED_PATTERN = re.compile(
 
 
 def list_ineffective_changes(root: Path, current: str, release: str) -> list[str]:
-    """Return the shared files that ``release`` has changed, unless the volume has the same change."""
-    old, new = (layout.get_release_dir(root, name) / layout.BUNDLED_SHARED_DIR for name in (current, release))
+    """Return the volume's files that hide changed ones of ``release``, unless they have the same change."""
+    releases = [layout.get_release_dir(root, name) for name in (current, release)]
+    old, new = (folder / layout.BUNDLED_SHARED_DIR for folder in releases)
     shared = root / layout.detect_app(new.parent).shared
-    names = sorted(str(path.relative_to(new)) for path in new.rglob("*") if path.is_file())
-    return [
-        str(shared / name)
-        for name in names
-        if not _IGNORED_PATTERN.fullmatch(name)
-        and not any(_is_equal(new / name, other / name) for other in (old, shared))
-        and not own_settings.is_managed_file(shared / name)
-    ]
+    names = [name for name in _list_changed_files(new, new, old, shared) if not _IGNORED_PATTERN.fullmatch(name)]
+    paths = [shared / name for name in names if not own_settings.is_managed_file(new / name)]
+    new = layout.detect_app_and_served_dir(releases[1])[1]
+    old = releases[0] / new.relative_to(releases[1])
+    for name in layout.list_served_names(root, release):
+        if (root / name).exists() and not (root / name).is_symlink():  # the owner has put it there
+            paths += [root / changed for changed in _list_changed_files(new / name, new, old, root)]
+    return sorted(map(str, paths))
+
+
+def _list_changed_files(entry: Path, top: Path, *other_tops: Path) -> list[str]:
+    names = (str(path.relative_to(top)) for path in (entry, *entry.rglob("*")) if path.is_file())
+    return [name for name in names if not any(_is_equal(top / name, other / name) for other in other_tops)]
 
 
 def require_effective_changes(root: Path, current: str, release: str) -> None:
     if paths := list_ineffective_changes(root, current, release):
+        is_managed = any(own_settings.is_managed_file(Path(path)) for path in paths)
+        remedy = "Put your own settings into settings.local.php there" if is_managed else "Make the same change there"
         raise ChangeRefusedError(
-            f"the code changes files that stay on the volume through updates: {', '.join(paths[:10])}. Make the same "
-            f"change there on one node. To keep the volume's files as they are, add {OptionHint('force', True)}"
+            f"the code changes files that stay on the volume through updates: {', '.join(paths[:10])}. {remedy}, on "
+            f"one node. To keep the volume's files as they are, add {OptionHint('force', True)}"
         )
 
 

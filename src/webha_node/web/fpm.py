@@ -55,6 +55,20 @@ def clear_code_caches(health_socket: str = HEALTH_SOCKET, page: str = HEALTH_PAG
         raise OSError(f"PHP-FPM did not empty its opcache: run {TaskHint('apache')} ({response[8:200]!r})")
 
 
+def clear_apcu(health_socket: Path, page: str = HEALTH_PAGE) -> None:
+    """Empty the APCu of one PHP-FPM master, if it answers."""
+    with suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(_TIMEOUT_SECONDS)
+        connection.connect(str(health_socket))
+        connection.sendall(_encode_request({"REQUEST_METHOD": "GET", "SCRIPT_FILENAME": page, "WEBHA_RESET": "apcu"}))
+        connection.recv(_MAX_RESPONSE_BYTES)
+
+
+def list_health_sockets() -> list[Path]:
+    path = Path(HEALTH_SOCKET)
+    return sorted(path.parent.glob(f"{path.stem}*{path.suffix}"))
+
+
 def retire_workers(master: int) -> list[int]:
     """Make the site's workers exit after their current request, and return them. The master starts new ones."""
     workers = _list_site_workers(master)

@@ -204,3 +204,16 @@ def test_full_queue_refuses_new_mail_and_old_mail_expires(tmp_path, monkeypatch)
 def test_site_that_has_declined_mail_queues_nothing(tmp_path):
     mailer = Mailer(tmp_path, None, site_mail=False)
     assert (mailer.send("ops@mail.test").returncode != 0, mailer.count_waiting()) == (True, 0)
+
+
+@pytest.mark.parametrize("is_queued", [False, True])
+def test_unknown_recipients_do_not_keep_a_mail_from_the_others(server, tmp_path, is_queued):
+    relay = Relay(f"{server.address}:2525")
+    recipients = '"Shop, The" <gone@mail.test>, ops@mail.test\nBcc: left@mail.test, boss@mail.test'
+    assert Mailer(tmp_path, None if is_queued else relay).send(recipients, "-f", "gone@mail.test").returncode == 0
+    mailer = Mailer(tmp_path, relay)
+    mailer.run("-q")
+    (mail,) = server.take_mails()
+    assert all(text in mail for text in ("\n2\nops@mail.test\nboss@mail.test\n", "<gone@mail.test>\n", "A body."))
+    assert "Bcc" not in mail
+    assert (mailer.send("gone@mail.test").returncode, mailer.count_waiting()) == (67, 0)

@@ -90,3 +90,11 @@ def test_page_that_the_old_host_ran_as_php_is_denied(server, rules):
     server.publish("old/.htaccess", "")
     assert [server.ask(f"/{path}")[0] for path in files] == [403, 200, 200]
     assert [path for path in ("/old/sub/", "/old//sub/index.html/a") if "$password" in server.ask(path)[1]] == []
+
+
+def test_cgi_scripts_count_as_sources(tmp_path):
+    (tmp_path / "cgi-bin").mkdir()
+    (tmp_path / ".htaccess").write_text("AddHandler cgi-script .pl")
+    for name in ("form.pl", "cgi-bin/counter", "install.sh"):
+        (tmp_path / name).write_text("#!/usr/bin/perl")
+    assert sorted(php_sources.find_sources(tmp_path)) == [tmp_path / "cgi-bin/counter", tmp_path / "form.pl"]

@@ -7,9 +7,12 @@ from webha.formats.errors import ReleaseError
 from webha.formats.normalized_tar import ArchiveContents
 from webha.formats.site_locator import format_names
 
-# A prepended script is often a login check or a firewall, and without short tags a script is sent as text.
+# A prepended script is often a login check or a firewall, and without short tags a script is sent as text. PHP cuts a
+# form at max_input_vars. The others change stored times, or protect the site.
 _GUARD_PATTERN = re.compile(
-    rb"(?mi)^(?:\xef\xbb\xbf)?[ \t]*(?:php_(?:value|flag)[ \t]+)?(auto_(?:pre|ap)pend_file|short_open_tag)[ \t=]+"
+    rb"(?mi)^(?:\xef\xbb\xbf)?[ \t]*(?:php_(?:value|flag)[ \t]+)?"
+    rb"(auto_(?:pre|ap)pend_file|short_open_tag|max_input_vars|date\.timezone|open_basedir|session\.cookie_secure)"
+    rb"[ \t=]+"
     rb"""(?![ \t=]|["']?(?:none|off|0)?["']?[ \t\r]*$)"""
 )
 
@@ -23,7 +26,7 @@ def require_decided_php_settings(code: ArchiveContents, php_settings: Container[
                 if key not in php_settings:
                     raise ReleaseError(
                         f"{name} sets {key}, but PHP takes its settings only from php_settings: add {key} there, and "
-                        'deploy. If the site does not need it, give it the value ""'
+                        "deploy. If the site does not need it, remove that line"
                     )
 
 

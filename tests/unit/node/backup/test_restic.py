@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -173,7 +174,7 @@ def test_snapshot_that_lacks_an_unreadable_file_is_no_restore_point(tmp_path, mo
 
 
 @NEEDS_RESTIC
-def test_full_repository_on_the_volume_gives_up_old_points_but_never_the_last(environment, tmp_path, monkeypatch):
+def test_full_repository_on_the_volume_gives_up_old_points_only_if_that_helps(environment, tmp_path, monkeypatch):
     monkeypatch.setattr(local_repository, "LOCAL_REPOSITORY", environment.name)
     monkeypatch.setattr(local_repository, "compute_room", lambda used, *_: 3_500_000 - used)
     repository.run_restic("init")
@@ -189,7 +190,15 @@ def test_full_repository_on_the_volume_gives_up_old_points_but_never_the_last(en
     assert [point.timestamp / DAY - 19_000 for point in repository.list_restore_points("ha")] == [1, 2, 3]
     with pytest.raises(NoSpaceError, match="set backup_target"):
         save(4, 3_000_000)
-    assert len(repository.list_restore_points("ha")) == 1
+    assert len(repository.list_restore_points("ha")) == 3
+
+
+def test_last_good_point_is_not_given_up_for_room(monkeypatch):
+    doubted = (repository.UNVERIFIED_TAG, repository.DOUBTED_TAG)
+    tags = ((), (), doubted, doubted)
+    points = [Mock(timestamp=day, tags=tags[day], is_regular=True, is_foreign=False) for day in range(4)]
+    monkeypatch.setattr(repository, "list_restore_points", lambda *_: points)
+    assert retention.list_spare_points("ha", "webha") == [points[0], points[2]]
 
 
 def test_repository_on_the_volume_takes_a_quarter_at_most_and_leaves_a_tenth_free():

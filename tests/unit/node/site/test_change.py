@@ -289,6 +289,7 @@ def test_update_names_the_changes_in_sites_that_would_not_reach_the_site(root):
         "default/changed-on-both.php": ("1", "2", "2"),
         "default/edited-on-the-volume.php": ("1", "1", "3"),
         "default/default.settings.php": ("1", "2", "1"),
+        "default/settings.php": (None, "own", "<?php\n// Written by pyinfra-webha (tasks/drupal.py)."),
     }
     shutil.rmtree(new, ignore_errors=True)
     for name, texts in files.items():
@@ -296,6 +297,15 @@ def test_update_names_the_changes_in_sites_that_would_not_reach_the_site(root):
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             if text:
                 (folder / name).write_text(text)
+    for folder, text in ((old.parent, "1"), (new.parent, "2"), (root, "3")):
+        (folder / "ads.txt").write_text(text)
+    (new.parent / "index.php").touch()
     assert shared_changes.list_ineffective_changes(root, OLD, NEW) == [
-        f"{root}/sites/{name}" for name in ("all/modules/added.php", "default/services.yml")
+        f"{root}/{name}"
+        for name in (
+            "ads.txt",
+            "sites/all/modules/added.php",
+            "sites/default/services.yml",
+            "sites/default/settings.php",
+        )
     ]

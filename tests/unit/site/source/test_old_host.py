@@ -167,6 +167,8 @@ def test_git_lfs_pointer_in_place_of_a_file_is_refused(tmp_path):
     ("name", "text", "key"),
     [
         (".user.ini", "; Wordfence WAF\r\nauto_prepend_file = '/home/a/wordfence-waf.php'\r\n", "auto_prepend_file"),
+        (".htaccess", "php_value max_input_vars 5000", "max_input_vars"),
+        (".user.ini", "date.timezone=Europe/Madrid", "date.timezone"),
         ("members/.htaccess", "\ufeffphp_value auto_prepend_file login.php", "auto_prepend_file"),
         (".htaccess", "<IfModule mod_php.c>\n\tphp_flag Short_Open_Tag On\n</IfModule>", "short_open_tag"),
     ],
