@@ -138,7 +138,7 @@ class ClusterFolder:
             raise LabError(f"{path} describes no Drupal or WordPress site")
 
     def start(self, *arguments: str) -> Command:
-        return Command(self.path, self._program, *arguments, "-y", "-v")
+        return Command(self.path, self._program, *arguments, *(() if arguments[0] == "points" else ("-y", "-v")))
 
     def run(self, *arguments: str) -> None:
         """Run a command, and raise LabError if it fails."""

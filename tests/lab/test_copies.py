@@ -101,7 +101,8 @@ def test_repeated_import_brings_new_files_in_a_plugins_own_folder(cluster: Clust
     assert nodes.lab("run", "curl", "-s", f"http://{nodes.VIP}/{gallery}/photo.txt") == "since the rehearsal"
 
 
-def test_rehearsed_rebuild_is_quiet_and_its_point_does_not_become_the_latest(cluster: ClusterFolder) -> None:
+@pytest.mark.long
+def test_rehearsed_rebuild_is_quiet_and_a_real_one_does_not_take_its_point(cluster: ClusterFolder) -> None:
     nodes.on("nodoha", f"rm -rf {TARGET}; mkdir {TARGET}")
     run(cluster, "deploy", *TARGET_OPTIONS)
     run(cluster, "backup", *TARGET_OPTIONS)
@@ -110,5 +111,6 @@ def test_rehearsed_rebuild_is_quiet_and_its_point_does_not_become_the_latest(clu
     nodes.on("nodoha", "mariadb drupal -e 'UPDATE orders SET id = 8'")
     run(cluster, "backup", *TARGET_OPTIONS)
     assert is_quiet()
-    run(cluster, "restore", "--part", "database", "--confirm", "hacloud", *TARGET_OPTIONS)
-    assert read_order() == "7"
+    nodes.boot_packaged_nodes(lifecycle.get_running_suite() or "")
+    run(cluster, "restore", "--live", *TARGET_OPTIONS)
+    assert (read_order(), is_quiet()) == ("7", False)

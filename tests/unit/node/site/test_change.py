@@ -282,6 +282,7 @@ def test_release_is_marked_as_undone_until_an_update_to_it_succeeds(root):
 
 
 def test_update_names_the_changes_in_sites_that_would_not_reach_the_site(root):
+    update_site(FakeSite(root))
     old, new = (layout.get_release_dir(root, release) / layout.BUNDLED_SHARED_DIR for release in (OLD, NEW))
     files = {  # the old release, the new release and the volume
         "default/services.yml": ("1", "2", "1"),
@@ -299,7 +300,6 @@ def test_update_names_the_changes_in_sites_that_would_not_reach_the_site(root):
                 (folder / name).write_text(text)
     for folder, text in ((old.parent, "1"), (new.parent, "2"), (root, "3")):
         (folder / "ads.txt").write_text(text)
-    (new.parent / "index.php").touch()
     assert shared_changes.list_ineffective_changes(root, OLD, NEW) == [
         f"{root}/{name}"
         for name in (
