@@ -9,6 +9,8 @@ from typing import Any
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.faults.saving_client import clear, prepare
 from tests.lab.nodes import DOCROOT, ROOT, Run, converge, lab, on
+from webha.backup.manifest import BACKUP_TIMER
+from webha.ground.manifest import UNIT_DIR
 
 DRUPAL_SQL = "mariadb -N -B drupal -e"
 CONFIRM = ("--data", "confirm=hacloud")
@@ -29,6 +31,12 @@ def provide_backup_target() -> Iterator[None]:
     clear()
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup")
     converge("tasks/backups.py", "tasks/watch.py")  # the other tests have their points on the volume
+
+
+def backdate_backup_schedule() -> None:
+    """Make the schedule two hours older. In its first hour, the status does not ask for a drill."""
+    timer = f"{UNIT_DIR}/{BACKUP_TIMER}"
+    on("nodoha", f"touch -r {timer} -d '-2 hours' {timer}")
 
 
 def status(data: tuple[str, ...] = TARGET_OPTIONS) -> dict[str, Any]:
@@ -54,7 +62,8 @@ def hash_site_files() -> str:
     """Return the checksum of every file on the volume that a restore must reproduce."""
     exclusions = (
         "! -name '.*' ! -name 'settings*' ! -path './.webha-backup/*' ! -path './.webha-releases/*.sql.gz' "
-        "! -path './.webha-bricks/*'"  # the comparisons of the bricks describe the machines, not the site
+        "! -path './.webha-bricks/*' "  # the comparisons of the bricks describe the machines, not the site
+        "! -path ./.webha-state/mode.json ! -path ./.webha-state/instance"  # these tell a rebuilt cluster from the old
     )
     return on("nodoha", f"cd {DOCROOT}; find . -type f {exclusions} -print0 | sort -z | xargs -0 sha256sum")
 

@@ -15,6 +15,7 @@ import pytest
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
 from tests.lab import nodes
 from tests.lab.nodes import DOCROOT
+from tests.lab.restorepoints import backdate_backup_schedule
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long, pytest.mark.very_long]
 
@@ -208,6 +209,7 @@ def test_running_the_commands_that_status_suggests_clears_all_problems_of_an_emp
         follow_advice(diagnosis["step"], "nodoha", finished_tasks, *TARGET_OPTIONS)
         assert len(finished_tasks) > before, f"the advice did not help: {diagnosis}"
     assert "tasks/backup.py" in finished_tasks
+    backdate_backup_schedule()
     (note,) = read_report(file, *TARGET_OPTIONS)["layers"]["backup"]["notes"]  # the first drill is not due yet
     follow_advice(note, "nodoha", finished_tasks, *TARGET_OPTIONS)
     assert "tasks/drill.py" in finished_tasks

@@ -54,9 +54,9 @@ def server(cluster: ClusterFolder, tmp_path_factory: pytest.TempPathFactory) -> 
         if former_target := cluster.settings.get("backup_target"):  # the move has cleared each site's last backup
             run_webha("backup", "-y", "--data", f"backup_target={former_target}", "--data", "backup_append_only=False")
         else:
-            for step in ("backups", "watch"):
-                run_webha("deploy", "-y", "--step", step)
             on("nodoha", f"rm -rf {DOCROOT}/.webha-backup")
+            for step in ("backups", "watch"):  # the other tests have their points on the volume
+                run_webha("deploy", "-y", "--step", step)
         everywhere("rm -f /etc/webha/backup.crt")
         for name in REST_SECRETS:
             (CLUSTER_DIR / "secrets" / name).unlink()

@@ -21,6 +21,7 @@ from tests.lab.nodes import (
 )
 from tests.lab.restorepoints import (
     CONFIRM,
+    backdate_backup_schedule,
     parse_restore_point_id,
     prepare_backup_target,
     provide_backup_target,
@@ -58,6 +59,7 @@ def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> No
     }
     assert client["failed"] == 0
     assert client["longest_s"] < 2
+    backdate_backup_schedule()
     assert status()["notes"] == ["no restore point was ever tested: run tasks/drill.py"]
     rows = set(on("nodoha", "mariadb -N -B drupal -e 'SELECT name FROM saving'").split())
     assert set(client["saved"]) - set(client["gone"]) - rows == set()

@@ -27,7 +27,7 @@ UNITS = (
 "webha-docroot.timer"
 ), "webha-cron.timer", "webha-firewall"),
     *("webha-ready", "webha-guard", "webha-handover", "webha-galera-keeper", "webha-aside", "webha-watch"),
-    "webha-proxy",
+    *("webha-proxy", "webha-backup.timer", "webha-drill.timer"),
 )  # fmt: skip
 
 

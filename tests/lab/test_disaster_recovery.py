@@ -27,6 +27,7 @@ def test_site_is_restored_onto_three_bare_machines_with_only_the_backup_and_its_
     monkeypatch.delenv("WEBHA_DRUPAL_ARCHIVE")
     run = converge("tasks/restore.py", *TARGET_OPTIONS)
     assert "restored the site from the point" in run.text
+    assert "The site is quiet" in run.text
     wait_for_healthy_cluster()
     assert page().split("served by")[0] == title
     assert hash_site_files() == before

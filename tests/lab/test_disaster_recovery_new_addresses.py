@@ -71,6 +71,7 @@ def test_point_in_time_restore_works_on_new_machines_with_different_names_and_ad
     options = (*BINLOG_OPTIONS, *NEW_CLUSTER_OPTIONS)
     run = converge("tasks/restore.py", *options, "--data", f"until={drop_time}", inventory=INVENTORY)
     assert "restored the site from the point" in run.text
+    assert "The site is quiet" in run.text
     assert "7.7.7" in lab("run", "curl", "-s", "-m", "30", f"http://{VIP}/")
     assert hash_site_files() == before
     assert set(everywhere(f"{DRUPAL_SQL} 'SELECT GROUP_CONCAT(word ORDER BY 1) FROM kept'").values()) == {

@@ -14,6 +14,7 @@ from tests.lab.restorepoints import (
     BINLOG_OPTIONS,
     CONFIRM,
     DRUPAL_SQL,
+    backdate_backup_schedule,
     parse_restore_point_id,
     provide_backup_target,
     status,
@@ -123,6 +124,7 @@ def test_point_in_time_restore_is_refused_if_the_binary_logs_cannot_be_replayed(
     now = on("nodoha", "sleep 2; date '+%F %T'; sleep 1")
     output = expect_refusal("tasks/restore.py", *options, f"until={now}")
     assert "'ALTER TABLE drupal.dropped ADD b INT' from a session in another database" in output, output[-900:]
+    backdate_backup_schedule()
     assert status(binlog_options)["notes"] == ["no restore point was ever tested: run tasks/drill.py"]
 
 

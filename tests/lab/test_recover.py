@@ -103,7 +103,7 @@ def test_recovery_after_losing_two_nodes_serves_the_site_with_every_acknowledged
     cause, step, *_ = read_status_screen()
     assert cause.endswith("nodoha3 runs alone after a recovery, so there is no redundancy")
     assert step.endswith("run tasks/nodes.py")
-    assert nodes.converge("tasks/recover.py", "--data", "backup_target=null").converged
+    assert nodes.converge("tasks/recover.py", "--data", "backups=False").converged
     # Without the option, the task uses the deployed backup target.
     assert nodes.converge("tasks/recover.py").changed == {"Recover: new restore point": ["nodoha3"]}
 

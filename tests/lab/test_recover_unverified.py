@@ -43,7 +43,8 @@ def test_recovering_the_cluster_from_an_outdated_node_warns_of_missing_files_tha
     query = "mariadb -NBe \"SHOW STATUS LIKE 'wsrep_local_state_comment'\""
     nodes.wait_until(lambda: "Synced" in nodes.on("nodoha3", query, check=False), 120, "its database is in sync")
     confirmation = destroy_all_but_one("nodoha3")
-    (complete_point,) = list_restore_points()
+    first_point, complete_point = list_restore_points()
+    assert ["first" in point["tags"] for point in (first_point, complete_point)] == [True, False]
     nodes.on("nodoha3", "truncate -c -s 0 /gluster/.webha-backup/state.json")  # as a heal that has only begun leaves it
 
     refusal = nodes.expect_refusal(*RECOVER, *confirmation)
@@ -55,7 +56,7 @@ def test_recovering_the_cluster_from_an_outdated_node_warns_of_missing_files_tha
 
     nodes.converge(*RECOVER, *confirmation, "--data", "accept_missing_files=True")
     assert count_uploads() < UPLOAD_COUNT
-    assert ["unverified" in point["tags"] for point in list_restore_points()] == [False, True]
+    assert ["unverified" in point["tags"] for point in list_restore_points()] == [False, False, True]
     nodes.converge(
         "tasks/restore.py",
         *TARGET_OPTIONS,

@@ -48,6 +48,7 @@ def list_unowned_paths(name: str, paths: set[str]) -> list[str]:
 class TestResetAndInterruptedDeploys:
     @pytest.mark.core
     @pytest.mark.any_release
+    @pytest.mark.needs("deployed")  # other modules leave a cluster without the repository that a reset saves to
     def test_reset_removes_everything_deployed_and_keeps_the_administrators_files_and_packages(
         self, machines: Machines
     ) -> None:
