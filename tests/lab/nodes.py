@@ -31,7 +31,7 @@ ADDRESSES = {node.name: node.address for node in NODES}
 _BY_NAME = {node.name: node for node in (*NODES, *SPARES, CLOUD)}
 VIP = "10.0.0.250"
 DOCROOT = "/var/www/html/drupal"
-STEPS = ("hosts", "firewall", "network", "galera", "apache", "cluster", "gluster", "drupal", "watch", "vip")
+STEPS = ("hosts", "firewall", "network", "galera", "apache", "cluster", "gluster", "drupal", "backups", "watch", "vip")
 NO_CLIENT_LIMITS = ("--data", "client_limits=False")
 MOUNT = "var-www-html-drupal.mount"
 
