@@ -4,7 +4,7 @@ The steps follow the how-to. A second run changes nothing. See docs/install.md.
 
 Options:
     --data check_pages=False    change PHP even if a page that worked before then fails
-    --data force=True           deploy a WordPress although it loses settings of its old wp-config.php
+    --data force=True           lose settings of an old wp-config.php, or a removed site's unsent mail
     --data revert=NAME,NAME     confirm going back to settings or secrets that another folder has replaced
 """
 

@@ -33,7 +33,7 @@ def send_mail(subject: str) -> str:
 def test_settings_copies_dumps_logs_and_archives_in_the_code_are_named_and_not_served(
     sites: HostedSites, code: Path
 ) -> None:
-    names = ("wp-config.php.old", "wp-config.bak", "db.sql.tar.gz", "backup.zip", "debug.log", "error_log")
+    names = ("wp-config.php.old", "wp-config.bak", "db.sql.tar.gz", "backup.zip", "debug.log", "error_log", "id_rsa")
     for name in names:
         (code / name).write_text("secret")
     try:

@@ -11,7 +11,7 @@ import pytest
 from lab import access
 from lab.layout import NODES
 from tests.lab import nodes
-from tests.lab.hosted_sites import CONFIRM, HostedSites, build_curl, sites
+from tests.lab.hosted_sites import CONFIRM, HostedSites, build_curl, run_php, sites
 from tests.lab.orders import list_orders, place_orders, publish_order_page
 from tests.lab.test_power_cuts import FOLDER
 from webha_node.system.sites import get_site_root
@@ -61,12 +61,33 @@ def run_undo(sites: HostedSites, output: str) -> None:
         "add_action('wp_head', function () { echo str_repeat(' ', 9000); unknown_function(); });",
         "add_action('wp_footer', fn () => is_singular() && unknown_function());",
         "add_action('template_redirect', fn () => exit);",
+        "add_action('admin_init', fn () => unknown_function());",
     ],
-    ids=["after the status", "only on posts", "without output"],
+    ids=["after the status", "only on posts", "without output", "only in the administration"],
 )
 def test_update_that_leaves_blank_pages_is_undone(sites: HostedSites, code: Path, plugin: str) -> None:
     assert "a page that worked before fails" in update_shop(sites, code, plugin, code=1)
     assert is_front_page_complete()
+
+
+def test_rollback_after_an_undone_update_returns_to_the_release_before(sites: HostedSites, code: Path) -> None:
+    release = re.findall(r"the release (\S+) runs on", update_shop(sites, code, "// good"))[-1]
+    update_shop(sites, code, "// regretted")
+    update_shop(sites, code, "add_action('wp_footer', fn () => unknown_function());", code=1)
+    sites.run("rollback", *SHOP)
+    assert release in run_php("shop", "echo __DIR__, realpath('wp-load.php');")
+
+
+def test_stored_path_and_style_sheet_follow_the_site_through_updates(sites: HostedSites, code: Path) -> None:
+    enqueue = "add_action('init', fn () => wp_enqueue_style('own', content_url('own.css')));"
+    nodes.on("nodoha", f"umask 022; echo book > {sites.locate_uploads('shop')}/book.txt")
+    urls, paths = set(), []
+    for number in (0, 1, 2, 3, 0):  # the last one adds a removed release again
+        update_shop(sites, code, f"{enqueue} // {number}")
+        paths.append(run_php("shop", "require 'wp-load.php'; echo wp_upload_dir()['basedir'] . '/book.txt';"))
+        urls |= set(re.findall(r"own\.css\?ver=[\w.]+", nodes.on("nodoha", f"{build_curl('shop')} -b uncached=1")))
+        assert run_php("shop", "".join(f"readfile('{path}');" for path in paths)).split() == ["book"] * len(paths)
+    assert (len(urls), set(nodes.everywhere(f"cat {paths[1]}").values())) == (4, {"book"})
 
 
 def test_broken_front_page_does_not_block_later_updates(sites: HostedSites, code: Path) -> None:

@@ -15,7 +15,7 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.node_progress import call_with_progress
 from webha.run.refusal import refuse_run
-from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.state import choose_active_node
@@ -24,6 +24,7 @@ from webha_node.backup.consistency import list_final_messages
 from webha_node.backup.repository import BEFORE_RESET_TAG, FIRST_TAG
 from webha_node.backup.retention import KEEP_UNDO_DAYS
 from webha_node.site.model import Site
+from webha_node.site.state_folders import MAIL_QUEUE_DIR
 from webha_node.system.hints import OptionHint, TaskHint
 
 KEPT_DIR = "/var/backups/webha"  # holds the volume's repository between a reset and the next cluster
@@ -161,11 +162,12 @@ def save_before_reset(sites: Sequence[Site], nodes: Sequence[str], erased_reposi
 
 
 @operation()
-def save_removed_site(site: Site, nodes: Iterable[str]) -> Commands:
+def save_removed_site(site: Site, nodes: Iterable[str], *, drops_mail: bool = False) -> Commands:
     """Create the last restore point of a site that is about to be removed. Run this on one node only.
 
     + site: the site
     + nodes: names of all nodes in the cluster
+    + drops_mail: go on although the site has unsent mail, which no restore point holds
 
     Example::
 
@@ -173,6 +175,14 @@ def save_removed_site(site: Site, nodes: Iterable[str]) -> Commands:
     """
 
     def save_site() -> None:
+        count_mails = shell.build_script(
+            'find "$1" -name "*.mail" 2>/dev/null | wc -l', f"{site.root}/{MAIL_QUEUE_DIR}"
+        )
+        if not drops_mail and (count := int(NodeRunner().run(host.name, count_mails).strip() or 0)):
+            raise NodeRefusedError(
+                f"the site {site.name} has {count} unsent mails, which would never leave. Keep it in further_sites "
+                f"until they have (docs/mail.md), or add {OptionHint('force', True)}"
+            )
         try:
             _create_point(nodes, site, BEFORE_RESET_TAG)
         except PyinfraError as error:  # its data stays, and require_saved_site guards that

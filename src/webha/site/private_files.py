@@ -18,7 +18,11 @@ SECRET_PATTERN = "|".join(
 )
 # Denied among the code. An editor may upload such files on purpose.
 CODE_SECRET_PATTERN = "|".join(
-    (_COPY_SUFFIX, r"\.(php\d|pht|sqlite3?|db|dump|env)$", r"^(php\d?\.ini|auth\.json|env\.\w*local)$")
+    (
+        _COPY_SUFFIX,
+        r"\.(php\d|pht|sqlite3?|db|dump|env|key|pem|p12|pfx|ppk)$",
+        r"^(php\d?\.ini|auth\.json|env\.\w*local|id_(rsa|dsa|ecdsa|ed25519)|sftp-config.*\.json|ftpsync\.settings)$",
+    )
 )
 ARCHIVE_PATTERN = rf"\.(zip|tar|tgz|tbz2?|txz|7z|rar|jpa|daf|tar\.\w+)(\.?\d+)?$|^[^.]+\.{_COMPRESSED}$"
 

@@ -164,6 +164,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
                 name=f"Apache: last restore point of {name}",
                 site=data.locate_further_site(name),
                 nodes=[node.name for node in context.get_run_hosts()],
+                drops_mail=data.force,
                 _if=context.is_first_node,
             )
 

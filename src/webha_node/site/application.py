@@ -173,8 +173,9 @@ class Application:
             hosts, login=login if login.exists() else None, path=path, is_closed=is_closed
         )
 
-    def get_login_path(self) -> str:
-        return f"/{layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root))).login}"
+    def list_admin_paths(self) -> list[str]:
+        app = layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root)))
+        return [f"/{path}" for path in (app.login, app.admin_page) if path]
 
     def read_schema(self) -> set[str]:
         """Return a line for each column and each indexed column. It begins with the table's name and a tab."""

@@ -33,6 +33,7 @@ class App:
     left: tuple[str, ...] = ()  # files of an archive that are specific to its origin and are dropped
     made: tuple[str, ...] = ()  # upload subdirectories that the application regenerates
     login: str = ""  # path of the login page
+    admin_page: str = ""  # a path that loads the administration's code without a login
     added: tuple[str, ...] = ()  # code directories where administrators add extensions
     core: str = ""  # regular expression for the names in the "added" directories that belong to core
     bare: str = ""  # regular expression for the names of archives that contain only core
@@ -111,6 +112,7 @@ WORDPRESS = App(
     core=r"akismet|hello\.php|index\.php|twenty[a-z]+",
     bare=r"debian:.*|wordpress-\d[\d.]*\.tar\.gz",
     login="wp-login.php",
+    admin_page="wp-admin/admin-ajax.php?action=webha",
     program=f"{SCRIPTS_DIR}/wordpress-update.php",
     package="wordpress",
     entry_points=(
@@ -156,6 +158,7 @@ BEDROCK = replace(
     added=tuple(path.replace("wp-content", "app") for path in WORDPRESS.added),
     bare=r"(?!)",  # every release is a complete project
     login=f"wp/{WORDPRESS.login}",
+    admin_page=f"wp/{WORDPRESS.admin_page}",
     package="",
     extension_folders={path.replace("wp-content", "app"): kind for path, kind in WORDPRESS.extension_folders.items()},
 )

@@ -17,7 +17,7 @@ from subprocess import SubprocessError
 
 from webha_node.site import journal, layout
 from webha_node.site.application import Application, UpdateCommands
-from webha_node.site.journal import Journal
+from webha_node.site.journal import REASON_REQUESTED, Journal
 from webha_node.site.layout import LayoutError
 from webha_node.site.page_checks import NOTE_PREFIX, PageCheck
 from webha_node.site.release_store import (
@@ -33,7 +33,6 @@ from webha_node.system.refusal import ChangeError, ChangeRefusedError
 
 CHANGE_ERRORS = (ChangeError, LayoutError, OSError, SubprocessError)
 REASON_INTERRUPTED = "the run that changed it was interrupted"
-REASON_REQUESTED = "asked for"
 NO_COMMANDS = UpdateCommands()
 
 
@@ -78,6 +77,7 @@ def change_release(
         why=why,
         commands_due=previous is not None and previous.commands_due,  # still due if this change is reverted
         schemas=_read_schemas(root, previous),
+        earlier=previous.rollback_target if previous else "",
     )
     journal.write_entry(root, entry)
     try:

@@ -9,6 +9,7 @@ from webha_node.site.layout import RELEASES_DIR, LayoutError
 from webha_node.system.files import write_atomically
 
 FILE_NAME = "journal.json"
+REASON_REQUESTED = "asked for"
 # The phases in which a change still has to be finished or reverted.
 UNFINISHED_PHASES = ("adopting", "begun", "switched", "updating", "opening", "reopening")
 
@@ -38,6 +39,14 @@ class Journal:
     commands_due: bool = False  # the commands that follow the change have not all succeeded yet
     # A number for each release that has run. Those with the same number run on the same schema of the database.
     schemas: Mapping[str, int] = field(default_factory=dict)
+    earlier: str = ""  # the target of a rollback before this change, and again if this change is reverted
+
+    @property
+    def rollback_target(self) -> str:
+        """The release that ran before the current one, unless that is unknown or a rollback has just left it."""
+        if self.why == REASON_REQUESTED:
+            return ""
+        return {"done": self.old, "returned": self.earlier}.get(self.phase, "")
 
     @property
     def is_unfinished(self) -> bool:

@@ -25,7 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, cast
 
-from webha_node.site import file_list, hard_links, layout, progress
+from webha_node.site import file_list, former_releases, hard_links, layout, progress
 from webha_node.site.file_list import FileList
 from webha_node.site.layout import LOCAL_SUFFIX, RELEASES_DIR, LayoutError
 from webha_node.system import files
@@ -169,7 +169,7 @@ def _remove_incomplete_directories(root: Path) -> None:
     unmarked = [
         path
         for path in layout.get_local_dir(root).glob(f"*{LOCAL_SUFFIX}")
-        if path.name != served and not Path(f"{path}.json").exists()
+        if path.name != served and not path.is_symlink() and not Path(f"{path}.json").exists()
     ]
     if leftovers := [*layout.get_local_dir(root).glob(".*.part"), *unmarked]:
         with hard_links.preserve_change_detection(root):
@@ -180,10 +180,12 @@ def _remove_incomplete_directories(root: Path) -> None:
 
 def remove_local_copies(root: Path, releases: Iterable[str]) -> None:
     """Remove releases from this node's disk, except the current one."""
-    with lock_local_disk(root):  # which removes their directories in the end
+    with lock_local_disk(root):
         for release in set(releases) - {layout.get_current_release(root)}:
             if release.endswith(LOCAL_SUFFIX):
                 Path(f"{layout.get_release_dir(root, release)}.json").unlink(missing_ok=True)
+        _remove_incomplete_directories(root)
+        former_releases.link_names(root)
 
 
 def remove_incomplete_archives(root: Path) -> None:
@@ -219,6 +221,8 @@ def _install_from_volume(root: Path, release: str) -> None:
 
 def set_aside(release_dir: Path) -> None:
     """Move an earlier copy of a release out of the way. It is removed at the end of :func:`lock_local_disk`."""
+    if release_dir.is_symlink():  # see former_releases
+        release_dir.unlink()
     with suppress(FileNotFoundError):
         release_dir.rename(release_dir.with_name(f".{release_dir.name}.old.part"))
 

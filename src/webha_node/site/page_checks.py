@@ -27,7 +27,7 @@ def select_sample(links: Iterable[str]) -> list[str]:
 class PageCheck:
     """The pages that work before the change, and the database's schema at that time.
 
-    Those among ``paths`` must keep working. The ``login`` page and a sample of the pages that they link to may move or
+    Those among ``paths`` must keep working. The administration's pages and a sample of the linked pages may move or
     disappear, but must not fail. Each request gets a new query string, so that no cache answers it.
     """
 
@@ -45,7 +45,7 @@ class PageCheck:
         if self._broken:
             report(f"{NOTE_PREFIX}not checked, because it failed before the update: {', '.join(self._broken.values())}")
         links = [link for page in self._first_answers.values() for link in page.links if link not in paths]
-        for path in dict.fromkeys((application.get_login_path(), *select_sample(links))) if paths else ():
+        for path in dict.fromkeys((*application.list_admin_paths(), *select_sample(links))) if paths else ():
             if path not in paths and not self._describe_failure(path, page := self._fetch(path)):
                 self._first_answers[path] = page
         self._schema = application.read_schema() if paths and not is_code_unchanged else None

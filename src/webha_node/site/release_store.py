@@ -12,7 +12,7 @@ from stat import S_ISREG
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from webha_node.site import file_list, hard_links, htaccess, layout, local_releases, native_tar
+from webha_node.site import file_list, former_releases, hard_links, htaccess, layout, local_releases, native_tar
 from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
@@ -176,6 +176,9 @@ def remove_release(root: Path, release: str) -> None:
     if release == layout.get_current_release(root):
         raise LayoutError(f"the release {release} runs")
     release_dir = layout.get_release_dir(root, release)
+    if release.endswith(layout.LOCAL_SUFFIX):
+        with suppress(OSError):  # a full volume must not keep the release from making room
+            former_releases.add_name(root, release)
     code_suffixes = (".tar.gz", local_releases.CHANGES_SUFFIX, file_list.SUFFIX)
     for suffix in (".json", ".sql.gz", UNDONE_SUFFIX, UNDONE_DUMP_SUFFIX, *code_suffixes):
         (root / RELEASES_DIR / f"{release}{suffix}").unlink(missing_ok=True)

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.site import brick_root, closure, htaccess, layout, php_sources, writable
+from webha_node.site import brick_root, closure, former_releases, htaccess, layout, php_sources, writable
 from webha_node.system.files import open_lock_file, write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
@@ -49,6 +49,7 @@ def update_document_root(root: Path) -> None:
             _sync_symlinks(target, _adapt_htaccess(root, release, targets))
         if not get_document_root(root).is_symlink() or get_document_root(root).readlink() != target:
             layout.replace_symlink(get_document_root(root), str(target))
+        former_releases.link_names(root)
         brick_root.update_brick_root(root, get_document_root(root), app)
         for link_dir in link_dirs.iterdir():
             if link_dir != target:

@@ -107,8 +107,8 @@ class FakeSite:
         self.closed = closed
         self.step("closed" if closed else "opened")
 
-    def get_login_path(self) -> str:
-        return "/user/login"
+    def list_admin_paths(self) -> list[str]:
+        return ["/user/login"]
 
     def wait_for_open_requests(self) -> None:
         assert self.closed
