@@ -170,7 +170,9 @@ def roll_back_release(application: Application, release: str, restore: bool, dum
         entry = (
             change.roll_back_with_database(application, release)
             if restore
-            else change.change_release(application, release, release, print, change.REASON_REQUESTED, commands=commands)
+            else change.change_release(
+                application, release, release, print, journal.REASON_REQUESTED, commands=commands
+            )
         )
         # Releases are pruned in the order of this time, so the rejected one goes first.
         os.utime(application.root / layout.RELEASES_DIR / f"{release}.json")

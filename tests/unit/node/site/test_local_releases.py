@@ -114,7 +114,7 @@ def test_removing_a_site_release_deletes_it_from_both_the_local_disk_and_the_sha
     add_release(root)
     release_store.remove_release(root, LOCAL)
     assert [path.name for path in layout.LOCAL_RELEASES_DIR.iterdir()] == [".lock"]
-    assert list((root / layout.RELEASES_DIR).iterdir()) == []
+    assert [path.name for path in (root / layout.RELEASES_DIR).iterdir()] == ["removed.txt"]
 
 
 @pytest.fixture
