@@ -180,8 +180,8 @@ def save_removed_site(site: Site, nodes: Iterable[str], *, drops_mail: bool = Fa
         )
         if not drops_mail and (count := int(NodeRunner().run(host.name, count_mails).strip() or 0)):
             raise NodeRefusedError(
-                f"the site {site.name} has {count} unsent mails, which would never leave. Keep it in further_sites "
-                f"until they have (docs/mail.md), or add {OptionHint('force', True)}"
+                f"the site {site.name} has unsent mail ({count}), which would never leave. Keep it in further_sites "
+                f"until that is sent (docs/mail.md), or add {OptionHint('force', True)}"
             )
         try:
             _create_point(nodes, site, BEFORE_RESET_TAG)

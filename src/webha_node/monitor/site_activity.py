@@ -37,7 +37,7 @@ def _check_sites(volume: str, brick: str) -> Iterator[Problem]:
             yield _describe_quiet_site(sites.get_site_root(volume, name), reason)
         elif times := _list_mail_times(Path(sites.get_site_root(brick, name), MAIL_QUEUE_DIR)):
             text = (
-                f"the site {name} has {len(times)} unsent mails, the oldest for "
+                f"the site {name} has unsent mail ({len(times)}), the oldest for "
                 f"{format_duration(max(0, time.time() - min(times)))}: check site_mail_relay (docs/mail.md)"
             )
             yield create_problem("mail-waiting", text, "journalctl -t msmtp -t webha-mail", name)

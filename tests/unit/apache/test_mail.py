@@ -198,7 +198,7 @@ def test_full_queue_refuses_new_mail_and_old_mail_expires(tmp_path, monkeypatch)
     os.utime(min(mailer.home.glob(".msmtpqueue/*.mail")), (0, 0))
     mailer.run("-q")
     assert mailer.count_waiting() == 1
-    assert "1 unsent mails were given up" in (tmp_path / "log").read_text()
+    assert all(text in (tmp_path / "log").read_text() for text in ("1 unsent mails were given", "set site_mail_relay"))
 
 
 def test_site_that_has_declined_mail_queues_nothing(tmp_path):
