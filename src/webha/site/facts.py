@@ -30,7 +30,7 @@ from webha_node.site import layout, replacement
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.file_list import PROGRAM_DIGEST_KEY
 from webha_node.site.htaccess import METADATA_KEY
-from webha_node.site.journal import FILE_NAME, REASON_REQUESTED, UNFINISHED_PHASES, Journal
+from webha_node.site.journal import FILE_NAME, REASON_REQUESTED, UNFINISHED_PHASES, get_rollback_target
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
 from webha_node.site.release_store import UNDONE_SUFFIX
 from webha_node.site.state_folders import REPLACEMENT_MARKER
@@ -270,7 +270,7 @@ class SiteReleases(Probe[ReleaseState]):
                 if filename.endswith(".sql.gz") and filename[0] != "."
             ),
             undone=tuple(name.removesuffix(UNDONE_SUFFIX) for name in filenames if name.endswith(UNDONE_SUFFIX)),
-            before=(Journal(**journal).rollback_target or None) if journal else None,
+            before=get_rollback_target(journal) or None,
             returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
             commands_due=journal.get("phase") not in UNFINISHED_PHASES and bool(journal.get("commands_due")),
             schema=bool(journal.get("schema") or (journal.get("phase") == "returned" and journal.get("earlier"))),

@@ -11,7 +11,7 @@ request, so that what they write from then on is kept.
 
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from subprocess import SubprocessError
 
@@ -77,7 +77,7 @@ def change_release(
         why=why,
         commands_due=previous is not None and previous.commands_due,  # still due if this change is reverted
         schemas=_read_schemas(root, previous),
-        earlier=previous.rollback_target if previous else "",
+        earlier=journal.get_rollback_target(asdict(previous)) if previous else "",
     )
     journal.write_entry(root, entry)
     try:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from typing import Any
 
 from webha_node.site.layout import RELEASES_DIR, LayoutError
 from webha_node.system.files import write_atomically
@@ -42,16 +43,15 @@ class Journal:
     earlier: str = ""  # the target of a rollback before this change, and again if this change is reverted
 
     @property
-    def rollback_target(self) -> str:
-        """The release that ran before the current one, unless that is unknown or a rollback has just left it."""
-        if self.why == REASON_REQUESTED:
-            return ""
-        return {"done": self.old, "returned": self.earlier}.get(self.phase, "")
-
-    @property
     def is_unfinished(self) -> bool:
         """True if the change was neither completed nor fully reverted."""
         return self.phase in UNFINISHED_PHASES
+
+
+def get_rollback_target(entry: Mapping[str, Any]) -> str:
+    """Return the release that ran before the current one, unless that is unknown or a rollback has just left it."""
+    key = {"done": "old", "returned": "earlier"}.get(entry.get("phase", ""), "")
+    return "" if entry.get("why") == REASON_REQUESTED else str(entry.get(key, ""))
 
 
 def read_entry(root: Path) -> Journal | None:
