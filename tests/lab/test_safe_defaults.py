@@ -123,7 +123,8 @@ def test_cron_job_ends_when_its_node_is_no_longer_active(sites: HostedSites, cod
         nodes.everywhere(f"systemctl stop {unit}")
 
 
-def test_node_that_becomes_active_has_no_old_values_in_apcu(sites: HostedSites) -> None:  # noqa: ARG001
+@pytest.mark.usefixtures("sites")
+def test_node_that_becomes_active_has_no_old_values_in_apcu() -> None:
     former = nodes.find_active_node()
     assert run_php("shop", "apcu_store('stock', 5); echo apcu_fetch('stock');") == "5"
     nodes.on(former, "attrd_updater -n webha-ready -U 0")
@@ -136,7 +137,8 @@ def test_node_that_becomes_active_has_no_old_values_in_apcu(sites: HostedSites) 
 
 
 @pytest.mark.long
-def test_script_that_lifts_its_time_limit_runs_for_six_minutes(sites: HostedSites) -> None:  # noqa: ARG001
+@pytest.mark.usefixtures("sites")
+def test_script_that_lifts_its_time_limit_runs_for_six_minutes() -> None:
     job = "set_time_limit(0); for ($end = time() + 360; time() < $end;) sleep(1); echo 'finished';"
     with plant_page("shop", job) as page:
         assert nodes.on("nodoha", f"{build_curl('shop', page)} -m 500 -X POST", timeout=520) == "finished"

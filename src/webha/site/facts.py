@@ -273,6 +273,7 @@ class SiteReleases(Probe[ReleaseState]):
             before=get_rollback_target(journal) or None,
             returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
             commands_due=journal.get("phase") not in UNFINISHED_PHASES and bool(journal.get("commands_due")),
+            # After an undone update, it is unknown whether the one before it changed the schema.
             schema=bool(journal.get("schema") or (journal.get("phase") == "returned" and journal.get("earlier"))),
             unfinished=journal.get("phase") in UNFINISHED_PHASES,
             holds=answers["holds"].ok,
