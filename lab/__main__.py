@@ -14,6 +14,7 @@ from lab import (
     access,
     cloud,
     disk,
+    disk_faults,
     gateway,
     lifecycle,
     network,
@@ -132,7 +133,7 @@ def _describe_node_state(lab_node: Node) -> str:
     if lab_node.vm_kind:
         labels.append(f"{lab_node.vm_kind} VM ({'KVM' if has_kvm() else 'emulated'})")
     if file_system := disk.get_file_system(lab_node):
-        labels.append(f"{file_system} disk")
+        labels.append(f"{'stalled ' * lab_node.disk_fault_script.exists()}{file_system} disk")
     return ", ".join([*labels, "loses packets"] if packet_loss.has_loss_rules(lab_node) else labels)
 
 
@@ -214,6 +215,18 @@ def resume(lab_node: Node) -> None:
     print(f"lab: {lab_node.name} goes on")
 
 
+def stall_disk(lab_node: Node, seconds: float, iops: int, freezes: bool) -> None:
+    with _lock_running_lab(lab_node):
+        disk_faults.start_fault(lab_node, seconds, iops=iops, freezes=freezes)
+    print(f"lab: the disk of {lab_node.name} {'is slow' if iops else 'hangs'} for {seconds:g} s")
+
+
+def unstall(lab_node: Node) -> None:
+    with _lock_running_lab(lab_node):
+        node.lift_disk_fault(lab_node)
+    print(f"lab: the disk of {lab_node.name} works")
+
+
 def drop_packets(rule: packet_loss.LossRule) -> None:
     with _lock_running_lab():
         for lab_node in _NODES_BY_NAME.values():
@@ -256,7 +269,7 @@ def exec_command(command: list[str], environment: dict[str, str] | None = None) 
 
 
 # These functions are looked up by name, so each must be named after its subcommand.
-_NODE_COMMANDS = {handler.__name__: handler for handler in (boot, isolate, rejoin, pause, resume, undrop)}
+_NODE_COMMANDS = {handler.__name__: handler for handler in (boot, isolate, rejoin, pause, resume, undrop, unstall)}
 
 
 def _parse_vm_option(text: str) -> tuple[str, str]:
@@ -307,6 +320,12 @@ def _add_disk_parsers(subparsers: "argparse._SubParsersAction[argparse.ArgumentP
     subparser = subparsers.add_parser("disks", help="give nodes their own disks, so that a cut loses unsynced data")
     subparser.add_argument("file_system", choices=disk.FILE_SYSTEMS)
     subparser.add_argument("nodes", nargs="*", metavar="NODE", help="default: all three")
+    subparser = subparsers.add_parser("stall", help="make a node's own disk hang or be slow for a time")
+    subparser.add_argument("node", choices=_NODES_BY_NAME, metavar="NODE")
+    subparser.add_argument("--seconds", type=float, default=180, help="default: 180")
+    method = subparser.add_mutually_exclusive_group()
+    method.add_argument("--iops", type=int, default=0, choices=range(1, 10001), metavar="N", help="writes a second")
+    method.add_argument("--freeze", action="store_true", help="hold all writes, not only those that a process awaits")
     subparser = subparsers.add_parser("cut", help="cut the power of one or more nodes at the same instant")
     subparser.add_argument("nodes", nargs="+", choices=_NODES_BY_NAME, metavar="NODE")
     for name, help_text in (
@@ -364,6 +383,7 @@ def _parse_arguments() -> argparse.Namespace:
         "rejoin": "plug it in again",
         "pause": "freeze every process of a node at once, as a hypervisor does",
         "resume": "let it go on",
+        "unstall": "make a node's disk work again",
         "undrop": "lose no more packets from or to a node (so does boot)",
     }
     for name, help_text in node_command_help.items():
@@ -420,6 +440,8 @@ def _dispatch_node_subcommand(arguments: argparse.Namespace) -> None:
             cut(_select_nodes(arguments.nodes))
         case "disks":
             create_disks(arguments.file_system, _select_nodes(arguments.nodes))
+        case "stall":
+            stall_disk(_NODES_BY_NAME[arguments.node], arguments.seconds, arguments.iops, arguments.freeze)
         case "snapshot":
             create_snapshot(_NODES_BY_NAME[arguments.node], arguments.name)
         case "revert":

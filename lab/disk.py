@@ -94,6 +94,15 @@ class LoopDisk:
             finally:
                 fcntl.ioctl(descriptor, _FITHAW)
 
+    def start_freeze(self) -> None:
+        """Block the file system's writers until fsfreeze ends that."""
+        with self._open_verified() as descriptor:
+            fcntl.ioctl(descriptor, _FIFREEZE)
+
+    def read_device_number(self) -> int:
+        with self._open_verified() as descriptor:
+            return os.fstat(descriptor).st_dev
+
     @contextlib.contextmanager
     def _open_verified(self) -> Iterator[int]:
         """Open the mount point, and check that it is on this image. Otherwise an ioctl would hit the host's disk."""

@@ -78,6 +78,11 @@ class Node:
         return RUN_DIR / f"{self.name}.console"
 
     @property
+    def disk_fault_script(self) -> Path:
+        """The script that lifts the fault of the node's disk. It exists only during one (lab/disk_faults.py)."""
+        return RUN_DIR / f"{self.name}.disk-fault"
+
+    @property
     def isolation_marker(self) -> Path:
         """A marker file that keeps the node's network cable unplugged across reboots."""
         return RUN_DIR / f"{self.name}.isolated"

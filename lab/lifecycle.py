@@ -301,6 +301,8 @@ def destroy_lab() -> None:
 
 def _tear_down_lab() -> None:
     READY_FILE.unlink(missing_ok=True)
+    for lab_node in (*NODES, *SPARES):
+        node.lift_disk_fault(lab_node)
     Cgroup("").kill()
     for lab_node in (*NODES, *SPARES, CLOUD):
         network.remove_node_network(lab_node)

@@ -15,7 +15,8 @@ from lab.layout import LabError, Node
 
 _PROCESS_SCAN_PASSES = 3  # later passes catch children that were forked while their parent was being moved
 _CPU_PERIOD_MICROSECONDS = 100_000
-_V1_CONTROLLER_FILES = {"memory": "memory.limit_in_bytes", "cpu": "cpu.cfs_quota_us"}  # identify the v1 hierarchies
+# These files identify the v1 hierarchies.
+_V1_CONTROLLER_FILES = {"memory": "memory.limit_in_bytes", "cpu": "cpu.cfs_quota_us", "blkio": "blkio.reset_stats"}
 
 
 def limit_memory(node: Node, megabytes: int) -> None:
@@ -25,7 +26,7 @@ def limit_memory(node: Node, megabytes: int) -> None:
         _enable_v2_controller("memory")
         (Cgroup(node.name).path / "memory.max").write_text(f"{megabytes << 20}")
         return
-    _set_v1_limit(node, v1_cgroup / "memory.limit_in_bytes", megabytes << 20)
+    set_v1_limit(node, v1_cgroup / "memory.limit_in_bytes", megabytes << 20)
 
 
 def remove_memory_limit(node: Node) -> None:
@@ -48,7 +49,19 @@ def limit_cpu(node: Node, share: float | None) -> None:
         _enable_v2_controller("cpu")
         (Cgroup(node.name).path / "cpu.max").write_text(f"{quota or 'max'} {_CPU_PERIOD_MICROSECONDS}")
     else:
-        _set_v1_limit(node, v1_cgroup / "cpu.cfs_quota_us", quota or -1)
+        set_v1_limit(node, v1_cgroup / "cpu.cfs_quota_us", quota or -1)
+
+
+def can_throttle_disk(node: Node) -> bool:
+    return _find_v1_cgroup(node, "blkio") is not None
+
+
+def find_write_throttle(node: Node, unit: str) -> Path:
+    """Return the control file that limits the node's writes in ``unit``, which is "iops" or "bps"."""
+    v1_cgroup = _find_v1_cgroup(node, "blkio")
+    if v1_cgroup is None:
+        raise LabError("this machine has no blkio controller in cgroup v1, so a disk can only hang, with --freeze")
+    return v1_cgroup / f"blkio.throttle.write_{unit}_device"
 
 
 def pin_to_cpus(node: Node, processors: Iterable[int]) -> None:
@@ -79,7 +92,7 @@ def _find_v1_cgroup(node: Node, controller: str) -> Path | None:
     return hierarchies[0] / LAB_CGROUP_NAME / node.name if hierarchies else None
 
 
-def _set_v1_limit(node: Node, file: Path, value: int) -> None:
+def set_v1_limit(node: Node, file: Path, value: int | str) -> None:
     """Write a limit to a cgroup v1 control file and move the node's processes into that cgroup."""
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text(str(value))

@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 import sys
 import time
 import uuid
@@ -162,8 +163,19 @@ def switch_off(node: Node) -> None:
     if network.has_cable(node.name):
         network.set_link_down(node)
     access.close_shared_connection(node)
+    lift_disk_fault(node)
     Cgroup(node.name).kill()
     network.remove_node_network(node)
+
+
+def get_disk_timer_cgroup(node: Node) -> Cgroup:
+    return Cgroup(f"{node.name}-disk-timer")
+
+
+def lift_disk_fault(node: Node) -> None:
+    """Make a hung or slow disk work again (lab/disk_faults.py)."""
+    subprocess.run(["sh", str(node.disk_fault_script)], stderr=subprocess.DEVNULL, check=False)
+    get_disk_timer_cgroup(node).kill()
 
 
 def set_cable(node: Node, *, plugged: bool) -> None:

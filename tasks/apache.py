@@ -87,7 +87,7 @@ if context.is_cluster_node():
 
     if data.has_site_accounts:
         php.finish_site_services(data, sizes, debian)
-        php_version.switch_versions(nodes, debian)
+        php_version.switch_versions(debian)
 
     php.remove_unused_blocks(data)
 

@@ -27,7 +27,7 @@ if context.is_cluster_node():
         operations.create_backup(
             name=f"{settings.site.name_step('Backup')}: new restore point",
             target=data.repository,
-            nodes=[node.name for node in context.get_run_hosts()],
+            nodes=context.list_run_names(),
             where=settings.site,
             further_databases=[site.database for site in data.sites[1:]],
             _if=context.is_first_node,

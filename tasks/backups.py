@@ -25,7 +25,7 @@ if context.is_cluster_node():
     else:
         machine.packages(name="Backup: restic", names=get_packages_by_layer(data)["backup"])
 
-        names = [node.name for node in context.get_run_hosts()]
+        names = context.list_run_names()
         credentials = files.build_credential_files(
             data.repository, data.backup_host_key, append_only=data.backup_append_only
         )

@@ -11,16 +11,20 @@ Options:
 See docs/hacked-site.md.
 """
 
+from webha.cluster.catch_up import lift_bans
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import install_programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import cleaning, deploy_plan, installation, preflight, settings_files
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_site_settings()
-    site, step, names = data.site, data.site.name_step("Clean"), [node.name for node in nodes]
+    site, step, names = data.site, data.site.name_step("Clean"), context.list_run_names()
 
     preflight.require_same_application(data)
     plan = cleaning.plan_cleaning(data)
@@ -60,6 +64,12 @@ if context.is_cluster_node():
 
     installation.revoke_old_passwords(
         name=f"{step}: old database password revoked", **site.storage, password=password, _if=context.is_first_node
+    )
+
+    lift_bans(
+        name=f"{step}: nodes that missed the last cleaning may serve",
+        is_settled=lambda ban: ban.cleaned_site == site.name and ban.node in names,
+        _if=context.is_first_node,
     )
 
     cleaning.finish_cleaning(

@@ -21,7 +21,7 @@ from webha.programs.values import build_program_files
 from webha.run import context, summary, survey
 from webha.run.folder import task
 
-if context.is_cluster_node():
+if context.is_cluster_node() and not context.lacks_nodes():
     nodes = deployment.start_step("cluster")
     data = context.get_settings()
     names = [member.name for member in nodes]

@@ -9,7 +9,10 @@ Options:
 from webha.backup import operations
 from webha.deployment import run as deployment
 from webha.programs.values import install_programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context, deploy_lock
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -23,7 +26,7 @@ if context.is_cluster_node():
         operations.run_restore_drill(
             name=name,
             target=data.repository,
-            nodes=[member.name for member in nodes],
+            nodes=context.list_run_names(),
             where=settings.site,
             _if=context.is_first_node,
         )

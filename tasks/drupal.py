@@ -19,7 +19,7 @@ from webha_node.site.apps import DRUPAL
 
 if context.is_cluster_node():
     nodes = deployment.start_step("drupal")
-    names = [node.name for node in nodes]
+    names = context.list_run_names()
     deployed_caches = list_deployed_caches()
 
     for data in context.iterate_sites(context.get_run().restored_site):

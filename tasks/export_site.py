@@ -9,8 +9,11 @@ See docs/export.md.
 
 from webha.deployment import run as deployment
 from webha.programs.values import install_programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site.transfer import operations
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -22,7 +25,7 @@ if context.is_cluster_node():
         name="Site: export code, database and uploads",
         into=data.to,
         name_of=data.cluster_name,
-        nodes=[member.name for member in nodes],
+        nodes=context.list_run_names(),
         where=data.site,
         _if=context.is_first_node,
     )

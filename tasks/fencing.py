@@ -26,7 +26,7 @@ from webha.reset.operations import remove_part
 from webha.run import context, survey
 from webha_node.failover.join_check import EXIT_TRY_AGAIN
 
-if context.is_cluster_node():
+if context.is_cluster_node() and not context.lacks_nodes():
     nodes = deployment.start_step("fencing")
     names = [node.name for node in nodes]
     data = context.get_settings()

@@ -25,7 +25,7 @@ from webha.run import context, survey
 from webha.secrets.decisions import find_foreign_ca_problems, get_trusted_cas
 from webha.upkeep.decisions import find_active_nodes, sort_nodes_for_update
 
-if context.is_cluster_node():
+if context.is_cluster_node() and not context.lacks_nodes():
     nodes = deployment.start_step("galera")
     data = context.get_settings()
     names = [member.name for member in nodes]

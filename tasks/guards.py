@@ -16,11 +16,14 @@ from webha.machine.preflight import check_machines
 from webha.machine.resources import NodeResources
 from webha.machine.vip_network import VipRoute
 from webha.replace import preflight
+from webha.replace.absence import tolerate_absent_nodes
 from webha.replace.facts import ClusterMembership
 from webha.run import context, prefetch, summary, survey
 from webha.run.distribution import Distribution
 from webha.site.facts import SiteInstallation
 from webha.site.upload_links import ForeignLinks, build_link_arguments
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     addresses = {node.name: node.address for node in deployment.start_step("guards")}

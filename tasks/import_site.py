@@ -27,6 +27,7 @@ from webha.deployment import run as deployment
 from webha.ground.cache_dir import CACHE_DIR
 from webha.machine import operations as machine
 from webha.programs import values as programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import modes, preflight
 from webha.site.settings_files import render_update_script
@@ -35,9 +36,11 @@ from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_once
 from webha_node.system.hints import OptionHint
 
+tolerate_absent_nodes()
+
 if context.is_cluster_node():
     nodes = deployment.start_command()
-    names = [node.name for node in nodes]
+    names = context.list_run_names()
     data = context.get_site_settings()
     step = data.site.name_step("Site")
     location = data.site

@@ -21,7 +21,7 @@ tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
-    names = [node.name for node in context.get_run_hosts()]
+    names = context.list_run_names()
 
     install_programs("Live", nodes)
 

@@ -25,13 +25,17 @@ from webha.deployment import run as deployment
 from webha.patch.operations import assert_same_release, store_updates
 from webha.patch.plan import plan_patch, select_sites
 from webha.patch.selection import Selection
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import preflight, update_commands
 from webha.site.source.requested import resolve_release
 from webha.steps import site_update
 
+tolerate_absent_nodes()
+
 if context.is_cluster_node():
-    names = [node.name for node in deployment.start_step("update")]
+    deployment.start_step("update")
+    names = context.list_run_names()
     live, options = context.get_site_settings(), context.get_command_line_data()
     sites = context.call_or_abort(select_sites, live, options.get("staging"))
     selection = context.call_or_abort(Selection.parse, options)

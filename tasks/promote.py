@@ -13,13 +13,16 @@ See docs/staging.md.
 
 from webha.deployment import run as deployment
 from webha.programs.values import install_programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import copies, copy_decisions, update_commands
 from webha.steps import site_update
 
+tolerate_absent_nodes()
+
 if context.is_cluster_node():
     nodes = deployment.start_command()
-    names = [node.name for node in nodes]
+    names = context.list_run_names()
     origin, target = context.call_or_abort(copy_decisions.select_origin_and_target, context.get_settings())
     site, commands = target.site, update_commands.read_update_commands(target)
 

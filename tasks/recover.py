@@ -15,6 +15,7 @@ from pyinfra.context import host
 from webha.apache.facts import WebConfiguration
 from webha.backup.operations import create_backup
 from webha.cluster import operations as cluster
+from webha.cluster.catch_up import lift_bans
 from webha.cluster.facts import RECOVERY_MARKER_PATH
 from webha.cluster.manifest import COROSYNC_OVERRIDE_PATH
 from webha.deployment import run as deployment
@@ -93,6 +94,8 @@ if context.is_cluster_node():
             name="Recover: quorum also after a reboot",
             files=[machine.File(COROSYNC_OVERRIDE_PATH, render("recover/corosync.service.conf.j2"))],
         )
+
+    lift_bans(name="Recover: the last node may serve", is_settled=lambda ban: ban.node == host.name)
 
     cluster.wait_for_resources(
         name="Recover: Apache and the address run", everywhere=WEB_RESOURCE, once=VIP_RESOURCE, nodes=[host.name]

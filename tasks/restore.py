@@ -45,7 +45,7 @@ if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
     context.call_or_abort(decisions.require_backup_target, data.repository)
-    names = [node.name for node in context.get_run_hosts()]
+    names = context.list_run_names()
     context.get_run().restored_site = requested_site = context.get_site_option()
     if data.has_site_accounts:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))

@@ -37,7 +37,7 @@ if context.is_cluster_node():
     operations.rollback(
         name=f"{step}: previous release active on all nodes",
         release=data.release,
-        nodes=[node.name for node in context.get_run_hosts()],
+        nodes=context.list_run_names(),
         where=data.site,
         confirmed=data.confirm == data.cluster_name,
         dumps_database=data.site_update_dump,

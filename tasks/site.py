@@ -15,6 +15,7 @@ from webha.apache.tier import require_deployed_php
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight, update_commands
 from webha.site.changed_code import repair_code
@@ -22,11 +23,13 @@ from webha.site.deploy_plan import plan_update
 from webha.site.settings_files import render_update_script
 from webha.steps import site_update
 
+tolerate_absent_nodes()
+
 if context.is_cluster_node():
     nodes = deployment.start_step("update")
     data = context.get_site_settings()
     step = data.site.name_step("Site")
-    names = [node.name for node in nodes]
+    names = context.list_run_names()
     site = data.site
 
     preflight.require_same_application(data)

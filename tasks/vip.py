@@ -13,6 +13,7 @@ from webha.cloud.decisions import build_desired_cloud
 from webha.cloud.operations import trusted_floating_ip
 from webha.cluster import address_resources, election
 from webha.cluster import operations as cluster
+from webha.cluster.catch_up import lift_bans
 from webha.deployment import run as deployment
 from webha.firewall import operations as firewall
 from webha.layers.lists import list_ports
@@ -28,7 +29,7 @@ task("fencing")  # not local.include: a folder from an earlier `webha init` has 
 
 if context.is_cluster_node():
     nodes = deployment.start_step("vip")
-    names = [member.name for member in nodes]
+    names = context.list_run_names()
     require_same_release()
     data = context.get_settings()
     timers = context.get_failover_timers()
@@ -37,7 +38,8 @@ if context.is_cluster_node():
 
     election.record_vip_step()
 
-    cluster.wait_for_nodes_online(name="VIP: all nodes online", nodes=names, wait=election.is_wait_deferred())
+    if not context.lacks_nodes():
+        cluster.wait_for_nodes_online(name="VIP: all nodes online", nodes=names, wait=election.is_wait_deferred())
 
     apache.assert_ready_for_pacemaker(name="VIP: Apache is ready for Pacemaker", health_port=data.health_port)
 
@@ -55,6 +57,8 @@ if context.is_cluster_node():
         wanted=address_resources.build_desired_cib(data, timers, followers),
         _if=context.is_first_node,
     )
+
+    lift_bans(name="VIP: nodes that were down may serve", is_settled=deployment.is_caught_up, _if=context.is_first_node)
 
     cluster.wait_for_resources(
         name="VIP: Apache everywhere, address on one node",

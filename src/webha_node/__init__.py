@@ -28,7 +28,6 @@ PROGRAMS = {
     "public-link": "webha_node.failover.public_link",
     "ready": "webha_node.failover.ready",
     "release": "webha_node.site.fetch",
-    "sideline": "webha_node.upkeep.sideline",
     "site": "webha_node.site.program",
     "ssh-ports": "webha_node.system.ssh_ports",
     "watch": "webha_node.monitor.watch.program",

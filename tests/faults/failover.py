@@ -4,7 +4,7 @@
 ``gaps`` repeats faults of the catalogue, each repaired after 15 s. ``visitors`` cuts a node's power while a client
 with a browser's patience requests a cached page, an aggregated style sheet and a write; it needs a real Drupal.
 ``returns`` counts the client restarts after short network cuts. ``soak`` applies pauses, packet loss and CPU load in
-turn. ``slow`` limits a passive node to 3% of a core and follows the status's advice.
+turn.
 """
 
 import argparse
@@ -24,18 +24,18 @@ from statistics import median
 from threading import Event, Thread
 from typing import Any
 
-from lab import limits, node, visitor
+from lab import node, visitor
 from lab.layout import LabError
 from tests.faults import fault_run, node_commands, scenarios
 from tests.faults.catalogue import FAULTS
 from tests.faults.comparison import run_benchmark
-from tests.faults.fault_actions import run_lab_command, wait
+from tests.faults.fault_actions import run_lab_command
 from tests.faults.measure import Request
 from tests.faults.node_commands import BY_NAME, query_node
 from tests.faults.node_recorder import enter_network_namespace
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import Site, detect_application
-from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, converge, page, use_own_disks, wait_for_healthy_cluster
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, page, use_own_disks, wait_for_healthy_cluster
 
 BROWSER_TIMEOUT_SECONDS = 30.0
 PAUSE_STEP_SECONDS = 0.25
@@ -244,49 +244,12 @@ def time_file_write(name: str) -> float:
     return round(median(map(float, query_node(name, _TIME_WRITES, 300).split())), 3)
 
 
-def measure_slow_node(_site: Site, _arguments: argparse.Namespace) -> dict[str, Any]:
-    active, passive = find_nodes()
-    found: dict[str, Any] = {"write_before_s": time_file_write(active)}
-    limits.limit_cpu(BY_NAME[passive], scenarios.SLOW_CPU_SHARE)
-    begin = time.monotonic()
-
-    def record_time(step: str) -> None:
-        found[f"{step}_after_s"] = round(time.monotonic() - begin)
-        print(found, file=sys.stderr, flush=True)
-
-    try:
-        found["write_while_slow_s"] = time_file_write(active)
-        wait(
-            lambda: "node-slow" in query_node(active, "cat /run/webha-watch/state.json"), 300, "the node to be named", 1
-        )
-        record_time("named")
-        found["status"] = node_commands.status(300)[1].splitlines()[-30:]
-        record_time("status")
-        converge(
-            "tasks/evict.py",
-            "--data",
-            f"node={passive}",
-            "--data",
-            f"failover={node_commands.detect_failover_profile()}",
-        )
-        found["write_after_s"] = time_file_write(active)
-        record_time("evicted")
-        found["status_when_evicted"] = node_commands.status(300)[1].splitlines()[-30:]
-    finally:
-        limits.limit_cpu(BY_NAME[passive], None)
-    converge(
-        "tasks/back.py", "--data", f"node={passive}", "--data", f"failover={node_commands.detect_failover_profile()}"
-    )
-    return found | {"address_stayed": find_nodes()[0] == active}
-
-
 BENCHMARKS = {
     "pause": measure_tolerated_pause,
     "gaps": measure_gaps,
     "visitors": measure_visitors,
     "returns": count_client_restarts,
     "soak": soak_cluster,
-    "slow": measure_slow_node,
 }
 
 

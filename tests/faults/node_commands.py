@@ -1,5 +1,6 @@
 """Run commands on the lab's nodes during faults. Every command has a timeout, and a timeout is a normal result."""
 
+import os
 import subprocess
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -78,7 +79,7 @@ def status(seconds: float = 90) -> tuple[int, str]:
     try:
         result = subprocess.run(
             command,
-            cwd=ROOT,
+            cwd=os.environ.get("WEBHA_LAB_FOLDER", ROOT),
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,

@@ -36,7 +36,6 @@ WITHOUT_A_UNIT = {
     "capacity",
     "checks",
     "bricks",  # started with systemd-run
-    "sideline",  # started with systemd-run
 }
 
 

@@ -12,6 +12,7 @@ from webha.ground.problem import (
     list_messages,
 )
 from webha_node.failover.ready import SCORE_PER_SERVICE
+from webha_node.system import behind
 from webha_node.system.crm_mon import INFINITY, CrmStatus, Placement
 from webha_node.system.hints import TaskHint
 
@@ -114,7 +115,7 @@ def _find_overriding_constraints(
     }
     for placement in (*peer.preferences, *status.bans):
         resource, node = placement.resource, placement.node
-        if resource not in resource_ids:
+        if resource not in resource_ids or behind.parse_ban(placement.id):
             continue
         verb = "must not run" if placement.ban else "must run"
         text = f"{resource} {verb} on {node} ({placement.id}), whether that node is ready or not"

@@ -53,6 +53,10 @@ class Nodes:
         jobs = self._start(dict.fromkeys(names, command), str, CLOSING_SECONDS)
         return [name for name, job in jobs.items() if isinstance(job.get(), PyinfraError)]
 
+    def run_on_first(self, command: StringCommand) -> str:
+        """Run a command on the first node, and return its output. Raises PyinfraError."""
+        return self._runner.run(self.names[0], command, READ_SECONDS)
+
     def _read(self, scripts: Mapping[str, str], parse: Callable[[str], T]) -> dict[str, T]:
         jobs = self._start({name: StringCommand(script) for name, script in scripts.items()}, parse, READ_SECONDS)
         answers = {name: job.get() for name, job in jobs.items()}

@@ -14,7 +14,7 @@ from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host, inventory, state
 
-from webha.deployment import decisions, node_files, overrides, review, scopes, secret_check, secret_guard
+from webha.deployment import absent_nodes, decisions, node_files, overrides, review, scopes, secret_check, secret_guard
 from webha.deployment import values as flat
 from webha.deployment.decisions import Comparison
 from webha.deployment.queries import Nodes
@@ -27,7 +27,9 @@ from webha.lock.state import JournalEntry
 from webha.run import arguments, changes, context, summary
 from webha.run.refusal import refuse_run
 from webha.secrets import credentials, keys
+from webha_node.system import behind
 from webha_node.system.hints import OptionHint, TaskHint
+from webha_node.system.task_commands import NeededNodes
 
 
 def start_command() -> tuple[Node, ...]:
@@ -58,6 +60,27 @@ def start_step(step: str) -> tuple[Node, ...]:
     if step == scopes.UPDATE_STEP and context.is_first_node():
         review.review_source(keeper.comparison)
     return nodes
+
+
+def require_majority_deploy(login_failure: str) -> None:
+    """Raise PyinfraError unless this deploy can do without the nodes that are down."""
+    keeper, absent = _get_keeper(), context.get_run().absent_nodes
+    if keeper.record is None or keeper.record.version != get_package_version():
+        reason = "The first deploy" if keeper.record is None else "An upgrade of pyinfra-webha"
+        state.failed_hosts |= set(map(inventory.get_host, absent)) if login_failure else set()
+        login_failure = login_failure or f"This run leaves out {', '.join(absent)}."
+        raise PyinfraError(f"{login_failure} {reason} needs all nodes.")
+    if refusals := absent_nodes.describe_refused_changes(keeper.changing_paths, absent):
+        refuse_run(*refusals)
+
+
+def is_caught_up(ban: behind.Ban) -> bool:
+    """Return True if this run, once it has reached its last step, has given a node what it has missed."""
+    steps, names = _get_keeper().step_starts.get(host.name, ()), context.list_run_names()
+    if not scopes.is_whole_deploy([step for step, _ in steps]):
+        return False
+    is_same_machine = ban.node in names and ban.node not in context.get_new_node_names()
+    return not (is_same_machine and ban.cleaned_site in context.get_settings().by_site)
 
 
 def start_status() -> None:
@@ -114,7 +137,7 @@ class _RecordKeeper:
     def __init__(self) -> None:
         unreachable = context.list_unreachable_nodes()
         self.nodes = Nodes([node.name for node in context.get_run_hosts() if node.name not in unreachable])
-        self.scope = arguments.get_scope()
+        self.scope, self.site_option = arguments.get_scope(), context.get_site_option()
         identity = changes.create_run_record((), ())
         author = Author(identity.who, identity.folder, identity.since)
         self.comparison = Comparison(Record(), overrides.read_folder_values(), author)
@@ -128,6 +151,8 @@ class _RecordKeeper:
         self.secret_differences: list[Difference] = []
         self.step_starts: dict[str, list[tuple[str, int]]] = {}  # by node: each step, and its first operation's index
         self.removes_record = False
+        self.bans: list[behind.Ban] = []  # of the nodes that are down
+        self.new_ban_ids: list[str] = []
         self._results: dict[str, PyinfraError | None] = {}
         self._mutex = RLock()
         credentials.DEPLOYED.clear()
@@ -220,6 +245,7 @@ class _RecordKeeper:
         """Check that the plan still holds under the lock. Note what the run begins, because it may be killed."""
         if self.nodes.read_deployments() != self.deployments:
             refuse_run("another run has changed the cluster's settings since this one began: run this again")
+        self._ban_absent_nodes()
         if self.record is None or self.version_problem:
             return
         replaced = {name: self.live_secrets[name] for name in self.changing_secrets}
@@ -228,8 +254,31 @@ class _RecordKeeper:
         if record != self.record:
             self._write_record(record)
 
+    def _ban_absent_nodes(self) -> None:
+        absent, is_cleaning = context.get_run().absent_nodes, arguments.get_deploy_files() == ["clean.py"]
+        if absent and arguments.get_needed_nodes() is NeededNodes.MAJORITY:
+            self.bans = absent_nodes.choose_bans(
+                absent,
+                [*self.changing_paths, *self.changing_secrets],
+                is_deploy=self.scope is None,
+                cleaned_site=self.settings.select_sites(self.site_option)[0].site_name if is_cleaning else "",
+            )
+            self.new_ban_ids = self.nodes.run_on_first(absent_nodes.build_create_command(self.bans)).split()
+
+    def _lift_own_bans(self, entry: JournalEntry) -> None:
+        """Remove the bans that last only as long as the run, and the new ones of a run that has changed nothing."""
+        needless = () if entry.changed or entry.unfinished else self.new_ban_ids
+        lifted = [ban for ban in self.bans if ban.kind == behind.RUN or ban.id in needless]
+        if lifted:
+            self.nodes.send(self.nodes.names[:1], absent_nodes.build_delete_command(lifted))
+        for ban in self.bans:
+            if ban not in lifted and ban.kind != behind.RELEASE:
+                command = ban.describe(self.settings.cluster_name)[1]
+                summary.add_final_note(f"When {ban.node} is back, run {command}. It serves nothing until then.")
+
     def finish_changes(self, entry: JournalEntry) -> None:
         """Record what the run has applied, also on nodes that are new or were down."""
+        self._lift_own_bans(entry)
         is_done = entry.result == "done"
         steps = self._find_finished_steps()
         if self.version_problem or not (is_done or any(steps.values())):

@@ -28,7 +28,7 @@ _SOURCE_PATTERN = r"(?: from ([0-9A-Fa-f.:/]+))?"
 _PORT_RULE_PATTERN = re.compile(rf"(tcp|udp) (\d{{1,5}})(?:-(\d{{1,5}}))?{_SOURCE_PATTERN}", re.ASCII)
 _PROTOCOL_RULE_PATTERN = re.compile(rf"({'|'.join(PORTLESS_PROTOCOLS)}){_SOURCE_PATTERN}", re.ASCII)
 
-STORAGE_PORTS = (4444, 4567, 4568, 24007)  # Galera's and glusterd's, which no site may use
+STORAGE_PORTS = (694, 4444, 4567, 4568, 24007)  # the guard's, Galera's and glusterd's, which no site may use
 
 
 @dataclass(frozen=True)

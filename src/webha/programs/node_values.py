@@ -34,7 +34,12 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
     yield departure.Values(name, vip, grace)
     yield docroot.Values(volume, brick, root, unit, vip, nodes, name, grace)
     yield fetch.Values(site.root)
-    yield guard.Values(name, nodes, vip, timers.guard_patience, timers.detection, confirm, vip6, active_port)
+    yield guard.Values(
+        *(name, nodes, vip, timers.guard_patience, timers.detection, confirm, vip6, active_port),
+        evicts=int(settings.evict_slow_node),
+        volume=volume,
+        brick=brick,
+    )
     yield healing.LocalBrick(name, brick, volume)
     yield Members(name, nodes)
     yield NodeName(name)
@@ -70,7 +75,6 @@ def build_node_values(name: str, nodes: dict[str, str], settings: Settings, time
         hang_timeout=timers.ready_hang_timeout,
         vip=vip,
         peers=nodes,
-        evicts=int(settings.evict_slow_node),
         volume=volume,
         brick=brick,
     )

@@ -78,7 +78,8 @@ _PROGRAM_RIGHTS = {
         reads=(_MYSQL_CONFIG_DIR,),
     ),
     "guard": UnitRights(
-        ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_RAW"), (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET")
+        ("CAP_DAC_OVERRIDE", "CAP_NET_ADMIN", "CAP_NET_BIND_SERVICE", "CAP_NET_RAW"),
+        (*_DEFAULT_ADDRESS_FAMILIES, "AF_NETLINK", "AF_PACKET"),
     ),
     "handover": UnitRights(("CAP_DAC_READ_SEARCH", "CAP_KILL"), ("AF_UNIX", "AF_NETLINK"), shared=True),
     "ready": UnitRights(("CAP_DAC_OVERRIDE", "CAP_SETGID", "CAP_SETUID")),

@@ -30,4 +30,4 @@ def get_scope() -> Scope | None:
 
 
 def get_needed_nodes() -> NeededNodes:
-    return (get_scope() or Scope()).nodes
+    return NeededNodes.MAJORITY if get_deploy_files() == ["deploy.py"] else (get_scope() or Scope()).nodes

@@ -67,6 +67,16 @@ def exclude_nodes(*names: str) -> None:
     state.failed_hosts -= {inventory.get_host(name) for name in names}  # or pyinfra would exit with an error
 
 
+def list_run_names() -> list[str]:
+    """Return the names of the nodes that take part in this run, in inventory order."""
+    return [node.name for node in get_run_hosts()]
+
+
+def lacks_nodes() -> bool:
+    """Return True if this run goes on without a node that is down."""
+    return bool(get_run().absent_nodes)
+
+
 def get_control_hosts() -> list[Host]:
     """Return the hosts of the group named by ``control_group``: the control machine, @local."""
     return list(inventory.get_group(get_settings().control_group, []))

@@ -14,15 +14,17 @@ from webha.run.current import get_run
 from webha.run.outcome import list_nodes
 from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
-from webha_node.failover.eviction import READ_MARKER_COMMAND
+from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND
 from webha_node.system.hints import TaskHint
 from webha_node.system.task_commands import NeededNodes
 
-_TIMEOUT_SECONDS = 30
+_TIMEOUT_SECONDS, _POLL_SECONDS = 30, 1.5
 
 
 class EvictedNode(Probe[str]):
     """The name of the node that this one shuts out, or an empty string.
+
+    + manual: ignore an automatic eviction
 
     Example::
 
@@ -30,9 +32,9 @@ class EvictedNode(Probe[str]):
         # "web3"
     """
 
-    def command(self) -> str:
-        """Return the script that reads the eviction's marker."""
-        return probe.build_script({"evicted": READ_MARKER_COMMAND})
+    def command(self, manual: bool = False) -> str:
+        """Return the script that reads the eviction's marker. An automatic eviction has a second line."""
+        return probe.build_script({"evicted": f"({READ_MARKER_COMMAND}) | sed -n '{'$!q; p' if manual else '1p'}'"})
 
     def answer(self, answers: probe.Answers) -> str:
         """Return the name in the marker."""
@@ -42,16 +44,24 @@ class EvictedNode(Probe[str]):
 def leave_out_or_refuse(state: State) -> None:
     """Treat an evicted node as down if a majority is enough. Raise PyinfraError if the command needs that node."""
     scope, needed = arguments.get_scope(), arguments.get_needed_nodes()
-    needs_all = arguments.get_deploy_files() == ["deploy.py"]
-    if scope:
-        needs_all = needed is NeededNodes.ALL and not scope.allows_eviction
+    needs_all = scope is not None and needed is NeededNodes.ALL and not scope.allows_eviction
     if not (needs_all or needed is NeededNodes.MAJORITY) or (node := _find_evicted_node(state)) is None:
         return
     if needs_all:
         raise build_refusal(node.name)
-    logger.info("%s", f"{node.name} is evicted, so it counts as down until {TaskHint('back', node=node.name)}.")
+    logger.info("%s", f"{node.name} is evicted, so it counts as down.")
     state.active_hosts.discard(node)
     get_run().evicted_node = node.name
+
+
+def wait_until_named(node: Host) -> None:
+    """Return as soon as another node has found this one faulty. A login to a node with a hung disk may never end."""
+    command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 1")
+    while True:
+        gevent.sleep(_POLL_SECONDS)
+        witnesses = [other for other in list_nodes(node.state) if other.connected]
+        if any(node.name in (run_or_none(other, command, _POLL_SECONDS) or ()) for other in witnesses):
+            return
 
 
 def build_refusal(name: str) -> PyinfraError:

@@ -45,6 +45,8 @@ def connect_to_nodes(state: State) -> None:
     # Otherwise the tasks would run for the other hosts alone, where they do nothing and succeed.
     if state.failed_hosts and not outcome.has_reached_a_node(state) and get_needed_nodes() is not NeededNodes.NONE:
         raise PyinfraError(outcome.describe_failed_logins(state))
+    if not state.failed_hosts and get_needed_nodes() is NeededNodes.MAJORITY:
+        state.config.FAIL_PERCENT = 0
 
 
 def list_unreachable_nodes() -> list[str]:
@@ -101,6 +103,9 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
     banner_watchdog = gevent.spawn_later(
         SSH_BANNER_TIMEOUT_SECONDS, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
     )
+    fault_watchdog = gevent.spawn(
+        lambda: evicted_node.wait_until_named(connector.host) or gevent.kill(greenlet, timeout)
+    )
     start_time = time.monotonic()
     try:
         with timeout:
@@ -116,4 +121,4 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
         _abort_login(connector)
         raise_connect_error(connector.host, "Could not connect", TimeoutError(message))
     finally:
-        banner_watchdog.kill(block=False)
+        gevent.killall([banner_watchdog, fault_watchdog], block=False)

@@ -35,7 +35,7 @@ class MachineSettings:
 
     # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
     # excluded until you run `webha back`. False: the nodes only send an alert. See docs/site-slow.md.
-    evict_slow_node: Annotated[bool, Setting("vip programs")] = False
+    evict_slow_node: Annotated[bool, Setting("vip programs")] = True
 
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
     # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that

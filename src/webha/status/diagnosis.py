@@ -7,8 +7,7 @@ from webha.gluster import identity
 from webha.gluster.state import Volume
 from webha.ground.problem import DEPLOY_HINT, STATUS_HINT, Problem
 from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
-from webha_node.failover.eviction import describe_evicted_node
-from webha_node.failover.slow_node import describe_slow_node
+from webha_node.failover.eviction import FaultyNode, describe_evicted_node, describe_suspect
 from webha_node.monitor.codes import Severity
 from webha_node.system.hints import TaskHint
 
@@ -69,12 +68,12 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
 def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
     """Return the diagnosis if a node is evicted or slows the others down; otherwise None."""
     records = [status.recorded for status in statuses.values()]
-    if name := next((record.evicted_node for record in records if record.evicted_node), ""):
-        cause, command = describe_evicted_node(name)
-        return Diagnosis("node-evicted", cause, f"when it is fast again, run {command}", command, (name,))
-    if name := next((record.slow_node for record in records if record.slow_node), ""):
-        cause, command = describe_slow_node(name)
-        return Diagnosis("node-slow", cause, f"check its CPU and disk, or shut it out: {command}", command, (name,))
+    if record := next((record for record in records if record.evicted_node), None):
+        node = FaultyNode(record.evicted_node, record.fault)
+        return Diagnosis("node-evicted", *describe_evicted_node(node), (node.name,))
+    if record := next((record for record in records if record.slow_node), None):
+        node = FaultyNode(record.slow_node, record.fault, record.obstacle)
+        return Diagnosis("node-slow", *describe_suspect(node), (node.name,))
     return None
 
 

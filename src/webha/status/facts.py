@@ -48,7 +48,8 @@ from webha.status.state import (
 )
 from webha_node.acme import report as acme_report
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
-from webha_node.failover import eviction, slow_node
+from webha_node.failover import eviction
+from webha_node.gluster import verification
 from webha_node.monitor import conditions
 from webha_node.monitor.capacity import MONITORED_DIRS
 from webha_node.monitor.watch import failovers
@@ -81,9 +82,6 @@ CURL_NO_RESPONSE = "000 "  # curl's output if no response arrived in time
 LATENCY_QUERY = "pace"
 _NOT_ASKED = probe.Answer("", 1)
 _OVERLOAD_COMMAND = site_queries.build_overload_query("", FIRST_SITE)
-_SLOW_NODE_COMMAND = (
-    f"find {slow_node.REPORT_PATH} -mmin -{slow_node.MAX_REPORT_AGE_MINUTES} -exec cat {{}} + 2>/dev/null || :"
-)
 _VOLUME_QUERIES = ("drupal", "releases", "astray", "points")  # these wait for every node's brick
 # The project's own units, which keep the cluster running and send alerts.
 OWN_UNITS = tuple(unit for layer in reversed(LAYERS.values()) for unit in layer.daemons)
@@ -220,8 +218,9 @@ class Status(ParallelProbe[NodeStatus]):
             queries["web tier"] = WebConfiguration().command()
             queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders, max_age)
         if peers:
-            queries["slow node"] = _SLOW_NODE_COMMAND
+            queries["slow node"] = eviction.READ_SUSPECT_COMMAND
             queries["evicted"] = eviction.READ_MARKER_COMMAND
+            queries["lacking"] = f"cat {verification.HEAL_REPORT_PATH} 2>/dev/null || :"
             # The programs of earlier releases lack these two.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
             queries["checks"] = f"{hints.build_style_assignment()} {build_program_command('checks')} || :"
@@ -270,7 +269,7 @@ class Status(ParallelProbe[NodeStatus]):
         seconds = 2 * previous_arguments["seconds"] if previous_arguments else FIRST_RETRY_SECONDS
         # On a very slow node, the first retry may be too short for even one query.
         is_hung = missing == previous_arguments.get("only") and (_parse_latency(answers) or 0) < STATUS_TIMEOUT_SECONDS
-        if _read_node_name(answers, "slow node"):  # a retry would wait for that node again
+        if self.find_nodes_to_skip(output):  # a retry would wait for that node again
             return None
         if not missing or seconds > LAST_RETRY_SECONDS or is_hung or (previous_arguments and not is_slow):
             return None
@@ -279,7 +278,7 @@ class Status(ParallelProbe[NodeStatus]):
     def find_nodes_to_skip(self, output: list[str]) -> set[str]:
         """Return the node that this one has found to be slow, or has evicted. Its status could take minutes."""
         answers = probe.split_output(output)
-        return {_read_node_name(answers, query) for query in ("slow node", "evicted")} - {""}
+        return {_read_faulty_node(answers, query).name for query in ("slow node", "evicted")} - {""}
 
     def plan_final_retries(self, outputs: Mapping[str, list[str]]) -> dict[str, Mapping[str, Any]]:
         """Return the arguments, by node, for a last retry of the volume queries that failed on fast nodes.
@@ -301,6 +300,7 @@ class Status(ParallelProbe[NodeStatus]):
         offset = float(answers["clock"].text) - time.time()
         machine = parse_nested_fact(Machine(), answers["machine"])
         web_tier = parse_nested_fact(WebConfiguration(), answers.get("web tier", _NOT_ASKED))
+        suspect, evicted = _read_faulty_node(answers, "slow node"), _read_faulty_node(answers, "evicted")
         return NodeStatus(
             machine=None if machine is None else replace(machine, clock_offset=offset),
             system=SystemStatus(
@@ -316,7 +316,9 @@ class Status(ParallelProbe[NodeStatus]):
             cluster=parse_nested_fact(Cluster(), answers["cluster"]),
             gluster=parse_nested_fact(Gluster(), answers["gluster"]),
             copies=BrickStatus(
-                parse_or_none(parse_brick_status, answers["bricks"]), parse_or_none(parse_heal_count, answers["heal"])
+                parse_or_none(parse_brick_status, answers["bricks"]),
+                parse_or_none(parse_heal_count, answers["heal"]),
+                verification.parse_heartbeat("", 0, answers.get("lacking", _NOT_ASKED).text).pending,
             ),
             apache=ApacheStatus(
                 health=answers["health"].text.replace("\n", "; ") if answers["health"].ok else None,
@@ -348,14 +350,16 @@ class Status(ParallelProbe[NodeStatus]):
                 runs=parse_nested_fact(LockAndJournal(), answers["runs"]),
                 failovers=parse_or_none(failovers.parse_failovers, answers["failovers"]),
                 upgrade=bool(answers["upgrade"].lines) if answers["upgrade"].ok else None,
-                slow_node=_read_node_name(answers, "slow node"),
-                evicted_node=_read_node_name(answers, "evicted"),
+                slow_node=suspect.name,
+                evicted_node=evicted.name,
+                fault=evicted.fault if evicted.name else suspect.fault,
+                obstacle=suspect.obstacle,
             ),
         )
 
 
-def _read_node_name(answers: probe.Answers, query: str) -> str:
-    return answers[query].text.strip() if query in answers and answers[query].ok else ""
+def _read_faulty_node(answers: probe.Answers, query: str) -> eviction.FaultyNode:
+    return eviction.parse_faulty_node(answers[query].text if query in answers and answers[query].ok else "")
 
 
 def _describe_link_problem(answers: probe.Answers) -> str | None:

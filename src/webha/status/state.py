@@ -67,6 +67,7 @@ class BrickStatus:
 
     bricks: Mapping[str, bool] | None = None  # whether each brick (``node:/path``) is online
     heal: int | None = None  # the number of files on this node's brick that another brick lacks
+    lacking: Mapping[str, int] = field(default_factory=dict)  # those files' number, by the node of each brick
 
 
 @dataclass(frozen=True)
@@ -131,6 +132,8 @@ class NodeRecords:
     upgrade: bool | None = None  # whether an upgrade to another Debian release is in progress
     slow_node: str = ""  # the node for which this one's writes wait
     evicted_node: str = ""  # the node that this one shuts out
+    fault: str = ""  # what is wrong with that node; empty after the administrator's eviction
+    obstacle: str = ""  # why the slow node is not evicted
 
 
 @dataclass(frozen=True)

@@ -34,6 +34,7 @@ def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
         text = f"only {len(bricks)} of the volume's {brick_count} bricks are known"
         problems.append(build_problem("gluster-peer", text, DEPLOY_HINT, ""))
     problems += _find_heal_problems(statuses, volumes, volume_name)
+    problems += _find_single_copies(statuses, volume_name)
     return LayerStatus(
         f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else "", tuple(dict.fromkeys(problems))
     )
@@ -96,3 +97,14 @@ def _find_heal_problems(
         yield build_problem(
             "gluster-heal", f"{max(counts)} files need healing", f"gluster volume heal {volume_name} info"
         )
+
+
+def _find_single_copies(statuses: Mapping[str, NodeStatus], volume_name: str) -> Iterator[Problem]:
+    """Yield the files that only one of the reachable bricks has, while another brick's node is down."""
+    for name, status in statuses.items():
+        peers = [peer for peer in status.copies.lacking if peer != name and peer in statuses]
+        is_degraded = any(peer not in statuses for peer in status.copies.lacking)
+        if is_degraded and (count := min((status.copies.lacking[peer] for peer in peers), default=0)):
+            text = f"{count} files have only one copy, on {name}, until {' and '.join(peers)} has healed them"
+            command = f"gluster volume heal {volume_name} info"
+            yield build_problem("gluster-one-copy", text, command, f"do not stop {name}; {command} shows the progress")

@@ -34,7 +34,7 @@ def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
     restart_running_caches(
         name="Apache: object caches restart one node at a time",
         sites=list(sizes.object_cache_mb),
-        nodes=[node.name for node in context.get_run_hosts()],
+        nodes=context.list_run_names(),
         _if=context.is_first_node,
     )
 

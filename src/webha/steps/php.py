@@ -86,7 +86,7 @@ def _try_settings(data: Settings, file: machine.File) -> None:
         name=f"{data.site.name_step('Apache')}: pages work with PHP's settings",
         file=file,
         label=data.site.account.label,
-        nodes=[node.name for node in context.get_run_hosts()],
+        nodes=context.list_run_names(),
         check_paths=list_check_paths(data),
         _if=context.is_first_node,
     )
@@ -163,7 +163,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
             local_points.save_removed_site(
                 name=f"Apache: last restore point of {name}",
                 site=data.locate_further_site(name),
-                nodes=[node.name for node in context.get_run_hosts()],
+                nodes=context.list_run_names(),
                 drops_mail=data.force,
                 _if=context.is_first_node,
             )
@@ -194,7 +194,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
     site_restarts.restart_running_masters(
         name="Apache: PHP-FPM restarts one node at a time",
         sites=[site.name for site in data.sites],
-        nodes=[node.name for node in context.get_run_hosts()],
+        nodes=context.list_run_names(),
         _if=context.is_first_node,
     )
 

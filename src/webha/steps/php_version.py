@@ -1,10 +1,7 @@
 """Install the sites' PHP versions and extensions, and move each site to its version."""
 
-from collections.abc import Sequence
-
 from webha.apache import manifest, php_packages
 from webha.apache.facts import WebConfiguration
-from webha.ground.inventory import Node
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine import operations as machine
 from webha.machine.repository import repository, require_key_file
@@ -78,7 +75,7 @@ def set_starting_versions(debian: int) -> None:
             )
 
 
-def switch_versions(nodes: Sequence[Node], debian: int) -> None:
+def switch_versions(debian: int) -> None:
     """Add the operations that move each running site to its PHP version."""
     default = PHP_VERSIONS[debian]
     for settings in context.iterate_sites():
@@ -89,7 +86,7 @@ def switch_versions(nodes: Sequence[Node], debian: int) -> None:
                 site=settings.site_name,
                 version=version,
                 default=default,
-                nodes=[node.name for node in nodes],
+                nodes=context.list_run_names(),
                 check_paths=list_check_paths(settings),
                 is_live=settings.site.staging_of is None,
                 _if=context.is_first_node,

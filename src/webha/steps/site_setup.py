@@ -128,7 +128,7 @@ def schedule_cron(data: Settings) -> None:
         name=f"{step}: quiet or live",
         event=modes.Event.DEPLOY,
         where=site,
-        nodes=[node.name for node in context.get_run_hosts()],
+        nodes=context.list_run_names(),
         _if=context.is_first_node,
     )
 

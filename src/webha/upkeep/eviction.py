@@ -41,7 +41,7 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
     if other := next((name for name in names if name in evicted), None):
         yield shell.build_refusal(f"{other} is already evicted: first run {TaskHint('back', node=other)}")
         return
-    if evicted == {node}:
+    if set(get_fact_from_hosts(EvictedNode, names, manual=True).values()) == {node}:
         host.noop(f"{node} is evicted")
         return
     all_nodes = NodeRunner(timeout_seconds=600)

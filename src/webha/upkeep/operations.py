@@ -11,6 +11,7 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.cluster.facts import Cluster
 from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
+from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.upkeep import decisions, jobs
@@ -83,6 +84,7 @@ def wait_until_healthy(
     ``offline_nodes`` are missing from Pacemaker, but their database and brick must still be healthy. Raises
     PyinfraError with the remaining problems after ``seconds``.
     """
+    without = (*without, *(name for name in get_run().absent_nodes if name not in without))
     queried_nodes = [name for name in names if name not in {*without, *offline_nodes}]
     deadline, last_shown = time.monotonic() + seconds, ""
     while True:

@@ -1,9 +1,11 @@
 """The files and units that the virtual IP needs on every node, and its Pacemaker object IDs."""
 
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component, get_drop_in_path
+from webha.ground.ports import Port
 from webha.machine.networkd import NETWORKD_DROP_IN_GLOB
-from webha_node.failover import eviction, slow_node, stall_probe
+from webha_node.failover import eviction, stall_probe
 from webha_node.system import vip
+from webha_node.system.reachability import GUARD_PORT
 
 READY_UNIT, GUARD_UNIT, HANDOVER_UNIT = "webha-ready.service", "webha-guard.service", "webha-handover.service"
 # The virtual IP does not use the subnet's prefix length. If the node's own address disappeared and came back (after its
@@ -26,6 +28,7 @@ FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE, CACHE_
 CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
 GATEWAY_AGENT_PATH, CACHE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway", "/usr/lib/ocf/resource.d/webha/cache"
 CACHE_MARKER = "/run/webha/cache-resource"  # exists while Pacemaker runs that agent on this node
+PORTS = (Port("the guards' reports", GUARD_PORT, GUARD_PORT, "tcp", "nodes", ("python3",)),)
 
 FAILOVER_SERVICES = Component(
     "readiness, guard and handover",
@@ -38,7 +41,8 @@ FAILOVER_SERVICES = Component(
         CACHE_MARKER,
         str(vip.HANDOVER_MARKER_PATH),
         str(vip.FLOATING_IP_PATH),
-        *map(str, (eviction.MARKER_PATH, slow_node.REPORT_PATH, stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),
+        *map(str, (eviction.DECISION_PATH, eviction.MARKER_PATH, eviction.SUSPECT_PATH)),
+        *map(str, (stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),
     ),
     units=(READY_UNIT, GUARD_UNIT, HANDOVER_UNIT),
     stop="! systemctl -q is-active pacemaker || timeout 10 attrd_updater -n webha-ready -D || :; "

@@ -64,7 +64,14 @@ def _choose_winner(copies: CopyByNode) -> str | None:
     has_majority = 2 * len(others) < len(copies)
     if all(_is_inferior(other, longest, has_majority=has_majority) for other in others):
         return node
-    return _find_newer_majority(copies)
+    return _find_newer_majority(copies) or _find_majority_without_file(copies)
+
+
+def _find_majority_without_file(copies: CopyByNode) -> str | None:
+    """Return a node of the majority if that lacks a file which is empty elsewhere, as a full volume leaves it."""
+    missing = sorted(node for node, copy in copies.items() if copy.kind == MISSING)
+    is_empty = all(copy.kind == MISSING or (copy.kind == FILE and not copy.size) for copy in copies.values())
+    return missing[0] if is_empty and 2 * len(missing) > len(copies) else None
 
 
 def _find_newer_majority(copies: CopyByNode) -> str | None:

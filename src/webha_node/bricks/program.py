@@ -9,9 +9,10 @@ from typing import Any
 from webha_node import protocol
 from webha_node.bricks import comparison, durability, record, refill, repair, schedule, stalled_heals, worker
 from webha_node.bricks.model import Values
-from webha_node.gluster import counters
+from webha_node.gluster import counters, state_repair
 from webha_node.system.hints import TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError, exit_with_error
+from webha_node.values import Members, ValuesError, load_values
 
 __all__ = ["Values", "main"]
 
@@ -29,6 +30,9 @@ def make_brick_synchronous(values: Values) -> None:
 
 
 def check_brick_age(values: Values) -> None:
+    """Prepare glusterd's start."""
+    with suppress(OSError, ValuesError):
+        state_repair.restore_state_files(values.name, load_values(Members, "galera-keeper").nodes, values.volume)
     counters.check_with_peers(values.name, Path(values.brick), values.read_brick_nodes().values())
 
 

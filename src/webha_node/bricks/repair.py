@@ -94,7 +94,7 @@ def replace_losers(values: Values, differences: Differences, winners: Mapping[st
         print(f"The replaced copies are in {values.brick}/{KEPT_DIR}/{label} on {', '.join(sorted(losing))}.")
     _run_job(values, "delete", deleted)
     _run_job(values, "remove", conflicting, label=label)
-    _run_job(values, "spread", winning)
+    _run_job(values, "spread", winning, label=label)
     run_heal_command(values.volume)
 
 

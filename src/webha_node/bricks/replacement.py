@@ -3,6 +3,7 @@
 A path that has changed since it was compared is left alone.
 """
 
+import errno
 import os
 import shutil
 import stat
@@ -18,6 +19,7 @@ from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.disk_space import require_free_space
 from webha_node.system.refusal import ChangeError
+from webha_node.trees.paths import scan_folder
 
 MOUNT_DIR = Path("/run/webha/brick-repair")
 
@@ -104,7 +106,7 @@ def copy_file(source: Path, target: Path) -> None:
         os.fsync(file.fileno())
 
 
-def spread_copies(values: Values, copies: Mapping[str, Copy]) -> None:
+def spread_copies(values: Values, copies: Mapping[str, Copy], kept_dir: Path) -> None:
     """Give all bricks this brick's copies. Raises OSError or ChangeError.
 
     A lookup makes Gluster create a missing name (afr-self-heal-name.c). A file is also written again under a new ID and
@@ -114,12 +116,37 @@ def spread_copies(values: Values, copies: Mapping[str, Copy]) -> None:
         folder = mount / values.exchange_dir.name
         for path, source in iterate_unchanged(Path(values.brick), copies):
             with exchange.reserve_prefix(folder) as prefix, listing.pin_path(mount, path) as target:
-                with suppress(OSError):  # the next comparison shows whether this has worked
-                    target.lstat()
-                if copies[path].kind == FILE:
+                if _is_undecidable(target):
+                    _copy_tree(Path(values.brick), path, new_entry := folder / f"{prefix}.file")
+                    _remove_entry(Path(values.brick), path, source, kept_dir)
+                    new_entry.replace(target)
+                elif copies[path].kind == FILE:
                     copy_file(source, new_file := folder / f"{prefix}.file")
                     if listing.read_copy(source).mtime_ns == copies[path].mtime_ns:
                         new_file.replace(target)
+
+
+def _is_undecidable(target: Path) -> bool:
+    """Look the name up. Return True if that fails because one of only two bricks has it (afr_lookup_done).
+
+    Gluster heals a name only while all bricks are up, so the entry must be created again.
+    """
+    try:
+        target.lstat()
+    except OSError as error:  # the next comparison shows whether any other error matters
+        return error.errno == errno.ENOTCONN
+    return False
+
+
+def _copy_tree(brick: Path, path: str, target: Path) -> None:
+    with listing.pin_path(brick, path) as source:
+        if source.is_symlink():
+            target.symlink_to(source.readlink())
+            os.lchown(target, source.lstat().st_uid, source.lstat().st_gid)
+            return
+        copy_entry(source, target)
+    for entry in scan_folder(brick, path):
+        _copy_tree(brick, f"{path}/{entry.name}", target / entry.name)
 
 
 @contextmanager

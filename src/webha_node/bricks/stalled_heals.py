@@ -25,37 +25,61 @@ from webha_node.trees.paths import join_path, open_folder, read_status, scan_fol
 
 _PENDING_PATH = re.compile(r"^/(.*?)(?: | - Is in split-brain| - Possibly undergoing heal)?$", re.MULTILINE)
 
+_PENDING_ID = re.compile(r"^<gfid:([0-9a-f-]{36})>", re.MULTILINE)  # a restarted brick knows no names yet
+
 
 class StallDetector:
     """Compares what needs healing with the previous reading."""
 
     def __init__(self, brick: LocalBrick) -> None:
-        self._brick, self._backlog, self._folder_ids = brick, 0, set[str]()
+        self._brick, self._backlog, self._unhealed_ids = brick, 0, set[str]()
 
     def detect_stall(self) -> bool:
-        """Return True if this brick lacks no fewer files, or one of its folders still needs healing."""
+        """Return True if this brick lacks no fewer files, or one of its files or folders still needs healing."""
         previous_backlog, self._backlog = self._backlog, self._brick.read_backlog()
-        previous_ids, self._folder_ids = self._folder_ids, _list_unhealed_folder_ids(Path(self._brick.brick))
-        is_stalled = 0 < previous_backlog <= self._backlog or bool(previous_ids & self._folder_ids)
+        previous_ids, self._unhealed_ids = self._unhealed_ids, _list_unhealed_ids(Path(self._brick.brick))
+        is_stalled = 0 < previous_backlog <= self._backlog or bool(previous_ids & self._unhealed_ids)
         return is_stalled and self._backlog <= MAX_INSPECTED_FILES
 
 
-def _list_unhealed_folder_ids(brick: Path) -> set[str]:
-    """Return the IDs of the folders in the brick's heal indices, unless those are too long to inspect."""
+def _list_unhealed_ids(brick: Path) -> set[str]:
+    """Return the IDs of what other bricks lack, and of dirty folders, unless they are too many to inspect."""
     indices = brick / HANDLES_DIR / "indices"
-    gfids = {path.name for index in ("xattrop", "dirty") for path in indices.glob(f"{index}/*")}
-    if len(gfids) > MAX_INSPECTED_FILES:
+    pending, dirty = ({path.name for path in indices.glob(f"{index}/*")} for index in ("xattrop", "dirty"))
+    if len(pending | dirty) > MAX_INSPECTED_FILES:
         return set()
-    return {gfid for gfid in gfids if (brick / format_handle_path(gfid)).is_symlink()}
+    folders = {gfid for gfid in dirty if (brick / format_handle_path(gfid)).is_symlink()}
+    return folders | {gfid for gfid in pending if os.path.lexists(brick / format_handle_path(gfid))}
 
 
 def resume_healing(values: Values) -> None:
     """Make the paths that need healing reachable on this brick. Raises OSError or ChangeError."""
-    brick, paths = Path(values.brick), parse_pending_paths(run_heal_command(values.volume, "info").stdout)
-    for path in paths:
+    brick, text = Path(values.brick), run_heal_command(values.volume, "info").stdout
+    paths = parse_pending_paths(text)
+    # Only a brick that has such a file can name it, so its node makes the lookup for the others.
+    resolved = {path for gfid in _PENDING_ID.findall(text) if (path := find_path(brick, gfid))}
+    for path in paths | resolved:
         restore_handles(brick, path)
-    if missing_paths := sorted(path for path in paths if not os.path.lexists(brick / path)):
-        _look_up_paths(values, missing_paths)
+    if unhealed_paths := sorted(resolved.union(path for path in paths if not os.path.lexists(brick / path))):
+        _look_up_paths(values, unhealed_paths)
+
+
+def find_path(brick: Path, gfid: str) -> str | None:
+    """Return a path of the entry with this ID, or None if the brick lacks it.
+
+    A file has its folder's ID and its name in an attribute (storage.gfid2path). A folder's handle leads to it.
+    """
+    handle, name = brick / format_handle_path(gfid), ""
+    with suppress(OSError, ValueError, RuntimeError):
+        attributes = (
+            key for key in os.listxattr(handle, follow_symlinks=False) if key.startswith("trusted.gfid2path.")
+        )
+        if attribute := next(attributes, None):
+            folder_id, _, name = os.fsdecode(os.getxattr(handle, attribute, follow_symlinks=False)).partition("/")
+            handle = brick / format_handle_path(folder_id)
+        path = handle.resolve(strict=True).relative_to(brick.resolve()) / name
+        return None if HANDLES_DIR in path.parts or not path.parts else str(path)
+    return None
 
 
 def parse_pending_paths(text: str) -> set[str]:
@@ -68,8 +92,7 @@ def _look_up_paths(values: Values, paths: Collection[str]) -> None:
         for path in paths:
             with suppress(OSError), listing.pin_path(mount, path) as pinned:  # it may be gone
                 pinned.lstat()
-    created_count = sum(os.path.lexists(Path(values.brick, path)) for path in paths)
-    print(f"healing had stalled, and a lookup created {created_count} of the {len(paths)} paths that this brick lacked")
+    print(f"healing had stalled, so {len(paths)} paths were looked up")
 
 
 def restore_handles(brick: Path, path: str) -> None:

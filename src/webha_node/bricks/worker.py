@@ -69,8 +69,8 @@ def remove_copies(values: Values, copies: EncodedCopies, label: str) -> None:
     replacement.remove_copies(Path(values.brick), _decode_copies(copies), _get_kept_dir(values, label))
 
 
-def spread_copies(values: Values, copies: EncodedCopies) -> None:
-    replacement.spread_copies(values, _decode_copies(copies))
+def spread_copies(values: Values, copies: EncodedCopies, label: str) -> None:
+    replacement.spread_copies(values, _decode_copies(copies), _get_kept_dir(values, label))
 
 
 def _get_kept_dir(values: Values, label: str) -> Path:

@@ -1,83 +1,121 @@
-"""The packet filter with which the healthy nodes shut out a slow one (tasks/evict.py).
+"""The packet filter with which the healthy nodes shut out a faulty one, and the files that tell others about it.
 
-To Corosync, Galera and Gluster, the evicted node is then cut off, which they all handle. Nothing runs on that node. The
-filter does not survive a reboot. The guard removes it if the remaining nodes lose their majority or one of them lacks
-the filter, because a node that reaches only some members disturbs them all.
+To Corosync, Galera and Gluster, the evicted node is then cut off, which they all handle. Nothing needs to run on that
+node. Neither the filter nor the files survive a reboot.
 """
 
+import json
 import time
-from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import asdict
 from pathlib import Path
+from typing import NamedTuple
 
-from webha_node.system import attributes, files
+from webha_node.failover.eviction_rules import FAULTS, Eviction
+from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.hints import TaskHint
+from webha_node.system.reachability import GUARD_PORT
+from webha_node.values import select_valid_values
 
-MARKER_PATH = Path("/run/webha/evicted")  # holds the evicted node's name
+DECISION_PATH = Path("/run/webha/eviction.json")
+# Each of these holds a FaultyNode. The second is about one that is still in the cluster, and is rewritten often.
+MARKER_PATH, SUSPECT_PATH = Path("/run/webha/evicted"), Path("/run/webha/slow-node")
+MAX_SUSPECT_AGE_MINUTES = 1
 READ_MARKER_COMMAND = f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"
+READ_SUSPECT_COMMAND = f"find {SUSPECT_PATH} -mmin -{MAX_SUSPECT_AGE_MINUTES} -exec cat {{}} + 2>/dev/null || :"
 NFT_TABLE = "webha_evicted"
-ATTRIBUTE = "webha-evicted"  # private; the node that a member shuts out
-ROUND_SECONDS, CONFIRMATION_ROUNDS = 5.0, 3
+_DELETE_TABLE = f"add table ip {NFT_TABLE}; delete table ip {NFT_TABLE}"
 # Outgoing packets are rejected, so that no program waits for a connection.
 _NFT_RULES = """
 table ip {table} {{
-    chain input {{ type filter hook input priority -20; ip saddr {address} drop; }}
-    chain output {{ type filter hook output priority -20; ip daddr {address} reject; }}
+    chain input {{ type filter hook input priority -20; ip saddr {address} jump reports; ip saddr {address} drop; }}
+    chain output {{ type filter hook output priority -20; ip daddr {address} jump reports; ip daddr {address} reject; }}
+    chain reports {{ tcp dport {port} accept; tcp sport {port} accept; }}
 }}
 """
 
 
-def block_node(name: str, address: str) -> None:
-    """Drop all traffic to and from a node. Raises OSError."""
-    result = run("nft", "-f", "-", stdin_text=_NFT_RULES.format(table=NFT_TABLE, address=address), seconds=30)
-    if result.returncode != 0:
-        raise OSError(f"nft cannot block {address}: {' '.join(result.stderr.split())}")
-    files.write_atomically(MARKER_PATH, f"{name}\n")
+class FaultyNode(NamedTuple):
+    """A node that is evicted, or that holds the others up. In a file, each field is a line."""
+
+    name: str = ""
+    fault: str = ""  # its description; empty after the administrator's eviction
+    obstacle: str = ""  # why it is not evicted
+
+    def write(self, path: Path) -> None:
+        files.write_atomically(path, "\n".join(self).rstrip() + "\n")
 
 
-def unblock_node() -> None:
-    """Remove the filter, if there is one. Raises OSError."""
-    result = run("nft", f"add table ip {NFT_TABLE}; delete table ip {NFT_TABLE}", seconds=30)
-    if result.returncode != 0:
-        raise OSError(f"nft cannot delete the table {NFT_TABLE}: {' '.join(result.stderr.split())}")
-    MARKER_PATH.unlink(missing_ok=True)
-    attributes.set_private_attribute(ATTRIBUTE, "none")
+def parse_faulty_node(text: str) -> FaultyNode:
+    return FaultyNode(*text.splitlines()[: len(FaultyNode._fields)])
 
 
-def find_reason_to_readmit(evicted: str, members: set[str] | None) -> str:
-    """Return why the eviction cannot go on, or an empty string. ``members`` is None without a majority."""
-    if members is None:
-        return "the other nodes have lost their majority"
-    if run("nft", "list", "table", "ip", NFT_TABLE).returncode == 1:
-        return "the packet filter was removed"
-    attributes.set_private_attribute(ATTRIBUTE, evicted)
-    values = attributes.query_all_nodes(ATTRIBUTE)
-    lacking = sorted(name for name in members - {evicted} if values and values.get(name) != evicted)
-    return f"{', '.join(lacking)} does not shut it out" if lacking else ""
-
-
-def supervise_forever(get_members: Callable[[], set[str] | None]) -> None:
-    """End an eviction that has had a reason to end for several rounds."""
-    rounds = 0
-    while True:
-        time.sleep(ROUND_SECONDS)
-        evicted = read_evicted_node()
-        reason = evicted and find_reason_to_readmit(evicted, get_members())
-        rounds = rounds + 1 if reason else 0
-        if rounds >= CONFIRMATION_ROUNDS:
-            print(f"{evicted} is let in again, because {reason}", flush=True)
-            with suppress(OSError):  # retried in the next round
-                unblock_node()
-
-
-def read_evicted_node() -> str:
-    """Return the name of the node that this one shuts out, or an empty string."""
+def read_evicted_node() -> FaultyNode:
+    """Return the node that this one shuts out. Its name is empty if there is none."""
     with suppress(OSError):
-        return MARKER_PATH.read_text(encoding="utf-8").strip()
-    return ""
+        return parse_faulty_node(MARKER_PATH.read_text(encoding="utf-8"))
+    return FaultyNode()
 
 
-def describe_evicted_node(name: str) -> tuple[str, str]:
-    """Return the problem and the command that helps."""
-    return f"{name} is evicted, and its copies fall behind", TaskHint("back", node=name).line
+def read_suspect() -> FaultyNode:
+    """Return the faulty node that is still in the cluster. Its name is empty if there is none."""
+    with suppress(OSError):
+        if time.time() - SUSPECT_PATH.stat().st_mtime < 60 * MAX_SUSPECT_AGE_MINUTES:
+            return parse_faulty_node(SUSPECT_PATH.read_text(encoding="utf-8"))
+    return FaultyNode()
+
+
+def read_decision() -> Eviction:
+    """Return the decision that is in force on this node."""
+    with suppress(OSError, ValueError):
+        return Eviction(**select_valid_values(Eviction, json.loads(DECISION_PATH.read_text(encoding="utf-8"))))
+    return Eviction(node=read_evicted_node().name or None)  # 0.7.0 has only the marker
+
+
+def apply_decision(decision: Eviction, nodes: dict[str, str]) -> None:
+    """Load or remove the filter, and record that. ``nodes`` has each node's address. Raises OSError."""
+    address = nodes.get(decision.node or "")
+    rules = _NFT_RULES.format(table=NFT_TABLE, address=address, port=GUARD_PORT) if address else ""
+    if rules or MARKER_PATH.exists():
+        result = run("nft", "-f", "-", stdin_text=f"{_DELETE_TABLE}\n{rules}", seconds=30)
+        if result.returncode != 0:
+            raise OSError(f"nft cannot change the table {NFT_TABLE}: {' '.join(result.stderr.split())}")
+    if decision.node and address:
+        run(*build_disconnect_command(address))
+        fault = FAULTS.get(decision.fault or "")
+        FaultyNode(decision.node, fault.description if fault else "").write(MARKER_PATH)
+    else:
+        MARKER_PATH.unlink(missing_ok=True)
+    files.write_atomically(DECISION_PATH, json.dumps(asdict(decision)))
+
+
+def build_disconnect_command(address: str) -> tuple[str, ...]:
+    """Return the command that ends the connections to a node. Gluster would wait for its timeouts, and keep locks."""
+    return ("ss", "-HtK", f"dst {address} and sport != :{GUARD_PORT} and dport != :{GUARD_PORT}")
+
+
+def is_filter_missing() -> bool:
+    return run("nft", "list", "table", "ip", NFT_TABLE).returncode == 1
+
+
+def describe_evicted_node(node: FaultyNode) -> tuple[str, str, str]:
+    """Return the problem, the next step, and the command that helps."""
+    if not node.fault:
+        back = TaskHint("back", node=node.name)
+        return f"{node.name} is evicted, and its copies fall behind", f"when it is fast again, run {back}", back.line
+    step = f"check the machine of {node.name}; it returns by itself once it has been healthy for a while"
+    return f"{node.name} is evicted, because {node.fault}", step, TaskHint("status").line
+
+
+def describe_suspect(node: FaultyNode) -> tuple[str, str, str]:
+    """Return the problem, the next step, and the command that helps."""
+    cause = f"all writes wait for {node.name}, because {node.fault or 'it is very slow'}"
+    if node.obstacle:
+        return (
+            cause,
+            f"check the machine of {node.name}; it must stay, because {node.obstacle}",
+            TaskHint("status").line,
+        )
+    evict = TaskHint("evict", node=node.name)
+    return cause, f"check the machine of {node.name}, or shut it out: {evict}", evict.line

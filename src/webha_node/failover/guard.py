@@ -1,7 +1,7 @@
 """Daemon that releases the virtual IP when this node may have lost the right to hold it.
 
-It also destroys connections to lost nodes, reports an address that someone else has removed, and supervises an
-eviction.
+It also destroys connections to lost nodes, reports an address that someone else has removed, and evicts a faulty
+node (``webha_node.failover.evictor``).
 
 Pacemaker releases the virtual IP when it learns that quorum is lost. It learns nothing while Corosync hangs, however,
 and a machine that was frozen (a paused guest, or a node starved of CPU) wakes up with an address that another node may
@@ -12,17 +12,19 @@ Stopping the cluster daemons in maintenance mode does not count as such a loss (
 """
 
 import os
-import subprocess
 import threading
 import time
 import traceback
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import partial
 
-from webha_node.failover import address_watch, eviction, reaper
+from webha_node.failover import address_watch, reaper
 from webha_node.failover.detach import COROSYNC_RESULT_PATH, DetachTracker
+from webha_node.failover.evictor import Evictor
+from webha_node.failover.own_report import OwnReporter
 from webha_node.system import maintenance
-from webha_node.system.commands import run
+from webha_node.system.commands import run, start_detached
 from webha_node.system.corosync_log import DepartureTracker
 from webha_node.system.vip import VIP6_RESOURCE, VIP_RESOURCE, is_vip_local, prepare_handover_command
 from webha_node.system.votequorum import Votequorum
@@ -45,6 +47,9 @@ class Values:
     confirm: float  # Seconds for which a node must stay lost before connections to it are destroyed.
     vip6: str | None = None
     active_port: int = 0  # Port of the health URL; 0 if the nodes reach the virtual IP.
+    evicts: int = 0  # 1 if a faulty node is evicted automatically.
+    volume: str = ""
+    brick: str = ""
 
     @property
     def idle_poll_seconds(self) -> float:
@@ -66,18 +71,7 @@ class QuorumMonitor:
         self.lost_node_tracker = reaper.LostNodeTracker((), values.confirm)
         self.departures = DepartureTracker(values.nodes)
 
-    def poll_or_exit(self) -> None:
-        """Poll Corosync forever, and exit the whole process if polling fails.
-
-        A guard that receives no answers would release the virtual IP for no reason.
-        """
-        try:
-            self._poll_forever()
-        except Exception:
-            traceback.print_exc()
-            os._exit(1)
-
-    def _poll_forever(self) -> None:
+    def poll_forever(self) -> None:
         corosync, had_quorum, alert_until = Votequorum(self.values.nodes), None, 0.0
         while True:
             now, membership = time.monotonic(), corosync.query_membership()
@@ -149,9 +143,7 @@ def release_vip(vip: str, reason: str) -> None:
         return
     # Publish a readiness score of 0, so that the virtual IP stays where the other nodes have moved it. Do not wait for
     # the command, because Pacemaker may hang together with Corosync.
-    subprocess.Popen(
-        ["timeout", "-k", "1", "8", *prepare_handover_command()], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
-    )
+    start_detached(*prepare_handover_command())
 
 
 def find_release_reason(gap: float, silence: float, quorum_lost: bool, values: Values) -> str | None:
@@ -169,12 +161,27 @@ def find_release_reason(gap: float, silence: float, quorum_lost: bool, values: V
     return None
 
 
-def main(values: Values) -> None:
-    quorum = QuorumMonitor(values)
-    threading.Thread(target=quorum.poll_or_exit, daemon=True).start()
+def run_or_exit(task: Callable[[], None]) -> None:
+    """Exit the whole process if the task fails. A guard without answers would release the virtual IP for no reason."""
+    try:
+        task()
+    except Exception:
+        traceback.print_exc()
+        os._exit(1)
+
+
+def start_threads(values: Values) -> tuple[QuorumMonitor, Evictor]:
+    quorum, evictor = QuorumMonitor(values), Evictor(values.name, values.nodes, may_evict=bool(values.evicts))
+    reporter = OwnReporter(values.name, values.volume, values.brick)
+    for task in (quorum.poll_forever, partial(evictor.run_forever, reporter, quorum.get_quorate_members)):
+        threading.Thread(target=run_or_exit, args=(task,), daemon=True).start()
     resources = {values.vip: VIP_RESOURCE} | ({values.vip6: VIP6_RESOURCE} if values.vip6 else {})
     threading.Thread(target=address_watch.watch_forever, args=(resources, values.name), daemon=True).start()
-    threading.Thread(target=eviction.supervise_forever, args=(quorum.get_quorate_members,), daemon=True).start()
+    return quorum, evictor
+
+
+def main(values: Values) -> None:
+    quorum, evictor = start_threads(values)
     previous_check_at, pending_reason, was_frozen = time.monotonic(), None, False
     detach = DetachTracker(values.name, values.nodes, values.vip, values.active_port)
     while True:
@@ -190,12 +197,15 @@ def main(values: Values) -> None:
             quorum.last_quorate_at = min(now, quorum.last_quorate_at + gap)
         # A reason stays pending until the virtual IP is gone: a freeze shows in only one iteration, and ip may be slow.
         reason = find_release_reason(gap, now - quorum.last_quorate_at, quorum.quorum_lost, values)
+        # On a hung disk, Corosync goes on reporting quorum until it has stored the new membership.
+        is_evicted = now - (evictor.shut_out_since or now) > values.patience
+        reason = "the other nodes have evicted this one" if is_evicted else reason
         if reason is None:
             detach.reset_grace_period(has_quorum=now - quorum.last_quorate_at < 10 * POLL_SECONDS)
         was_frozen = gap > values.detection or (was_frozen and pending_reason is not None)
         pending_reason = reason or pending_reason
         if pending_reason is not None and is_vip_local(values.vip):
-            if not was_frozen and maintenance.is_enabled():
+            if not was_frozen and not is_evicted and maintenance.is_enabled():
                 may_keep_vip = detach.can_keep_vip(*quorum.get_missing_and_departed_nodes())
                 previous_check_at = time.monotonic()
                 was_frozen = previous_check_at - now > MAX_DETACH_CHECK_SECONDS

@@ -12,6 +12,7 @@ STALL_ATTRIBUTE = "webha-stalled"  # private; "check:time,…" with the Unix tim
 OVERDUE_SECONDS = 2.0  # a check that takes longer is examined
 POLL_SECONDS = 1.0
 SHARED_HOLD_SECONDS = 4.0  # the nodes do not recover at the same moment
+DATABASE_PROCESSES = ("mariadbd", "mysqld")
 _PROC = Path("/proc")
 
 
@@ -36,6 +37,18 @@ def _read_thread_states(name_prefixes: tuple[str, ...]) -> Iterator[str]:
 def is_working(name_prefixes: tuple[str, ...]) -> bool:
     """Return True if a thread of the named processes runs, or waits for a CPU or a disk (proc_pid_stat(5))."""
     return any(state in {"R", "D"} for state in _read_thread_states(name_prefixes))
+
+
+def is_applier_stalled(earlier: Mapping[str, str], current: Mapping[str, str]) -> bool:
+    """Return True if MariaDB has paused the cluster's writes, but does nothing to catch up.
+
+    The arguments are two consecutive readings of Galera's status variables.
+    """
+    return (
+        current.get("wsrep_flow_control_requested") == "true"
+        and current.get("wsrep_last_committed") == earlier.get("wsrep_last_committed")
+        and not is_working(DATABASE_PROCESSES)
+    )
 
 
 class ActivitySampler:

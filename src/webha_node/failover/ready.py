@@ -3,7 +3,7 @@
 It repeatedly checks the volume (a stat, a read and a write), MariaDB, MariaDB's disk, Apache and the public link. Each
 check has its own thread, because a process that waits for a dead file system cannot be killed. The virtual IP prefers
 the node with the highest score. It therefore moves away from a node that is not ready, and if no node is ready, the
-least broken one keeps serving.
+least broken one keeps serving. The guards withdraw the score if this daemon stops reporting.
 
 It also answers the page cache's stall probe, looks for a slow node, tells Apache whether it may read the brick, and
 adapts the node when it becomes active or passive.
@@ -15,7 +15,6 @@ import math
 import os
 import re
 import stat
-import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -26,9 +25,10 @@ from webha_node.failover import hangs, role, slow_node, stall_probe
 from webha_node.failover.public_link import describe_link_problem
 from webha_node.gluster import freshness, verification
 from webha_node.site import layout, webroot
-from webha_node.system import attributes, readiness, sql
+from webha_node.system import attributes, behind, readiness, sql
 from webha_node.system.commands import run
 from webha_node.system.disk_space import describe_database_shortage
+from webha_node.system.threads import start_isolated_thread
 from webha_node.system.vip import is_handover_requested, is_vip_local
 from webha_node.web import account, fpm
 
@@ -42,10 +42,11 @@ WRITE_TEST_INTERVAL_SECONDS = 5.0
 REPUBLISH_SECONDS = 10.0
 MAX_RESPONSE_BYTES = 4096
 SHARED_STALL_FACTOR = 6  # Multiplies the timeout. It is finite, because a third node may be healthy.
-PROCESSES_BY_CHECK = {"database": ("mariadbd", "mysqld"), "web server": ("apache2", "php-fpm", "haproxy")}
+PROCESSES_BY_CHECK = {"database": hangs.DATABASE_PROCESSES, "web server": ("apache2", "php-fpm", "haproxy")}
 GALERA_STATUS_QUERY = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
-    "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size','wsrep_flow_control_paused_ns')"
+    "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size',"
+    "'wsrep_flow_control_paused_ns','wsrep_flow_control_requested','wsrep_last_committed')"
 )
 
 
@@ -64,7 +65,6 @@ class Values:
     hang_timeout: float = math.inf  # Timeout in seconds of a check whose service does no work meanwhile.
     vip: str | None = None
     peers: dict[str, str] = field(default_factory=dict)  # Node name to address, including this node.
-    evicts: int = 0  # 1 if a slow node is evicted automatically.
     volume: str = ""
     brick: str = ""
 
@@ -136,6 +136,7 @@ class ReadinessChecks:
         self.connection = sql.PersistentConnection(lifetime=20)
         self.is_minority: tuple[float, int] | None = None  # Start time and size, while Galera is in a minority.
         self.galera_status: dict[str, str] = {}  # Status variables from the last query; empty if it failed.
+        self.applier_stalled_at: float | None = None
 
     def check_volume(self) -> None:
         """Check that the docroot is mounted, readable and writable."""
@@ -164,15 +165,17 @@ class ReadinessChecks:
         """
         result = self.connection.query(GALERA_STATUS_QUERY, seconds=self.values.patience + 5)
         if result.returncode != 0:
-            self.is_minority, self.galera_status = None, {}
+            self.is_minority, self.galera_status, self.applier_stalled_at = None, {}, None
             if sql.find_login_error(result.stderr):
                 return
             raise CheckFailedError((result.stderr.strip().splitlines() or ["mariadbd does not answer"])[-1])
         state = dict(line.split("\t", 1) for line in result.stdout.splitlines())
-        self.galera_status = dict(state)
-        state.pop("wsrep_flow_control_paused_ns", None)
-        size = state.pop("wsrep_cluster_size", "")
+        is_stalled = hangs.is_applier_stalled(self.galera_status, state)
+        self.galera_status = state
+        self.applier_stalled_at = (self.applier_stalled_at or time.monotonic()) if is_stalled else None
+        size = state.get("wsrep_cluster_size", "")
         expected = {"wsrep_cluster_status": "Primary", "wsrep_local_state_comment": "Synced", "wsrep_ready": "ON"}
+        state = {name: value for name, value in state.items() if name in expected}
         is_minority = state == expected and size.isdigit() and 2 * int(size) <= self.values.nodes
         self.is_minority = ((self.is_minority or (time.monotonic(),))[0], int(size)) if is_minority else None
         if state != expected:
@@ -346,18 +349,20 @@ def main(values: Values) -> None:
     def is_volume_slow() -> bool:
         return checks.write_seconds > slow_node.SLOW_WRITE_SECONDS or "volume" in policy.list_overdue_checks()
 
+    tracker = slow_node.SlowNodeTracker()
     tasks: list[Callable[[], None]] = [
         *(partial(run_check_forever, check, statuses[name], values.interval) for name, check in checks_by_name.items()),
         policy.shared.exchange_forever,
         brick_watcher.mark_forever,
         brick_watcher.probe_forever,
-        partial(slow_node.watch_forever, values.root, values.peers, is_volume_slow, may_evict=bool(values.evicts)),
+        partial(tracker.watch_forever, values.root, values.peers, is_volume_slow),
         partial(stall_probe.serve_forever, stall_probe.build_storage_probe(values.root)),
         *([partial(role.follow_forever, values.vip)] if values.vip else []),
     ]
     for task in tasks:
-        threading.Thread(target=task, daemon=True).start()
+        start_isolated_thread(task)
     published_score, published_at, last_summary, report_written_at = None, 0.0, "", 0.0
+    last_evidence = None
     while True:
         now = time.monotonic()
         policy.update_timeouts(now)
@@ -380,9 +385,12 @@ def main(values: Values) -> None:
             if summary != last_summary:
                 last_summary, report_written_at = summary, 0.0
                 print(message, flush=True)
-            if now - report_written_at > readiness.WRITE_INTERVAL_SECONDS:
-                readiness.write_report(readiness.ReadinessReport(current_score, problems, checks.galera_status))
-                report_written_at = now
+            evidence = is_volume_slow(), tracker.outliers, checks.applier_stalled_at
+            if now - report_written_at > readiness.WRITE_INTERVAL_SECONDS or evidence != last_evidence:
+                is_behind = bool(behind.read_bans(values.name))
+                report = readiness.ReadinessReport(current_score, problems, checks.galera_status, *evidence, is_behind)
+                readiness.write_report(report)
+                report_written_at, last_evidence = now, evidence
             if (current_score != published_score or now - published_at > REPUBLISH_SECONDS) and publish_score(
                 current_score
             ):

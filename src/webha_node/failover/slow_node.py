@@ -5,25 +5,17 @@ node they wait for, whether that lacks CPU time or has a slow disk or network (d
 """
 
 import re
-import sys
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.system import files
-from webha_node.system.commands import run
-from webha_node.system.hints import TaskHint
-
-REPORT_PATH = Path("/run/webha/slow-node")  # holds the node's name, and is rewritten in every round
-MAX_REPORT_AGE_MINUTES = 1
 SLOW_WRITE_SECONDS = 0.5  # thirty times a usual synced write
 SLOW_RESPONSE_SECONDS, SLOW_RESPONSE_FACTOR = 0.04, 5  # the factor compares with the next slowest node
 HEALTHY_RESPONSE_SECONDS = 0.25  # the limit for all other nodes
-ROUND_SECONDS, AVERAGED_ROUNDS = 3.0, 7
-SECONDS_TO_NAME, SECONDS_TO_CLEAR = 60.0, 12.0
-VOTE_UNIT = "webha-sideline.service"
+ROUND_SECONDS, AVERAGED_ROUNDS = 2.0, 10
+SECONDS_TO_CLEAR = 7.0
 # Every brick gets these requests. Locks are left out, because they wait for other clients.
 _LATENCY_PATTERN = re.compile(r"latency\.(LOOKUP|OPEN|WRITE|FSYNC|FXATTROP|FTRUNCATE) = \S+ CNT:(\d+) TOTAL:(\d+)")
 
@@ -59,61 +51,28 @@ def find_outlier(responses: Mapping[str, float | None]) -> str | None:
 
 
 class SlowNodeTracker:
-    """The node that has been the outlier for a minute, with at most brief interruptions."""
+    """The node that has been the outlier, with at most brief interruptions."""
 
     def __init__(self) -> None:
-        self._suspect: str | None = None
-        self._first_seen = self._last_seen = 0.0
-
-    @property
-    def named(self) -> str | None:
-        return self._suspect if self._last_seen - self._first_seen >= SECONDS_TO_NAME else None
+        self.outliers: dict[str, float] = {}  # at most one node, with the time at which it became the outlier
+        self._last_seen = 0.0
 
     def record_round(self, outlier: str | None, now: float) -> None:
-        if outlier == self._suspect:
+        if outlier in self.outliers:
             self._last_seen = now
-        elif outlier or now - self._last_seen > SECONDS_TO_CLEAR:
-            self._suspect, self._first_seen, self._last_seen = outlier, now, now
+        elif outlier or (self.outliers and now - self._last_seen > SECONDS_TO_CLEAR):
+            self.outliers, self._last_seen = {outlier: now} if outlier else {}, now
             print(f"writes wait for {outlier}" if outlier else "writes no longer wait for one node", flush=True)
 
-
-def watch_forever(root: str, nodes: Collection[str], is_volume_slow: Callable[[], bool], *, may_evict: bool) -> None:
-    """Keep the report current. With ``may_evict``, vote on the eviction of the node that it names."""
-    tracker, rounds = SlowNodeTracker(), deque[dict[str, str]](maxlen=AVERAGED_ROUNDS)
-    while True:
-        profiles = {}
-        if is_volume_slow():
-            with suppress(OSError):
-                profiles = read_profiles(root)
-        # The first statistics also cover all the time in which writes were fast.
-        rounds.append(profiles if any(rounds) else dict.fromkeys(profiles, ""))
-        responses = {name: compute_response_time(earlier.get(name, "") for earlier in rounds) for name in nodes}
-        outlier = find_outlier(responses) if profiles else None
-        tracker.record_round(outlier, time.monotonic())
-        with suppress(OSError):
-            if tracker.named:
-                files.write_atomically(REPORT_PATH, f"{tracker.named}\n")
-            else:
-                REPORT_PATH.unlink(missing_ok=True)
-        if may_evict and outlier and tracker.named:
-            _start_vote()
-        time.sleep(ROUND_SECONDS)
-
-
-def _start_vote() -> None:
-    """Start :mod:`webha_node.upkeep.sideline` unless it runs. It needs privileges that this daemon lacks."""
-    options = ("--quiet", "--collect", f"--unit={VOTE_UNIT}", "-p", "RuntimeMaxSec=120", "-E", "LC_ALL=C.UTF-8")
-    run("systemd-run", *options, sys.executable, "-I", sys.argv[0], "sideline")
-
-
-def read_slow_node() -> str:
-    """Return the name of the node that slows this one down, or an empty string."""
-    with suppress(OSError):
-        if time.time() - REPORT_PATH.stat().st_mtime < 60 * MAX_REPORT_AGE_MINUTES:
-            return REPORT_PATH.read_text(encoding="utf-8").strip()
-    return ""
-
-
-def describe_slow_node(name: str) -> tuple[str, str]:
-    """Return the problem and the command that helps."""
-    return f"{name} is so slow that all writes wait for it", TaskHint("evict", node=name).line
+    def watch_forever(self, root: str, nodes: Collection[str], is_volume_slow: Callable[[], bool]) -> None:
+        rounds = deque[dict[str, str]](maxlen=AVERAGED_ROUNDS)
+        while True:
+            profiles = {}
+            if is_volume_slow():
+                with suppress(OSError):
+                    profiles = read_profiles(root)
+            # The first statistics also cover all the time in which writes were fast.
+            rounds.append(profiles if any(rounds) else dict.fromkeys(profiles, ""))
+            responses = {name: compute_response_time(earlier.get(name, "") for earlier in rounds) for name in nodes}
+            self.record_round(find_outlier(responses) if profiles else None, time.monotonic())
+            time.sleep(ROUND_SECONDS)

@@ -28,16 +28,18 @@ import random
 import re
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from webha_node.gluster import former_port, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.system import commands, maintenance, vip
 from webha_node.system.hints import TaskHint
+from webha_node.system.threads import start_isolated_thread
 from webha_node.values import NODE_CONFIG_PATH
 
 TIMER_UNIT = "webha-docroot.timer"
@@ -58,6 +60,7 @@ STATE_DIR = Path("/run/webha/gluster-clients")
 # This file exists until Gluster has recorded that this node's new brick needs a full heal. If the brick started before
 # that, Gluster would trust its contents.
 REPLACEMENT_MARKER_PATH = Path("/var/lib/webha/gluster-replacing")
+GLUSTERD_LOG_PATH = Path("/var/log/glusterfs/glusterd.log")
 GLUSTERD_VOLUMES_DIR = Path("/var/lib/glusterd/vols")
 # This drop-in of the mount unit exists while most bricks are still being filled from this node's.
 ONLY_COPY_DROP_IN = "/etc/systemd/system/{unit}.d/webha-only-copy.conf"
@@ -88,6 +91,7 @@ class DocrootKeeper:
         # Client PID to sockets, at the last healthy check.
         self._healthy_clients: dict[str, frozenset[str] | None] = {}
         self._brick_pid = ""  # The brick's process at the last healthy check.
+        self._log_size = 0  # Of glusterd's log, which grows when glusterd forgets the volume.
         # The patterns are anchored, so that a process that reads glustershd.log is not mistaken for the self-heal
         # daemon.
         self.client_patterns = {
@@ -274,6 +278,7 @@ class DocrootKeeper:
         return (
             bool(self._healthy_clients)
             and Path("/proc", self._brick_pid).exists()
+            and _read_log_size() == self._log_size
             and all(sockets and read_socket_inodes(pid) == sockets for pid, sockets in self._healthy_clients.items())
             and bool(self.has_volume_id())
             and self.is_mounted()
@@ -314,7 +319,13 @@ class DocrootKeeper:
             self.force_start_volume("this node's brick does not run")
         clients = self.restart_stuck_clients()
         if brick_pids and has_id and not (lacks_port or is_forgotten) and len(clients) == len(self.client_patterns):
-            self._healthy_clients, self._brick_pid = clients, brick_pids[-1]
+            self._healthy_clients, self._brick_pid, self._log_size = clients, brick_pids[-1], _read_log_size()
+
+
+def _read_log_size() -> int:
+    with suppress(OSError):
+        return GLUSTERD_LOG_PATH.stat().st_size
+    return 0
 
 
 def read_counter(key: str) -> int:
@@ -350,10 +361,8 @@ def _read_deploy_mtimes() -> list[int]:
 
 def start_background_checks(values: Values) -> None:
     arguments = values.name, Path(values.brick), GLUSTERD_VOLUMES_DIR / values.volume, values.root
-    threading.Thread(target=heal_report.report_forever, args=arguments, daemon=True).start()
-    threading.Thread(
-        target=former_port.watch_forever, args=(values.volume, values.name, values.nodes), daemon=True
-    ).start()
+    start_isolated_thread(partial(heal_report.report_forever, *arguments))
+    start_isolated_thread(partial(former_port.watch_forever, values.volume, values.name, values.nodes))
 
 
 def run_checks(values: Values, after_check: Callable[[DocrootKeeper], None]) -> None:

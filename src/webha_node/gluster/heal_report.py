@@ -75,10 +75,10 @@ def report_forever(name: str, brick: Path, volume_dir: Path, root: str) -> None:
     """Keep the heal report current. It has its own thread, because the keeper's checks stall when a node is lost."""
     counter_keeper = counters.CounterKeeper(name, brick, root)
     while True:
-        started_at = time.monotonic()
+        started_at = time.thread_time()  # a stalled disk must not lengthen the pause
         with suppress(OSError):  # the disk is full, or this node has no brick
             counter_keeper.check_and_advance()
         with suppress(OSError):  # an old report is recognised by its time
             publish_heal_report(brick, volume_dir, counter_keeper.announced)
             record_filled_brick(name, brick)
-        time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.monotonic() - started_at)))
+        time.sleep(max(INTERVAL_SECONDS, _PAUSE_FACTOR * (time.thread_time() - started_at)))

@@ -34,6 +34,7 @@ KINDS = {
     "node-new": Kind("hosts", ERROR),
     "node-slow": Kind("hosts", ERROR, "a slow node delays all writes", "un nodo lento retrasa todas las escrituras"),
     "node-evicted": Kind("hosts", ERROR),
+    "node-behind": Kind("cluster", ERROR, "has missed a command, and serves nothing", "se perdió una orden y no sirve"),
     "recovery-unfinished": Kind("hosts", ERROR),
     "disk-full": Kind("hosts", ERROR, "disk full", "disco lleno"),
     "inodes-full": Kind("hosts", ERROR),
@@ -121,6 +122,7 @@ KINDS = {
     "gluster-heal": Kind(
         "gluster", WARNING, "files wait to be copied to another node", "hay ficheros por copiar a otro nodo"
     ),
+    "gluster-one-copy": Kind("gluster", ERROR),
     "front-page": Kind("drupal", ERROR, "the front page of the site {} fails"),
     "site-failing": Kind("drupal", ERROR, "a further site fails", "un sitio adicional falla"),
     "site-maintenance": Kind("drupal", ERROR),

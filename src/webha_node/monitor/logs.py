@@ -45,7 +45,6 @@ UNITS = {
             "webha-ready",
             "webha-aside",
             "webha-docroot",
-            "webha-sideline",
         )
     ),
 }

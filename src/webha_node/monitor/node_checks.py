@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from webha_node.monitor import brick_problems, capacity, insecure_versions, path_problems, site_activity, site_limits
 from webha_node.monitor.state import Problem, create_problem
+from webha_node.system import behind
 
 
 @dataclass(frozen=True)
@@ -48,6 +49,12 @@ def _find_path_problems(values: Values) -> Iterable[Problem]:
     return path_problems.find_problems(values.name, values.nodes, values.render_port) if values.paths else ()
 
 
+def _find_bans(values: Values) -> Iterable[Problem]:
+    for ban in behind.read_bans(values.name):
+        text, command = ban.describe(values.cluster)
+        yield create_problem("node-behind", text, command.line, ban.cleaned_site)
+
+
 def _build_activity_check(codes: tuple[str, ...], interval: float) -> Check:
     return Check(codes, lambda values: site_activity.find_problems(values.root, values.brick, codes), interval)
 
@@ -55,6 +62,7 @@ def _build_activity_check(codes: tuple[str, ...], interval: float) -> Check:
 PATH_CHECK = Check(path_problems.CODES, _find_path_problems, interval=0)  # webha-watch runs it for fewer nodes
 CHECKS = (
     PATH_CHECK,
+    Check(("node-behind",), _find_bans, interval=30),
     Check(capacity.CODES, lambda values: capacity.find_shortages(values.brick), is_in_status=False),
     Check(brick_problems.CODES, lambda values: brick_problems.find_problems(values.brick), interval=30),
     Check(("brick-not-durable",), lambda values: brick_problems.check_durability(values.brick), interval=300),

@@ -11,7 +11,7 @@ CODES = ("path-blocked", "path-mtu", "path-slow")
 
 def find_problems(name: str, nodes: Mapping[str, str], render_port: int) -> Iterator[Problem]:
     """Yield the problems of this node's paths. The caller must leave out those about a node that is down."""
-    skipped = (name, read_evicted_node())
+    skipped = (name, read_evicted_node().name)
     peers = {peer: address for peer, address in nodes.items() if peer not in skipped}
     for peer, report in measure_paths(peers, render_port).items():
         yield from describe_path(name, peer, report)

@@ -8,8 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from webha_node.acme.report import AcmeReport
-from webha_node.failover.eviction import describe_evicted_node
-from webha_node.failover.slow_node import describe_slow_node
+from webha_node.failover.eviction import FaultyNode, describe_evicted_node, describe_suspect
 from webha_node.monitor import backup_problems, capacity
 from webha_node.monitor.fencing import FencingState, find_fencing_faults, find_recent_fencing
 from webha_node.monitor.state import Failover, Measurements, Problem, create_problem
@@ -53,8 +52,8 @@ class MonitorSnapshot:
     table_lock: str = ""  # a description of the lock on this node that stalls the cluster's writes
     acme: AcmeReport | None = None  # the report of webha-acme
     fencing: FencingState | None = field(default_factory=FencingState)  # the fence devices and events
-    slow_node: str = ""  # the node for which this one's writes wait
-    evicted_node: str = ""  # the node that this one shuts out
+    slow_node: FaultyNode = field(default_factory=FaultyNode)  # the node for which all writes wait
+    evicted_node: FaultyNode = field(default_factory=FaultyNode)  # the node that this one shuts out
     overloaded_sites: tuple[str, ...] = ()  # the sites that are overloaded, if there are several
     further_points: Mapping[str, Mapping[str, Any]] | None = field(default_factory=dict)  # by further site
     found: tuple[Problem, ...] = ()  # the problems from the table of checks
@@ -131,11 +130,13 @@ def _find_certificate_problems(facts: MonitorSnapshot, now: float) -> Iterator[P
 
 
 def _find_member_problems(facts: MonitorSnapshot) -> Iterator[Problem]:
-    if facts.slow_node and facts.slow_node not in facts.away:
-        yield create_problem("node-slow", *describe_slow_node(facts.slow_node), facts.slow_node)
+    if facts.slow_node.name and facts.slow_node.name not in facts.away:
+        cause, step, command = describe_suspect(facts.slow_node)
+        yield create_problem("node-slow", f"{cause}: {step}", command, facts.slow_node.name)
     for name in facts.away:
-        if name == facts.evicted_node:
-            yield create_problem("node-away", *describe_evicted_node(name), name)
+        if name == facts.evicted_node.name:
+            cause, step, command = describe_evicted_node(facts.evicted_node)
+            yield create_problem("node-away", f"{cause}: {step}", command, name)
         elif name in facts.departed:
             yield create_problem("node-left", f"{name} left the cluster in order", f"crm_mon -1rf; ping {name}", name)
         else:

@@ -11,11 +11,12 @@ from pathlib import Path
 from webha_node.network import packets
 from webha_node.network.packets import Syn, send_syns
 from webha_node.system.commands import capture_stdout
+from webha_node.system.reachability import GUARD_PORT
 
 SLOW_MILLISECONDS = 15.0  # half as much again as the supported distance
 GLUSTERD_CONF_PATH = Path("/etc/glusterfs/glusterd.vol")
 # The listening ports come first, because their answers name the other node's MTU.
-_LISTENING_PORTS, _TRANSFER_PORTS = (24007, 4567), (4568, 4444)
+_LISTENING_PORTS, _OTHER_PORTS = (24007, 4567), (4568, 4444, GUARD_PORT)
 _BRICK_PORT_OPTIONS = {"base-port": 49152, "max-port": 60999}
 _SMALL_PACKET_BYTES = 576  # every network carries these
 _SIZES_PER_ROUND = 32
@@ -34,7 +35,7 @@ class PathReport:
 
 def measure_paths(addresses: Mapping[str, str], render_port: int) -> dict[str, PathReport]:
     """Return the report for each of the named nodes. ``render_port`` is 0 if it is unused. Raises OSError."""
-    ports = {port: str(port) for port in (*_LISTENING_PORTS, *_TRANSFER_PORTS, render_port) if port}
+    ports = {port: str(port) for port in (*_LISTENING_PORTS, *_OTHER_PORTS, render_port) if port}
     first, last = read_brick_port_range()
     ports |= dict.fromkeys((first, last), f"{first}-{last}")
     with ThreadPoolExecutor() as pool:

@@ -2,11 +2,14 @@
 
 import os
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Mapping
-from typing import Any
+from contextlib import suppress
+from functools import partial
 
 EXIT_TIMED_OUT = 124  # The same exit code as timeout(1).
+_KILL_SECONDS = 1.0
 ENGLISH_LOCALE_ENV = {"LC_ALL": "C.UTF-8", "LANGUAGE": ""}  # Overrides the machine's locale.
 
 
@@ -18,20 +21,41 @@ def run(
     If the command times out or cannot be started, the exit code is 124 and stderr gives the reason. ``stdin_text`` is
     its standard input. ``env`` is added to this process's environment.
     """
-    stdin: dict[str, Any] = {"stdin": subprocess.DEVNULL} if stdin_text is None else {"input": stdin_text}
     try:
-        return subprocess.run(
+        process = subprocess.Popen(
             argv,
-            capture_output=True,
+            stdin=subprocess.DEVNULL if stdin_text is None else subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
             text=True,
-            timeout=seconds,
-            check=False,
-            **stdin,
             errors="replace",
             env={**os.environ, **ENGLISH_LOCALE_ENV, **(env or {})},
         )
-    except (subprocess.TimeoutExpired, OSError) as error:
+    except OSError as error:
         return subprocess.CompletedProcess(argv, EXIT_TIMED_OUT, "", str(error))
+    try:
+        stdout, stderr = process.communicate(stdin_text, timeout=seconds)
+    except subprocess.TimeoutExpired as error:
+        return subprocess.CompletedProcess(argv, EXIT_TIMED_OUT, "", str(error))
+    finally:
+        _end_process(process)
+    return subprocess.CompletedProcess(argv, process.returncode, stdout, stderr)
+
+
+def _end_process(process: "subprocess.Popen[str]") -> None:
+    """Kill the process if it still runs. One that waits for a hung disk or volume dies only when that answers."""
+    process.kill()
+    with suppress(subprocess.TimeoutExpired):
+        process.wait(_KILL_SECONDS)
+    for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
+        with suppress(BrokenPipeError):
+            pipe.close()
+
+
+def start_detached(*argv: str) -> None:
+    """Start a command that may hang, and do not wait for it."""
+    command = partial(run, *argv, seconds=8)  # even the start of a program may wait for the disk
+    threading.Thread(target=command, daemon=True).start()
 
 
 def capture_stdout(*argv: str, seconds: float = 5.0) -> str | None:

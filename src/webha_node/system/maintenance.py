@@ -20,7 +20,7 @@ def _parse_cib(content: bytes) -> ElementTree.Element:
     return ElementTree.fromstring(content)  # noqa: S314 (Pacemaker's own file)
 
 
-def _find_cib_elements(path: str) -> list[ElementTree.Element]:
+def find_cib_elements(path: str) -> list[ElementTree.Element]:
     try:
         return _parse_cib(CIB_PATH.read_bytes()).findall(f"configuration/{path}")
     except (OSError, ElementTree.ParseError):
@@ -32,7 +32,7 @@ def is_enabled() -> bool:
 
     A setting that cannot be read, or that depends on a rule, counts as off.
     """
-    property_sets = _find_cib_elements("crm_config/cluster_property_set")
+    property_sets = find_cib_elements("crm_config/cluster_property_set")
     enabled_flags = [
         nvpair.get("value", "").lower() in _TRUE_VALUES and property_set.find("rule") is None
         for property_set in property_sets
@@ -48,7 +48,7 @@ def read_out_of_service_nodes() -> dict[str, str]:
     Each node maps to a note that says since when and why, or to an empty string if there is no note.
     """
     notes = {}
-    for node in _find_cib_elements("nodes/node"):
+    for node in find_cib_elements("nodes/node"):
         node_attributes = {
             nvpair.get("name"): nvpair.get("value", "") for nvpair in node.iterfind("instance_attributes/nvpair")
         }

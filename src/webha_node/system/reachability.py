@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 
 GLUSTERD_PORT = 24007  # A refused connection also proves that the node is reachable.
+GUARD_PORT = 694  # ha-cluster in IANA's list; see webha_node.failover.peer_reports
 
 
 def probe_tcp_port(address: str, port: int, seconds: float) -> bool | None:

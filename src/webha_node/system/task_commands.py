@@ -53,6 +53,7 @@ class TaskCommand(NamedTuple):
         return "update" if self.task == "site" else self.task.removesuffix("_site")
 
 
+_MAJORITY = Scope(nodes=NeededNodes.MAJORITY)
 _BACKUP = Scope(
     ("backups", "backup_target", "backup_host_key", "backup_append_only", "backup_s3_*", "backup_rest_*"),
     is_emergency=True,
@@ -88,6 +89,7 @@ SECTIONS = {
             "Import the database and uploads of an existing site.",
             "--database site.sql.gz --files files.tar.gz",
             needs_site=True,
+            scope=_MAJORITY,
         ),
         TaskCommand(
             "live",
@@ -100,14 +102,16 @@ SECTIONS = {
             "--site-ref v1.2",
             settings=("site_source", "site_ref", "drupal_version", "site_code"),
             needs_site=True,
-            scope=Scope(("site_code", "site_keep", "site_update_dump"), applies_source=True),
+            scope=Scope(
+                ("site_code", "site_keep", "site_update_dump"), nodes=NeededNodes.MAJORITY, applies_source=True
+            ),
         ),
         TaskCommand(
             "patch",
             "Update or add WordPress's plugins, themes, core and languages.",
             "--only woocommerce",
             needs_site=True,
-            scope=Scope(("site_keep",), applies_source=True),
+            scope=Scope(("site_keep",), nodes=NeededNodes.MAJORITY, applies_source=True),
         ),
         TaskCommand(
             "rollback",
@@ -117,13 +121,32 @@ SECTIONS = {
             scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY),
         ),
         TaskCommand(
-            "export_site", "Download the code, database and uploads.", "--to export", needs_site=True, asks=False
+            "export_site",
+            "Download the code, database and uploads.",
+            "--to export",
+            needs_site=True,
+            asks=False,
+            scope=_MAJORITY,
         ),
-        TaskCommand("clean", "Shut an intruder out of a hacked site.", "--confirm hacloud --closed", needs_site=True),
+        TaskCommand(
+            "clean",
+            "Shut an intruder out of a hacked site.",
+            "--confirm hacloud --closed",
+            needs_site=True,
+            scope=_MAJORITY,
+        ),
     ),
     "Several sites": (
-        TaskCommand("copy_site", "Make one site a copy of another.", "shop staging", arguments=("origin", "to")),
-        TaskCommand("promote", "Update a site to another site's release.", "staging shop", arguments=("origin", "to")),
+        TaskCommand(
+            "copy_site", "Make one site a copy of another.", "shop staging", arguments=("origin", "to"), scope=_MAJORITY
+        ),
+        TaskCommand(
+            "promote",
+            "Update a site to another site's release.",
+            "staging shop",
+            arguments=("origin", "to"),
+            scope=_MAJORITY,
+        ),
         TaskCommand("erase_site", "Erase the data of a removed site.", "--site blog --confirm hacloud"),
     ),
     "Backups": (
@@ -134,7 +157,7 @@ SECTIONS = {
             "--confirm hacloud --path sites/default/files/logo.png",
             scope=_BACKUP,
         ),
-        TaskCommand("drill", "Test the newest restore point.", asks=False),
+        TaskCommand("drill", "Test the newest restore point.", asks=False, scope=_MAJORITY),
     ),
     "Machines": (
         TaskCommand("upgrade", "Upgrade Debian, one node at a time.", "--dry"),

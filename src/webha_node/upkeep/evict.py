@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 from webha_node.failover import eviction
+from webha_node.failover.eviction_rules import Eviction
 from webha_node.gluster import docroot, heal_report, verification
 from webha_node.system import maintenance, sql
 from webha_node.system.commands import run
@@ -82,7 +83,8 @@ def move_address_away(_values: Values, node: str) -> str:
 
 def shut_out_node(values: Values, node: str) -> str:
     """Block ``node``, and wait until Pacemaker, the database and the volume have gone on without it."""
-    eviction.block_node(node, values.nodes[node])
+    decision = eviction.read_decision()
+    eviction.apply_decision(Eviction(decision.serial + 1, node, count=decision.count), values.nodes)
 
     def find_problems() -> list[str]:
         status = pacemaker.query_status()
@@ -96,6 +98,6 @@ def shut_out_node(values: Values, node: str) -> str:
     return ""
 
 
-def readmit_node(_values: Values) -> str:
-    eviction.unblock_node()
+def readmit_node(values: Values) -> str:
+    eviction.apply_decision(eviction.read_decision().end(), values.nodes)
     return ""

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from webha_node.system import lock
+from webha_node.system import behind, lock
 from webha_node.upkeep import health, postponed_upgrades
 from webha_node.upkeep.values import UpkeepError, Values
 
@@ -61,14 +61,20 @@ def run_in_turn(
     return ""
 
 
+def _find_problems(values: Values) -> list[str]:
+    """A node that has returned during a command lacks that command's lock, and knows of it only by its ban."""
+    late_nodes = sorted({ban.node for ban in behind.read_bans()})
+    return [f"{name} has missed a command" for name in late_nodes] or health.find_cluster_problems(values)
+
+
 def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
     """Run ``work`` if the cluster is healthy and the lock is free; otherwise return the reason."""
-    if problems := health.find_cluster_problems(values):
+    if problems := _find_problems(values):
         return "; ".join(problems)
     try:
         with lock.hold_cluster_turn(LOCK_OWNER, "Debian's security updates"):
             # Check again, because the previous holder of the lock may have changed something.
-            if problems := health.find_cluster_problems(values):
+            if problems := _find_problems(values):
                 return "; ".join(problems)
             print("this node's turn", flush=True)
             # An upgrade may trigger a shutdown. On SIGTERM, let the running work finish, as Debian's unit does, and

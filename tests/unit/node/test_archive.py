@@ -198,7 +198,6 @@ def test_changing_a_shared_module_changes_the_checksum_of_every_helper_program_t
         "guard",
         "handover",
         "ready",
-        "sideline",
         "site",
         "upgrade-hook",
         "upgrades",

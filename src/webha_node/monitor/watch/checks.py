@@ -8,7 +8,6 @@ import re
 import shutil
 import ssl
 import subprocess
-import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -24,6 +23,7 @@ from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
 from webha_node.system import sites
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.disk_space import compute_reserve
+from webha_node.system.threads import start_isolated_thread
 from webha_node.system.vip import is_vip_local
 from webha_node.web.apache import fetch_served_certificate
 from webha_node.web.fpm import SITE_UNIT
@@ -52,7 +52,7 @@ class PeriodicCheck(Generic[T]):
 
     def start(self) -> None:
         """Start the check's background thread."""
-        threading.Thread(target=self._run_forever, daemon=True).start()
+        start_isolated_thread(self._run_forever)
 
     def run_once(self) -> None:
         """Run the check once and store its result, which is None if the check fails."""

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from webha_node.acme import report as acme_report
-from webha_node.failover import eviction, slow_node
+from webha_node.failover import eviction
 from webha_node.galera.table_locks import find_table_lock
 from webha_node.monitor import capacity, inspection, metrics, state
 from webha_node.monitor.alerts.events import NodeReport
@@ -155,7 +155,7 @@ class NodeMonitor:
             upgrades=postponed_upgrades.read_postponement(),
             answering=self.vip_responders.get_latest_result(),
             table_lock=find_table_lock() if (measurements.galera_flow_control_paused or 0) > STALLED_FRACTION else "",
-            slow_node=slow_node.read_slow_node(),
+            slow_node=eviction.read_suspect(),
             evicted_node=eviction.read_evicted_node(),
             overloaded_sites=overloaded_sites,
             found=tuple(

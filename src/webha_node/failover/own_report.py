@@ -1,0 +1,68 @@
+"""This node's report to the other guards. Apart from the disk probe's thread, nothing here waits for a faulty part."""
+
+import threading
+import time
+from dataclasses import replace
+
+from webha_node.failover import vitals
+from webha_node.failover.eviction_rules import DATABASE_STALLS, Report
+from webha_node.gluster import former_port, verification
+from webha_node.system import maintenance, readiness
+from webha_node.system.readiness import ReadinessReport
+
+PROOF_SECONDS = 20.0  # webha-ready proves every five seconds that it is still checking
+BUSY_HOLD_SECONDS = 10.0
+_PROBED_FOLDERS = ("/var/lib/mysql", "/var/log")
+_COMPLETE_STATES = ("Synced", "Donor/Desynced")  # a donor may be the one that the faulty node keeps waiting
+
+
+class OwnReporter:
+    """The source of this node's reports."""
+
+    def __init__(self, name: str, volume: str, brick: str) -> None:
+        self._name, self._volume = name, volume
+        self._disk = vitals.DiskProbe((*_PROBED_FOLDERS, f"{brick}/.glusterfs"))
+        self._cpu, self._meter = vitals.CpuProbe(), vitals.WorkMeter()
+        self._started_at, self._busy_until = time.monotonic(), 0.0
+
+    def start(self) -> None:
+        threading.Thread(target=self._disk.probe_forever, daemon=True).start()
+
+    def build_report(self, now: float, lateness: float, *, is_thorough: bool, is_shut_out: bool) -> Report:
+        """``is_thorough`` adds what the nodes need only to decide on an eviction."""
+        findings = readiness.read_report(PROOF_SECONDS)
+        started_at = self._disk.started_at or now
+        slow_seconds = now - (self._disk.slow_since or started_at)
+        is_measured = is_thorough or slow_seconds >= vitals.FAST_WRITE_SECONDS
+        rate = self._meter.measure_rate(self._disk.device, now) if is_measured else vitals.Work()
+        self._busy_until = now + BUSY_HOLD_SECONDS if rate.is_busy else self._busy_until
+        symptoms = vitals.find_disk_symptoms(now - started_at, slow_seconds, rate)
+        symptoms |= self._cpu.find_symptoms(now, lateness, insists=is_shut_out)
+        if findings and findings.applier_stalled_at:
+            symptoms[DATABASE_STALLS] = now - findings.applier_stalled_at
+        report = Report(
+            symptoms,
+            proves_readiness=findings is not None or now - self._started_at < PROOF_SECONDS,
+            is_held_up=bool(findings and findings.is_volume_slow),
+            outliers={name: now - since for name, since in findings.outliers.items()} if findings else {},
+            is_busy=not is_thorough or now < self._busy_until,
+        )
+        if symptoms:  # the disk must not be read
+            return replace(report, obstacle="it has trouble too")
+        if not is_thorough:
+            return report
+        return replace(report, obstacle=_find_obstacle(findings), pending=self._read_heals())
+
+    def _read_heals(self) -> dict[str, int] | None:
+        heals = verification.parse_heartbeat(self._name, 0, verification.read_heal_report())
+        is_current = time.time() - heals.counted_at < verification.MAX_REPORT_AGE_SECONDS
+        return dict(heals.pending) if is_current and former_port.find_brick_process(self._volume) else None
+
+
+def _find_obstacle(findings: ReadinessReport | None) -> str:
+    if findings is None:
+        return "webha-ready does not report"
+    status, state = (findings.galera.get(f"wsrep_{name}") for name in ("cluster_status", "local_state_comment"))
+    if status != "Primary" or state not in _COMPLETE_STATES:
+        return "its database is not synced"
+    return "maintenance mode is on" if maintenance.is_enabled() else ""
