@@ -1,6 +1,6 @@
 """Create a restore point of the database and the files now.
 
-It also works while one node is down. See docs/backup.md.
+See docs/backup.md.
 
 Options:
     --data site=NAME    the site; by default all

@@ -45,7 +45,7 @@ if context.is_cluster_node() and not context.lacks_nodes():
 
     log_directories(name="Cluster: log folders", path=TMPFILES_PATH, task="cluster", folders=LOG_DIRECTORIES)
 
-    # Without logrotate, the logs of Corosync and Gluster grow forever. Debian's minimal images do not include it.
+    # Without logrotate, the logs of Pacemaker and Gluster grow forever. Debian's minimal images do not include it.
     machine.unit(name="Cluster: log rotation", unit="logrotate.timer", wish=True)
 
     # §2.3.2: stop Pacemaker and Corosync if an earlier installation has started them.

@@ -1,7 +1,7 @@
 """Shut a slow node out of the cluster, so that writes no longer wait for it.
 
 The node need not answer. With fencing, it is also restarted. webha back lets it in again.
-See docs/site-slow.md.
+See docs/faulty-node.md.
 
 Options:
     --data node=NAME    the slow node (required)

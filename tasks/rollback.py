@@ -1,6 +1,6 @@
 """Roll the site's code back to an earlier release.
 
-If the update changed the database, the database is rolled back too. It also works while one node is down.
+If the update changed the database, the database is rolled back too.
 
 Options:
     --data site=NAME          the site, if there are several

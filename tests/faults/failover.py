@@ -41,7 +41,7 @@ BROWSER_TIMEOUT_SECONDS = 30.0
 PAUSE_STEP_SECONDS = 0.25
 # Each line of its output changes when a node is evicted, the address moves or a daemon restarts.
 _INCIDENTS = """
-echo corosync $(grep -c 'Members left' /var/log/corosync/corosync.log)
+echo corosync $(grep -c 'Members left' /run/webha-corosync.log)
 echo galera $(mariadb -NBe "SHOW STATUS LIKE 'wsrep_cluster_conf_id'")
 echo gluster $(cat /var/log/glusterfs/var-www*.log | grep -c 'disconnected from')
 echo address $(journalctl -q -u pacemaker -u webha-guard | grep -Ec 'Result of (start|stop) operation|released')

@@ -167,7 +167,7 @@ _RESTORE = (
     "f=/usr/lib/ocf/resource.d/heartbeat/IPaddr2; [ ! -e $f.kept ] || mv $f.kept $f;"
     "[ ! -e /root/authkey.kept ] || { mv /root/authkey.kept /etc/corosync/authkey; "
     "systemctl restart corosync pacemaker; };"
-    "nft delete table ip webha_evicted; rm -f /run/webha/evicted;"
+    "nft delete table ip webha_evicted; rm -f /run/webha/evict*;"
     "systemctl reset-failed; systemctl start --no-block glusterd corosync pacemaker mariadb; crm_standby -v off"
 )
 
@@ -177,6 +177,7 @@ def repair(failover: str) -> str:
     visitor.remove_guest(visitor.STRANGER)
     for name in ADDRESSES:
         node_commands.try_lab_command("undrop", name)
+        node_commands.try_lab_command("unstall", name)
         with suppress(LabError):
             limits.limit_cpu(node_commands.BY_NAME[name], None)
     node_commands.try_lab_command("up", seconds=600)

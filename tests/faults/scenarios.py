@@ -204,13 +204,8 @@ def slow_down(scene: Scene) -> None:
     limits.limit_cpu(BY_NAME[scene.node], SLOW_CPU_SHARE)
 
 
-def evict_and_bring_back(scene: Scene) -> None:
-    """Shut the slow node out as the status advises, then give it its CPU time and let it in again."""
-    for task in ("evict", "back"):
-        run = pyinfra(f"tasks/{task}.py", "-y", "--data", f"node={scene.node}", *scene.deploy)
-        limits.limit_cpu(BY_NAME[scene.node], None)
-        if run.code != 0:
-            raise NotDoneError(f"tasks/{task}.py failed: {run.text[-300:]}")
+def speed_up(scene: Scene) -> None:
+    limits.limit_cpu(BY_NAME[scene.node], None)
 
 
 def _list_oom_kills(name: str) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.faults.faulty import starve_node
 from tests.lab.restorepoints import prepare_backup_target
 from tests.years import expiry, full_disks, slow_nodes
 from tests.years.cluster import Cluster, prepare_cluster
@@ -23,7 +24,7 @@ def cluster(machines) -> Iterator[Cluster]:
 
 
 def test_starved_passive_node_is_evicted_automatically_and_returns_with_all_writes(cluster):
-    assert slow_nodes.evict_slow_node(cluster, slow_nodes.starve_node)["kept_writes"]
+    assert slow_nodes.evict_slow_node(cluster, starve_node)["kept_writes"]
 
 
 def test_one_rotation_repairs_a_cluster_that_lost_power_after_its_ca_expired(cluster):

@@ -128,10 +128,10 @@ def test_no_request_fails_when_logrotate_runs_or_systemctl_is_told_to_stop_or_re
     assert on(active, "systemctl is-failed apache2", check=False) == "active"
 
 
-def test_logrotate_rotates_the_corosync_and_gluster_logs() -> None:
+def test_logrotate_rotates_the_pacemaker_and_gluster_logs() -> None:
     assert set(everywhere("systemctl is-active logrotate.timer").values()) == {"active"}
     on("nodoha3", "logrotate -f /etc/logrotate.conf")
-    for log in ("/var/log/corosync/corosync.log", "/var/log/glusterfs/glusterd.log"):
+    for log in ("/var/log/pacemaker/pacemaker.log", "/var/log/glusterfs/glusterd.log"):
         assert on("nodoha3", f"ls {log}.1*")
 
 

@@ -51,7 +51,7 @@ _NEEDED = {
         "ip address del 192.0.2.9/32 dev lo"
         " && ss -H -t -K dst 192.0.2.9 && grep -q LOCAL /proc/net/fib_trie && head -c 9 /var/lib/pacemaker/cib/cib.xml"
         " && arping -q -c 2 -w 3 -I $(ip -4 -o route get 10.0.0.135 | sed 's/.* dev \\([^ ]*\\).*/\\1/') 10.0.0.135"
-        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; "
+        " && tail -c 9 /run/webha-corosync.log && python3 -c 'import ctypes; "
         'ctypes.CDLL("libvotequorum.so.8")\''
     ),
     READY_UNIT: (
@@ -63,7 +63,7 @@ _NEEDED = {
     SELF_ISOLATION_UNIT: (
         "systemctl restart webha-cron.timer && systemctl stop webha-cron.timer && systemctl start webha-cron.timer"
         " && systemctl kill -s CONT corosync.service && head -c 9 /var/lib/pacemaker/cib/cib.xml && "
-        "tail -c 9 /var/log/corosync/corosync.log"
+        "tail -c 9 /run/webha-corosync.log"
     ),
     KEEPER_UNIT: (
         "attrd_updater -n webha-test -p -U 1 && crm_node -n && crm_node -p && attrd_updater -n webha-test -A -Q && "
@@ -77,7 +77,7 @@ _NEEDED = {
     WATCH_UNIT: (
         "attrd_updater -n webha-test -p -U 1 && attrd_updater -n webha-test -A -Q && "
         "head -c 9 /var/lib/pacemaker/cib/cib.xml"
-        " && tail -c 9 /var/log/corosync/corosync.log && python3 -c 'import ctypes; "
+        " && tail -c 9 /run/webha-corosync.log && python3 -c 'import ctypes; "
         'ctypes.CDLL("libvotequorum.so.8")\''
         f" && ls /gluster/.glusterfs/indices/xattrop && cat {DOCROOT}/.meta/graphs/active/*-replicate-0/private && "
         "head -c 9 /etc/webha/alerts.json"

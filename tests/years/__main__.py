@@ -1,6 +1,6 @@
 """Run trials of an old cluster on the deployed lab, in the given order. Prints one JSON object.
 
-Each trial asserts its outcome. The lab keeps alerts, backups and evict_slow_node turned on.
+Each trial asserts its outcome. The lab keeps alerts and backups turned on.
 """
 
 import argparse
@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.faults.comparison import run_benchmark
+from tests.faults.faulty import starve_node
 from tests.faults.report import describe_machine, print_result
 from tests.faults.site import detect_application
 from tests.years import expiry, full_disks, slow_nodes, year
@@ -19,7 +20,7 @@ TRIALS = {
     "expiry": expiry.repair_after_expiry,
     "space": partial(full_disks.fill_and_free_disks, fill=full_disks.FILL_SPACE),
     "inodes": partial(full_disks.fill_and_free_disks, fill=full_disks.FILL_INODES),
-    "slow-cpu": partial(slow_nodes.evict_slow_node, slow_down=slow_nodes.starve_node),
+    "slow-cpu": partial(slow_nodes.evict_slow_node, slow_down=starve_node),
     "slow-brick": partial(slow_nodes.evict_slow_node, slow_down=slow_nodes.slow_down_brick),
     "power-cut": slow_nodes.cut_power_during_eviction,
     "overload": partial(slow_nodes.require_no_eviction, work=slow_nodes.overload_site),

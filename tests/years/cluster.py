@@ -16,7 +16,7 @@ from tests.faults.site import Site
 from tests.lab.alert_recipients import ALERT_OPTIONS, AlertRecipients
 from tests.lab.nodes import ADDRESSES, converge, on, wait_for_healthy_cluster, wait_until
 
-OPTIONS = (*ALERT_OPTIONS, *TARGET_OPTIONS, "--data", "evict_slow_node=True")
+OPTIONS = (*ALERT_OPTIONS, *TARGET_OPTIONS)
 REQUESTS_PER_SECOND = 4.0
 
 

@@ -7,28 +7,19 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from pathlib import Path
 from typing import Any
 
-from lab import limits
 from lab.cgroup import Cgroup
-from tests.faults import load, scenarios
+from tests.faults import load
 from tests.faults.audit import FOLDER
 from tests.faults.failover import find_nodes, time_file_write
 from tests.faults.fault_actions import run_lab_command
-from tests.faults.node_commands import BY_NAME, query_node
-from tests.lab.nodes import ADDRESSES, converge, everywhere, on, wait_for_healthy_cluster, wait_until
+from tests.faults.faulty import list_evictions
+from tests.faults.node_commands import query_node
+from tests.lab.nodes import ADDRESSES, converge, on, wait_for_healthy_cluster, wait_until
 from tests.years.cluster import OPTIONS, Cluster, log_progress
 from webha_node.failover import slow_node
 from webha_node.failover.eviction import READ_MARKER_COMMAND
 
 BUSY_SECONDS = 90  # longer than the detection and the vote take
-
-
-@contextmanager
-def starve_node(name: str) -> Iterator[None]:
-    limits.limit_cpu(BY_NAME[name], scenarios.SLOW_CPU_SHARE)
-    try:
-        yield
-    finally:
-        limits.limit_cpu(BY_NAME[name], None)
 
 
 @contextmanager
@@ -47,7 +38,7 @@ def slow_down_brick(name: str) -> Iterator[None]:
 
 
 def _wait_for_eviction(observer: str, node: str) -> None:
-    wait_until(lambda: query_node(observer, READ_MARKER_COMMAND) == node, 240, f"{node} to be evicted")
+    wait_until(lambda: query_node(observer, READ_MARKER_COMMAND).split()[:1] == [node], 240, f"{node} to be evicted")
 
 
 def _wait_for_normal_writes(active: str) -> None:
@@ -65,7 +56,7 @@ def evict_slow_node(cluster: Cluster, slow_down: Callable[[str], AbstractContext
         result = {"normal_after_s": round(time.time() - started_at), "write_s": time_file_write(active)}
         if "is evicted" not in str(cluster.recipients.got("url")):  # the alerts of repeated trials are merged
             cluster.wait_for_alert(f"{passive} is evicted", started_at)
-    converge("tasks/back.py", "--data", f"node={passive}", *OPTIONS)
+    wait_for_healthy_cluster(420)
     return result | {"kept_writes": cluster.require_all_writes()}
 
 
@@ -108,11 +99,5 @@ def require_no_eviction(cluster: Cluster, work: Callable[[str, str], None]) -> d
     nodes, started_at = find_nodes(), time.time()
     with cluster.site.client():
         work(*nodes)
-    return {"votes": list_votes(started_at), "kept_writes": cluster.require_all_writes()}
-
-
-def list_votes(since: float) -> list[str]:
-    """Return the reasons for which nodes have not evicted another. Assert that none has."""
-    logs = everywhere(f"journalctl -q -o cat -u {slow_node.VOTE_UNIT} --since @{since:.0f} | grep ' is ' || :")
-    assert "is evicted" not in str(logs), logs
-    return sorted({line for log in logs.values() for line in log.splitlines()})
+    assert list_evictions(started_at) == []
+    return {"kept_writes": cluster.require_all_writes()}

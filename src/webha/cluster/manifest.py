@@ -11,6 +11,7 @@ from webha.ground.manifest import UNIT_DIR, Component, get_drop_in_path
 from webha.machine.facts import UPGRADE_RECORD_FILE
 from webha.vip import manifest as vip
 from webha_node.failover import detach, self_isolation
+from webha_node.system.corosync_log import COROSYNC_LOG_PATH
 
 SELF_ISOLATION_UNIT = "webha-aside.service"
 COROSYNC_DROP_IN, PACEMAKER_DROP_IN = get_drop_in_path("corosync.service"), get_drop_in_path("pacemaker.service")
@@ -45,6 +46,7 @@ DAEMONS = Component(
         RUNNING_CONF_PATH,
         RUNNING_KEY_DIGEST_PATH,
         str(detach.COROSYNC_RESULT_PATH),
+        str(COROSYNC_LOG_PATH),
         UPGRADE_RECORD_FILE,
         COROSYNC_DROP_IN,
         COROSYNC_OVERRIDE_PATH,

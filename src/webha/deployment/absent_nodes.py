@@ -42,7 +42,7 @@ def choose_bans(absent: Iterable[str], changes: Iterable[str], *, is_deploy: boo
         kind = behind.SETTINGS
     else:
         kind = behind.RELEASE
-    return [Ban(kind, node) for node in absent for kind in (behind.RUN, kind)]
+    return [ban for node in absent for ban in (Ban(behind.RUN, node), Ban(kind, node))]
 
 
 def build_create_command(bans: Iterable[Ban]) -> StringCommand:

@@ -269,7 +269,7 @@ class Status(ParallelProbe[NodeStatus]):
         seconds = 2 * previous_arguments["seconds"] if previous_arguments else FIRST_RETRY_SECONDS
         # On a very slow node, the first retry may be too short for even one query.
         is_hung = missing == previous_arguments.get("only") and (_parse_latency(answers) or 0) < STATUS_TIMEOUT_SECONDS
-        if self.find_nodes_to_skip(output):  # a retry would wait for that node again
+        if _read_faulty_node(answers, "slow node").name:  # a retry would wait for that node again
             return None
         if not missing or seconds > LAST_RETRY_SECONDS or is_hung or (previous_arguments and not is_slow):
             return None

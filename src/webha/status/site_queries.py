@@ -192,10 +192,10 @@ def repeat_slow_checks(statuses: Mapping[str, NodeStatus | None], data: Settings
 def _update_statuses(
     statuses: Mapping[str, NodeStatus | None], query_node: Callable[[str, NodeStatus], NodeStatus]
 ) -> dict[str, NodeStatus | None]:
-    """Query the nodes in parallel, except those that could not read the first site."""
+    """Query the nodes in parallel, except those that could not read the first site, or wait for a faulty node."""
     jobs = {
         name: gevent.spawn(query_node, name, status)
         for name, status in statuses.items()
-        if status and status.site.drupal
+        if status and status.site.drupal and not status.recorded.slow_node
     }
     return {**statuses, **{name: job.get() for name, job in jobs.items()}}

@@ -90,6 +90,7 @@ class QuorumMonitor:
                 # Corosync logs a late token long before it declares a node dead, so the polling speeds up in time.
                 if self.departures.update_from_log():
                     alert_until = now + 2 * self.values.detection
+                    self.departures.log.empty_if_large()
                 self._start_connection_cleanup(
                     self.lost_node_tracker.detect_lost_nodes(
                         membership.states, membership.quorate, now, self.departures.names

@@ -3,13 +3,17 @@
 The log is used because almost none of Corosync's services answer while the membership is changing.
 """
 
+import os
 import re
 from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.system import node_ids
 
-COROSYNC_LOG_PATH = Path("/var/log/corosync/corosync.log")
+# In memory, because Corosync spins at real-time priority while a write to its log waits (libqb, log_thread.c). The
+# journal has the same lines.
+COROSYNC_LOG_PATH = Path("/run/webha-corosync.log")
+MAX_LOG_BYTES = 4 << 20
 INITIAL_TAIL_BYTES = 65536  # The first read starts this far before the end of the log.
 
 
@@ -29,6 +33,10 @@ class LogFollower:
             return self.path.stat().st_size
         except OSError:
             return 0
+
+    def empty_if_large(self) -> None:
+        if self.offset > MAX_LOG_BYTES:
+            os.truncate(self.path, 0)
 
     def read_new_lines(self) -> str:
         size = self._get_file_size()

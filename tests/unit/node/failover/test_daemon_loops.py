@@ -71,7 +71,7 @@ def run_guard(monkeypatch):
             def reset_grace_period(self, has_quorum):
                 pass
 
-        monkeypatch.setattr(daemon.eviction, "supervise_forever", lambda *_: None)
+        monkeypatch.setattr(daemon.Evictor, "run_forever", lambda *_: None)
         monkeypatch.setattr(daemon.address_watch, "watch_forever", lambda *_, **_options: None)
         monkeypatch.setattr(daemon, "DetachTracker", DetachTracker)
         monkeypatch.setattr(
@@ -170,7 +170,7 @@ def run_readiness(monkeypatch):
         monkeypatch.setattr(daemon.readiness, "write_report", lambda _findings: None)
         monkeypatch.setattr(daemon.ReadinessChecks, "describe_galera_minority", lambda _self, now: minority(now))
         monkeypatch.setattr(daemon.hangs.SharedStallMonitor, "exchange_forever", lambda _self: None)
-        monkeypatch.setattr(daemon.slow_node, "watch_forever", lambda *_, **_options: None)
+        monkeypatch.setattr(daemon.slow_node.SlowNodeTracker, "watch_forever", lambda *_, **_options: None)
         for loop in ("mark_forever", "probe_forever"):
             monkeypatch.setattr(daemon.freshness.BrickWatcher, loop, lambda _self: None)
         monkeypatch.setattr(daemon.stall_probe, "serve_forever", lambda *_: None)

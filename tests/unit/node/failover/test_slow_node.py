@@ -5,7 +5,8 @@ import time
 
 import pytest
 
-from webha_node.failover import slow_node
+from webha_node.failover import eviction, slow_node
+from webha_node.failover.eviction import FaultyNode
 from webha_node.monitor.problems import MonitorSnapshot, find_problems
 from webha_node.monitor.state import Measurements
 
@@ -49,28 +50,27 @@ def test_node_is_a_latency_outlier_only_if_it_alone_is_slow(seconds, outlier):
     assert slow_node.find_outlier(dict(zip(("web1", "web2", "web3"), seconds, strict=True))) == outlier
 
 
-def test_node_is_flagged_as_slow_only_after_sustained_latency_and_stays_flagged_during_a_brief_recovery():
-    tracker, named = slow_node.SlowNodeTracker(), []
-    outliers = [*["web2", "web3", None] * 10, *[None] * 15, *["web3"] * 21, *[None] * 5]
-    for number, outlier in enumerate(outliers):
-        tracker.record_round(outlier, number * 3.0)
-        named.append(tracker.named)
-    assert named == [*[None] * 65, *["web3"] * 5, None]
+def test_outlier_keeps_its_start_time_during_a_brief_recovery_but_not_when_another_node_takes_its_place():
+    tracker, found = slow_node.SlowNodeTracker(), []
+    for number, outlier in enumerate(["web2", "web3", None, "web3", None, None, None, None]):
+        tracker.record_round(outlier, number * 2.0)
+        found.append(tracker.outliers)
+    assert found == [{"web2": 0}, *[{"web3": 2}] * 6, {}]
 
 
 def test_stale_slow_node_report_is_ignored(tmp_path, monkeypatch):
-    monkeypatch.setattr(slow_node, "REPORT_PATH", tmp_path / "slow-node")
-    slow_node.REPORT_PATH.write_text("web3\n")
-    assert slow_node.read_slow_node() == "web3"
-    os.utime(slow_node.REPORT_PATH, (0, time.time() - 120))
-    assert slow_node.read_slow_node() == ""
+    monkeypatch.setattr(eviction, "SUSPECT_PATH", tmp_path / "slow-node")
+    FaultyNode("web3", "its disk hangs").write(eviction.SUSPECT_PATH)
+    assert eviction.read_suspect() == ("web3", "its disk hangs", "")
+    os.utime(eviction.SUSPECT_PATH, (0, time.time() - 120))
+    assert eviction.read_suspect().name == ""
 
 
 @pytest.mark.parametrize(
     ("state", "code", "task"),
     [
-        ({"slow_node": "web3"}, "node-slow", "evict"),
-        ({"slow_node": "web3", "evicted_node": "web3", "away": ("web3",)}, "node-away", "back"),
+        ({"slow_node": FaultyNode("web3")}, "node-slow", "evict"),
+        ({"slow_node": FaultyNode("web3"), "evicted_node": FaultyNode("web3"), "away": ("web3",)}, "node-away", "back"),
     ],
 )
 def test_slow_node_alert_names_the_node_and_the_task_to_run(state, code, task):

@@ -43,23 +43,3 @@ def test_evicting_a_slow_node_is_blocked_only_by_problems_on_the_remaining_nodes
     monkeypatch.setattr(evict.health, "find_brick_connection_problems", lambda *_: (set(), world["connections"]))
     monkeypatch.setattr(evict.verification, "UNFILLED_MARKER_PATH", tmp_path / ("" if world["is_unfilled"] else "no"))
     assert json.loads(evict.report_obstacles(VALUES, "web3")) == ([obstacle] if obstacle else [])
-
-
-@pytest.mark.parametrize(
-    ("members", "nft_status", "published", "reason"),
-    [
-        ({"web1", "web2"}, 0, {"web1": "web3", "web2": "web3"}, ""),
-        ({"web1", "web2"}, 0, {}, ""),
-        ({"web1", "web2"}, 0, {"web1": "web3"}, "web2 does not shut it out"),
-        ({"web1", "web2"}, 1, {}, "the packet filter was removed"),
-        (None, 0, {}, "the other nodes have lost their majority"),
-    ],
-    ids=["in force", "Pacemaker does not answer", "a member has rebooted", "rules flushed", "a second node is lost"],
-)
-def test_evicted_slow_node_may_rejoin_if_quorum_is_lost_or_a_members_firewall_no_longer_blocks_it(
-    monkeypatch, members, nft_status, published, reason
-):
-    monkeypatch.setattr(evict.eviction, "run", lambda *_: subprocess.CompletedProcess((), nft_status))
-    monkeypatch.setattr(evict.eviction.attributes, "set_private_attribute", lambda *_: True)
-    monkeypatch.setattr(evict.eviction.attributes, "query_all_nodes", lambda _name: published)
-    assert evict.eviction.find_reason_to_readmit("web3", members) == reason
