@@ -33,6 +33,10 @@ failover = "document"
 # False: they only send an alert. See docs/faulty-node.md.
 evict_slow_node = True
 
+# True: the nodes install Debian's security updates every day, one node at a time. False: only `webha upgrade`
+# installs them. See docs/upgrade-debian.md.
+debian_updates = True
+
 # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
 # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that
 # you use. A profile that you omit keeps its default timers.

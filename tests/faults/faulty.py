@@ -143,6 +143,10 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
     findings = audit(site.latest)
     return result | {
         **measure.summarize_requests(requests, struck, stopped),
+        "writes_during_fault": sum(
+            request.kind == "write" and request.good and struck + 1 < request.begin and request.end < lifted
+            for request in requests
+        ),
         "write_gaps_at_s": _list_write_gaps(requests, struck),
         "pages_failed": sum(not page.good for page in pages),
         "pages_late_from_to_s": [round(late_pages[index], 1) for index in (0, -1)] if late_pages else [],

@@ -35,10 +35,11 @@ class HostedSites:
 
     def __init__(self) -> None:
         self.folder = ClusterFolder(Path(FOLDER or nodes.ROOT), Path(os.environ.get("WEBHA_LAB_CHECKOUT", nodes.ROOT)))
+        self.options = () if FOLDER else _OPTIONS
         self.original = self.folder.settings["further_sites"]["test"]["staging_of"] if FOLDER else "main"
 
     def run(self, *arguments: str, code: int | None = 0) -> str:
-        command = self.folder.start(*arguments, *(() if FOLDER else _OPTIONS))
+        command = self.folder.start(*arguments, *self.options)
         assert code in (command.finish(), None), command.output[-3000:]
         return command.output
 

@@ -8,7 +8,7 @@ from lab.patience import is_cpu_starved
 # with one for CPU time.
 _CORE_ORDER = (
     *("bare_node_refusals", "first_run", "deploy", "status", "network_exposure", "protection", "backups", "faults"),
-    *("site", "daily_work", "single_server", "*", "reset", "cloud"),
+    *("faulty_node", "site", "daily_work", "single_server", "*", "reset", "cloud"),
 )
 # Not core on a CPU-starved machine: secondary tests, and those that run on the other Debian release.
 _NOT_CORE_WHEN_STARVED = {

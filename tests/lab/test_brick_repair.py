@@ -166,15 +166,20 @@ def test_text_written_after_a_power_cut_has_interrupted_a_rename_survives_the_bo
     assert nodes.everywhere(f"cat {uploads.stored}/a") == dict.fromkeys(nodes.ADDRESSES, "new")
 
 
-def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(uploads: Uploads) -> None:
+@pytest.mark.parametrize("is_restarted", [False, True], ids=["running bricks", "restarted bricks"])
+def test_folder_is_healed_although_no_brick_had_room_to_note_that_one_lacks_it(
+    uploads: Uploads, is_restarted: bool
+) -> None:
     node, stored = prepare_passive_node().name, f"{uploads.stored}/new"
     wait_for_comparison_after_boot()
     remove_from_brick = f"find {BRICK}/.glusterfs/?? -lname '*/new' -delete && rmdir {stored}"
     nodes.on(node, f"cd {uploads.mounted} && mkdir new && cd new && {remove_from_brick} && echo photo > d")
     nodes.on(node, f"gluster volume heal fs_ha && sleep 10 && test ! -e {stored}")  # Gluster alone does not create it
+    for name in sorted(set(nodes.ADDRESSES) - {node}) if is_restarted else ():  # Gluster then lists only the file's ID
+        nodes.on(name, "pkill -x glusterfsd; sleep 2; gluster volume start fs_ha force; sleep 5")
     nodes.wait_for_healthy_cluster(200)
     assert nodes.everywhere(f"cat {stored}/d") == dict.fromkeys(nodes.ADDRESSES, "photo")
-    assert "a lookup created" in nodes.on(node, "journalctl -t webha-bricks --since -5min")
+    assert "paths were looked up" in str(nodes.everywhere("journalctl -t webha-bricks --since -5min"))
 
 
 def test_folder_is_healed_although_a_failed_upload_left_a_file_without_a_handle_on_one_brick(uploads: Uploads) -> None:
@@ -216,3 +221,33 @@ def test_restore_keeps_the_only_good_copy_if_its_node_was_down_during_the_backup
     assert "files were kept" in uploads.run("restore", *options, "--path", path, "--no-before", "--confirm", "hacloud")
     uploads.run("repair")
     uploads.assert_everywhere("a:photo b:photo c:photo")
+
+
+def remove_from_bricks(uploads: Uploads, entries: str, *names: str) -> None:
+    """Remove files and folders together with their handles, so that Gluster has no note of them."""
+    handles = f'find {BRICK}/.glusterfs/?? \\( -samefile $path -o -lname "*/${{path##*/}}" \\) -delete'
+    uploads.damage(f"for path in $(find {entries}); do {handles}; done; rm -r {entries}", *names)
+
+
+def test_empty_file_that_a_full_volume_has_left_on_one_brick_is_removed_without_a_choice(uploads: Uploads) -> None:
+    uploads.change(": > empty")
+    remove_from_bricks(uploads, "empty", "nodoha", "nodoha2")
+    uploads.run("repair")
+    uploads.assert_everywhere("a:photo b:photo c:photo")
+
+
+def test_upload_that_only_one_of_two_remaining_bricks_has_is_kept_by_a_repair(uploads: Uploads) -> None:
+    uploads.change("mkdir album && echo photo > album/d")
+    lost = prepare_passive_node().name
+    good, lacking = sorted(set(nodes.ADDRESSES) - {lost})
+    nodes.lab("cut", lost)
+    try:
+        nodes.wait_until(lambda: "Disconnected" in nodes.on(good, "gluster pool list"), 90, "the loss is noticed")
+        remove_from_bricks(uploads, "a album", lacking)
+        uploads.run("repair", "--prefer", good)
+        for name in (good, lacking):
+            assert nodes.on(name, f"cat {uploads.stored}/a {uploads.stored}/album/d").split() == ["photo"] * 2
+    finally:
+        nodes.lab("boot", lost)
+    nodes.wait_for_healthy_cluster(300)
+    assert nodes.on(lost, f"cat {uploads.stored}/a {uploads.stored}/album/d").split() == ["photo"] * 2

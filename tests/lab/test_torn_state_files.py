@@ -16,10 +16,11 @@ from tests.lab.nodes import (
     pyinfra,
     wait_for_healthy_cluster,
 )
+from tests.lab.test_power_cuts import FOLDER
 from webha.ground.manifest import NODE_ARCHIVE
 from webha_node.galera.grastate import NO_HISTORY_UUID
 
-pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils]
+pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils]
 
 
 def get_root(name: str) -> Path:
@@ -53,6 +54,15 @@ def test_node_with_blank_state_files_returns_by_itself() -> None:
     )
     lab("boot", name)
     wait_for_healthy_cluster(300)
+
+
+@pytest.mark.parametrize("patterns", [("glusterd.info", "peers/*"), ("vols/*/info",)], ids=["pool", "volume"])
+def test_node_gets_glusterds_blank_state_files_back_from_its_peers(patterns: tuple[str, ...]) -> None:
+    name = cut_passive_node()
+    blank_files(name, *(f"/var/lib/glusterd/{pattern}" for pattern in patterns), keep_size=False)
+    lab("boot", name)
+    wait_for_healthy_cluster(300)
+    assert "is restored from another node" in on(name, "journalctl -b -u glusterd")
 
 
 def test_status_names_the_deploy_that_repairs_blank_managed_files() -> None:

@@ -242,12 +242,8 @@ def test_rolling_package_upgrade_updates_every_node_and_a_second_run_changes_not
     assert pyinfra("tasks/upgrade.py", "-y").converged
 
 
-ENABLE_UNATTENDED_UPGRADES = """
-export DEBIAN_FRONTEND=noninteractive; apt-get -q -y install --no-install-recommends unattended-upgrades > /dev/null
-cat > /etc/apt/apt.conf.d/99test <<'END'
-APT::Periodic::Unattended-Upgrade "1";
-Unattended-Upgrade::Origins-Pattern { "origin=*"; };
-END
+ACCEPT_LAB_PACKAGES = """
+echo 'Unattended-Upgrade::Origins-Pattern { "origin=*"; };' > /etc/apt/apt.conf.d/99test
 rm -f /var/lib/apt/periodic/upgrade-stamp
 """
 # The Unix timestamps of dpkg's first and last log entries for the newer packages.
@@ -260,7 +256,7 @@ READ_UPGRADE_SPAN = (
 def test_unattended_upgrades_started_on_all_nodes_at_once_run_one_node_at_a_time() -> None:
     wait_for_healthy_cluster()
     suffix = newer.offer_packages()
-    everywhere(ENABLE_UNATTENDED_UPGRADES)
+    everywhere(ACCEPT_LAB_PACKAGES)
     everywhere("systemctl start --no-block apt-daily-upgrade.service")
     wait_until(lambda: newer.list_upgraded_nodes(suffix) == [*ADDRESSES], 600, "every node is upgraded", 2)
     spans = sorted(

@@ -116,6 +116,7 @@ TABLE: tuple[Step, ...] = (
         name="vip",
         task="vip",
         needs_site=True,
+        packages=vip.list_packages,
         ports=lambda _: vip.PORTS,
         parts=lambda _: (vip.FAILOVER_SERVICES, alerts.WATCH_PART, alerts.INSPECTION_PART),
         daemons=(*vip.FAILOVER_SERVICES.units, *alerts.WATCH_PART.units),

@@ -14,7 +14,7 @@ from webha.run.current import get_run
 from webha.run.outcome import list_nodes
 from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
-from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND
+from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND, parse_faulty_node
 from webha_node.system.hints import TaskHint
 from webha_node.system.task_commands import NeededNodes
 
@@ -56,12 +56,14 @@ def leave_out_or_refuse(state: State) -> None:
 
 def wait_until_named(node: Host) -> None:
     """Return as soon as another node has found this one faulty. A login to a node with a hung disk may never end."""
-    command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 1")
+    command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
     while True:
         gevent.sleep(_POLL_SECONDS)
-        witnesses = [other for other in list_nodes(node.state) if other.connected]
-        if any(node.name in (run_or_none(other, command, _POLL_SECONDS) or ()) for other in witnesses):
-            return
+        for witness in (other for other in list_nodes(node.state) if other.connected):
+            found = parse_faulty_node("\n".join(run_or_none(witness, command, _POLL_SECONDS) or ()))
+            if found.name == node.name:
+                logger.info("%s", f"The status does not wait for {node.name}: {found.fault or 'it is evicted'}.")
+                return
 
 
 def build_refusal(name: str) -> PyinfraError:

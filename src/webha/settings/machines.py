@@ -33,9 +33,13 @@ class MachineSettings:
     # pause long enough to cause a needless failover. See docs/failover.md.
     failover: Annotated[types.Identifier, Setting("cluster galera gluster vip programs")] = "document"
 
-    # True: exclude a passive node from the cluster if that node has slowed down writes for a minute. The node stays
-    # excluded until you run `webha back`. False: the nodes only send an alert. See docs/site-slow.md.
+    # True: the nodes shut out one whose disk, brick, database or CPU hangs or is very slow, until it is healthy again.
+    # False: they only send an alert. See docs/faulty-node.md.
     evict_slow_node: Annotated[bool, Setting("vip programs")] = True
+
+    # True: the nodes install Debian's security updates every day, one node at a time. False: only `webha upgrade`
+    # installs them. See docs/upgrade-debian.md.
+    debian_updates: Annotated[bool, Setting("vip packages")] = True
 
     # The timers of each failover profile. You can override some timers with separate settings, such as corosync_token,
     # gluster_options and wsrep_provider_options. To change any other timer, set it in failovers, under the profile that

@@ -54,7 +54,7 @@ def run_services(data: Settings, nodes: Sequence[Node]) -> None:
                 ),
                 at_boot=True,
             ),
-            *files.build_service_hook_files(),
+            *files.build_service_hook_files(data),
         ],
         networkd=render("vip/networkd.conf.j2"),
         interface=data.active_interface,
@@ -63,8 +63,8 @@ def run_services(data: Settings, nodes: Sequence[Node]) -> None:
     if data.vip_interface:
         assert_public_link(name="VIP: public link works")
 
-    if data.evict_slow_node:
-        machine.packages(name="VIP: packet filter for evictions", names=("nftables",))
+    if packages := manifest.list_packages(data):
+        machine.packages(name="VIP: packages for evictions and security updates", names=packages)
 
     machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
 

@@ -29,7 +29,7 @@ def build_cache_agent_files(settings: Settings) -> list[File]:
     return [File(manifest.CACHE_AGENT_PATH, agent, mode="755")] if settings.cached_sites else []
 
 
-def build_service_hook_files() -> list[File]:
+def build_service_hook_files(settings: Settings) -> list[File]:
     """Return the files that move the virtual IP before MariaDB stops, and let one node at a time run apt's upgrades."""
     return [
         File(
@@ -46,6 +46,7 @@ def build_service_hook_files() -> list[File]:
                 "vip/apt.conf.j2",
                 archive=NODE_ARCHIVE,
                 program=build_program_command("upgrade-hook"),
+                is_daily=settings.debian_updates,
                 refused=NO_TURN_EXIT_STATUS,
             ),
         ),

@@ -3,6 +3,7 @@
 from webha.ground.manifest import MANAGED_HEADER, UNIT_DIR, Component, get_drop_in_path
 from webha.ground.ports import Port
 from webha.machine.networkd import NETWORKD_DROP_IN_GLOB
+from webha.settings.schema import Settings
 from webha_node.failover import eviction, stall_probe
 from webha_node.system import vip
 from webha_node.system.reachability import GUARD_PORT
@@ -52,3 +53,7 @@ FAILOVER_SERVICES = Component(
     "rmdir --ignore-fail-on-non-empty ${one%/*}; done",
     folders=(APT_UPGRADE_DROP_IN.rpartition("/")[0],),
 )
+
+
+def list_packages(data: Settings) -> tuple[str, ...]:
+    return ("nftables",) * data.evict_slow_node + ("unattended-upgrades",) * data.debian_updates

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from webha_node.failover.eviction_rules import FAULTS, Eviction
+from webha_node.failover.reaper import build_disconnect_command
 from webha_node.system import files
 from webha_node.system.commands import run
 from webha_node.system.hints import TaskHint
@@ -88,11 +89,6 @@ def apply_decision(decision: Eviction, nodes: dict[str, str]) -> None:
     else:
         MARKER_PATH.unlink(missing_ok=True)
     files.write_atomically(DECISION_PATH, json.dumps(asdict(decision)))
-
-
-def build_disconnect_command(address: str) -> tuple[str, ...]:
-    """Return the command that ends the connections to a node. Gluster would wait for its timeouts, and keep locks."""
-    return ("ss", "-HtK", f"dst {address} and sport != :{GUARD_PORT} and dport != :{GUARD_PORT}")
 
 
 def is_filter_missing() -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
-from webha_node.failover import eviction, eviction_rules, vitals
+from webha_node.failover import eviction, eviction_rules, reaper, vitals
 from webha_node.failover.eviction import FaultyNode
 from webha_node.failover.eviction_rules import FAULTS, Eviction, Report
 from webha_node.failover.own_report import OwnReporter
@@ -28,6 +28,7 @@ class Evictor:
         self.name, self.nodes, self.may_evict = name, nodes, may_evict
         self.decision, self.vote = eviction.read_decision(), ""
         self.shut_out_since: float | None = None  # when the other nodes evicted this one
+        self.is_disk_hung = False
         self._decided_at = self._needed_since = time.monotonic()
         self._healthy_since: dict[str, float] = {}  # the nodes that report no symptom
         self._troubled_at: dict[str, float] = {}
@@ -39,6 +40,7 @@ class Evictor:
         self._healthy_since = {
             name: self._healthy_since.get(name, now) for name, report in reports.items() if not report.symptoms
         }
+        self.is_disk_hung = vitals.DISK_HANGS in reports[self.name].symptoms
         is_shut_out = any(report.eviction.node == self.name for report in reports.values())
         if is_shut_out and self.shut_out_since is None:
             self._leave_cluster()
@@ -61,7 +63,7 @@ class Evictor:
         """End this node's half of the connections. glusterd would notice their loss only after the node's return."""
         print("the other nodes have evicted this one", flush=True)
         for address in (address for name, address in self.nodes.items() if name != self.name):
-            start_detached(*eviction.build_disconnect_command(address))
+            start_detached(*reaper.build_disconnect_command(address))
 
     def _decide(self, decision: Eviction, now: float, reason: str) -> None:
         eviction.apply_decision(decision, self.nodes)

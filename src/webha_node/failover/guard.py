@@ -198,8 +198,8 @@ def main(values: Values) -> None:
             quorum.last_quorate_at = min(now, quorum.last_quorate_at + gap)
         # A reason stays pending until the virtual IP is gone: a freeze shows in only one iteration, and ip may be slow.
         reason = find_release_reason(gap, now - quorum.last_quorate_at, quorum.quorum_lost, values)
-        # On a hung disk, Corosync goes on reporting quorum until it has stored the new membership.
-        is_evicted = now - (evictor.shut_out_since or now) > values.patience
+        # A faulty node's Corosync is late in noticing an eviction. With a hung disk, cached pages are served meanwhile.
+        is_evicted = now - (evictor.shut_out_since or now) > values.patience * evictor.is_disk_hung
         reason = "the other nodes have evicted this one" if is_evicted else reason
         if reason is None:
             detach.reset_grace_period(has_quorum=now - quorum.last_quorate_at < 10 * POLL_SECONDS)

@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
 from webha_node.system.commands import run
+from webha_node.system.reachability import GUARD_PORT
 from webha_node.system.votequorum import NODE_STATE_DEAD, NODE_STATE_LEAVING, NODE_STATE_MEMBER
 
 MAX_LOSS_AGE_SECONDS = 10.0  # An older loss is ignored; this happens if there was no quorum in the meantime.
@@ -61,8 +62,13 @@ class LostNodeTracker:
         return lost_nodes
 
 
+def build_disconnect_command(address: str) -> tuple[str, ...]:
+    """Return the command that destroys the connections to a node, except those that carry the guards' reports."""
+    return ("ss", "-H", "-t", "-K", "dst", address, f"and sport != :{GUARD_PORT} and dport != :{GUARD_PORT}")
+
+
 def destroy_connections(name: str, address: str) -> None:
-    result = run("ss", "-H", "-t", "-K", "dst", address, seconds=10)
+    result = run(*build_disconnect_command(address), seconds=10)
     if result.returncode == 0:
         outcome = f"{len(result.stdout.splitlines())} connections to it destroyed"
     else:

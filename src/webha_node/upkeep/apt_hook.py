@@ -1,4 +1,4 @@
-"""An apt hook that makes an unattended-upgrade started by hand or cron wait for this node's turn.
+"""An apt hook that makes unattended-upgrade wait for this node's turn, and moves the virtual IP away first.
 
 apt runs the hook before each dpkg call. An upgrade started by apt-daily-upgrade.service already has the turn (see
 ``unattended``), and says so in its environment. Because unattended-upgrade calls dpkg many times, a separate process
@@ -11,8 +11,8 @@ import time
 from pathlib import Path
 
 from webha_node.system import lock
-from webha_node.upkeep import unattended
-from webha_node.upkeep.values import Values
+from webha_node.upkeep import drain, unattended
+from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
 UPGRADER_PROCESS_NAME = "unattended-upgr"  # the kernel truncates process names to 15 characters
@@ -24,12 +24,19 @@ PROC = Path("/proc")
 def main(values: Values) -> None:
     """Wait for this node's turn if unattended-upgrade is the caller; otherwise return at once."""
     upgrader_pid = find_unattended_upgrade_ancestor(os.getppid())
-    if (
-        upgrader_pid is None
-        or os.environ.get(unattended.TURN_ENV_VAR)
-        or (lock.describe_current_holder() or "").startswith(unattended.LOCK_OWNER)
-    ):
+    if upgrader_pid is None:
         return
+    holder = lock.describe_current_holder() or ""
+    if not (os.environ.get(unattended.TURN_ENV_VAR) or holder.startswith(unattended.LOCK_OWNER)):
+        _wait_for_turn(values, upgrader_pid)
+    try:
+        drain.drain_virtual_ip(values)
+    except UpkeepError as error:
+        print(f"no upgrade now: {error}", file=sys.stderr)
+        sys.exit(NO_TURN_EXIT_STATUS)
+
+
+def _wait_for_turn(values: Values, upgrader_pid: int) -> None:
     read_fd, write_fd = os.pipe()
     if os.fork() == 0:
         os.close(read_fd)

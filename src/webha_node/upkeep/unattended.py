@@ -1,8 +1,8 @@
 """Run Debian's unattended upgrade (apt-daily-upgrade.service) only during this node's turn.
 
 The upgraded packages restart MariaDB and the cluster daemons immediately. The upgrade therefore starts only when no
-deploy or other node holds the lock and the whole cluster is healthy. It releases the lock when this node is healthy
-again. If the turn does not come, the node skips that day's upgrade.
+deploy or other node holds the lock and the whole cluster is healthy. The virtual IP moves away before dpkg first runs
+(``apt_hook``). The lock is released when the outdated services have restarted, and this node is healthy again. If the turn does not come, the node skips that day's upgrade.
 """
 
 import os
@@ -13,12 +13,13 @@ from collections.abc import Callable
 from pathlib import Path
 
 from webha_node.system import behind, lock
-from webha_node.upkeep import health, postponed_upgrades
+from webha_node.upkeep import health, postponed_upgrades, rolling_update
 from webha_node.upkeep.values import UpkeepError, Values
 
 __all__ = ["Values", "main"]
 APT_DAILY_COMMAND = ("/usr/lib/apt/apt.systemd.daily", "install")  # apt-daily-upgrade.service(8)
 UNATTENDED_UPGRADE_PATH = Path("/usr/bin/unattended-upgrade")
+DPKG_STATUS_PATH = Path("/var/lib/dpkg/status")
 LOCK_OWNER, TURN_ENV_VAR = "unattended-upgrades", "WEBHA_TURN"
 # The day's upgrade is skipped after this wait. Each other node may take an hour, and the timer spreads their starts
 # over another hour.
@@ -81,8 +82,11 @@ def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
             # skip the health wait after it.
             received_signals: list[int] = []
             signal.signal(signal.SIGTERM, lambda number, _: received_signals.append(number))
+            packages_changed_at = DPKG_STATUS_PATH.stat().st_mtime_ns
             work()
             try:
+                if not received_signals and DPKG_STATUS_PATH.stat().st_mtime_ns != packages_changed_at:
+                    _restart_outdated_services(values)
                 health.wait_until_no_problems(
                     lambda: [] if received_signals else health.find_cluster_problems(values),
                     RECOVERY_TIMEOUT_SECONDS,
@@ -93,3 +97,8 @@ def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
     except (lock.LockedError, OSError) as error:
         return str(error)
     return ""
+
+
+def _restart_outdated_services(values: Values) -> None:
+    """A service keeps using a replaced library, with its security hole, until it restarts."""
+    rolling_update.upgrade_and_restart_node(values, upgrade=False, restart=False, reboot=rolling_update.REBOOT_NEVER)
