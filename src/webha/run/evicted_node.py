@@ -54,8 +54,8 @@ def leave_out_or_refuse(state: State) -> None:
     get_run().evicted_node = node.name
 
 
-def wait_until_named(node: Host) -> None:
-    """Return as soon as another node has found this one faulty. A login to a node with a hung disk may never end."""
+def wait_until_named(node: Host) -> bool:
+    """Return True as soon as another node has found this one faulty. With a hung disk, a login may never end."""
     command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
     while True:
         gevent.sleep(_POLL_SECONDS)
@@ -63,7 +63,7 @@ def wait_until_named(node: Host) -> None:
             found = parse_faulty_node("\n".join(run_or_none(witness, command, _POLL_SECONDS) or ()))
             if found.name == node.name:
                 logger.info("%s", f"The status does not wait for {node.name}: {found.fault or 'it is evicted'}.")
-                return
+                return True
 
 
 def build_refusal(name: str) -> PyinfraError:

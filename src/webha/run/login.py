@@ -103,9 +103,8 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
     banner_watchdog = gevent.spawn_later(
         SSH_BANNER_TIMEOUT_SECONDS, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
     )
-    fault_watchdog = gevent.spawn(
-        lambda: evicted_node.wait_until_named(connector.host) or gevent.kill(greenlet, timeout)
-    )
+    fault_watchdog = gevent.spawn(evicted_node.wait_until_named, connector.host)
+    fault_watchdog.link_value(lambda job: job.value is True and gevent.kill(greenlet, timeout))
     start_time = time.monotonic()
     try:
         with timeout:

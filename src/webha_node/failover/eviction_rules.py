@@ -22,7 +22,7 @@ class Fault(NamedTuple):
 
 
 FAULTS = {
-    DISK_HANGS: Fault("its disk hangs", 5.5),  # longer than the pause that the cluster tolerates
+    DISK_HANGS: Fault("its disk hangs", 5),  # as long as the pause that the cluster tolerates
     DISK_SLOW: Fault("its disk is very slow", 10),
     NO_CPU: Fault("it gets almost no CPU time", 8, needs_victim=True),
     DATABASE_STALLS: Fault("its database has stopped applying writes", 12),

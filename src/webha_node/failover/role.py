@@ -19,12 +19,19 @@ PASSIVE_STATEMENT = "SET SESSION wsrep_sync_wait = 7"  # for reads, updates, del
 JOB_UNITS = ("webha-cron*.service", "webha-mail*.service")
 SETTLE_SECONDS = 10.0  # for the requests that the previous active node still finishes
 _POLL_SECONDS, _REPEAT_SECONDS, _QUERY_TIMEOUT_SECONDS = 0.25, 10.0, 35.0
+_STOP_TIMEOUT_SECONDS = 3600.0  # the disk may hang
 _SET_PASSIVE = f"SET GLOBAL init_connect = '{PASSIVE_STATEMENT}'"
 # The client stops at the first error, such as a wait that has timed out.
 _SET_ACTIVE = (
     "SET SESSION wsrep_sync_wait = 1; SELECT COUNT(*) FROM information_schema.engines; "
     "SET SESSION wsrep_sync_wait = 0; SET GLOBAL init_connect = ''"
 )
+
+
+def stop_jobs() -> None:
+    """Stop the sites' jobs, and forget their failures: a job also fails when its node is cut off."""
+    run("systemctl", "stop", *JOB_UNITS, seconds=_STOP_TIMEOUT_SECONDS)
+    run("systemctl", "reset-failed", *JOB_UNITS, seconds=_STOP_TIMEOUT_SECONDS)
 
 
 class RoleFollower:
@@ -39,7 +46,7 @@ class RoleFollower:
         was_active = self._active_since != math.inf
         self._active_since = min(self._active_since, now) if is_active else math.inf
         if was_active and not is_active:  # the next node runs the same jobs
-            run("systemctl", "--no-block", "stop", *JOB_UNITS)
+            threading.Thread(target=stop_jobs, daemon=True).start()
         if is_active and not was_active:  # APCu has missed the other node's writes
             for path in fpm.list_health_sockets():
                 threading.Thread(target=fpm.clear_apcu, args=(path,), daemon=True).start()

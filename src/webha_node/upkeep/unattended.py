@@ -2,7 +2,8 @@
 
 The upgraded packages restart MariaDB and the cluster daemons immediately. The upgrade therefore starts only when no
 deploy or other node holds the lock and the whole cluster is healthy. The virtual IP moves away before dpkg first runs
-(``apt_hook``). The lock is released when the outdated services have restarted, and this node is healthy again. If the turn does not come, the node skips that day's upgrade.
+(``apt_hook``). The lock is released when the outdated services have restarted, and this node is healthy again.
+If the turn does not come, the node skips that day's upgrade.
 """
 
 import os

@@ -211,3 +211,11 @@ def test_virtual_ip_of_a_node_that_is_off_is_still_a_problem():
 def test_screen_lists_sites_under_a_neutral_name_while_the_json_keeps_its_key():
     assert "site healthy PHP 8.4" in format_screen(build_healthy_nodes())
     assert "drupal" in build_report(build_healthy_nodes(), EXPECTED).to_json()["layers"]
+
+
+@pytest.mark.parametrize(("lost", "lacking", "is_shown"), [((C,), 557, True), ((C,), 0, False), ((), 557, False)])
+def test_status_shows_the_files_that_have_only_one_copy_while_a_node_is_down(lost, lacking, is_shown):
+    nodes = build_view(*lost)
+    nodes[A] = replace(nodes[A], copies=replace(nodes[A].copies, lacking={A: 0, B: lacking, C: 600}))
+    expected = f"557 files have only one copy, on {A}, until {B} has healed them: do not stop {A}"
+    assert (expected in " ".join(format_screen(nodes))) == is_shown

@@ -30,6 +30,8 @@ def by_node(*copies):
         ((FULL._replace(content=UNREADABLE), FULL), "b"),
         ((FULL, FULL, NEWER), None),
         ((GONE, GONE, FULL), None),
+        ((EMPTY, GONE, GONE), "b"),
+        ((EMPTY, GONE), None),
         ((SHORT, SHORT, FULL), None),
         ((FULL, ROTTEN), None),
         ((FULL, FULL, Copy(FOLDER)), None),
@@ -45,12 +47,12 @@ def test_repair_after_a_power_cut_keeps_what_most_bricks_have_confirmed():
             assert by_node(*copies)[decisions.choose_after_interruption({"x": by_node(*copies)})["x"]] == confirmed
 
 
-def test_empty_shorter_or_missing_copy_never_wins_without_the_owner():
+def test_no_content_is_lost_without_the_owners_choice():
     choose = decisions.choose_winners
     for copies in product((GONE, EMPTY, SHORT, FULL, ROTTEN, NEWER), repeat=3):
         if len(set(copies)) > 1 and (node := choose({"x": by_node(*copies)}).get("x")):
             winner = by_node(*copies)[node]
-            assert winner != GONE
+            assert winner != GONE or sorted(copies) == [GONE, GONE, EMPTY]  # the remains of a failed upload
             assert winner.size == max(copy.size for copy in copies)
 
 

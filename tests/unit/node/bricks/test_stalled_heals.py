@@ -1,10 +1,12 @@
 """A stalled heal is noticed, a file without a handle gets one, and nothing else is linked."""
 
+import os
 import uuid
 
 import pytest
 
 from webha_node.bricks import listing, stalled_heals, unfinished
+from webha_node.gluster.handles import format_handle_path
 from webha_node.gluster.healing import LocalBrick
 
 HEAL_INFO = """Brick a:/gluster
@@ -98,3 +100,17 @@ def test_folder_that_stays_in_an_index_is_a_stall_but_a_busy_file_is_not(tmp_pat
     assert [detector.detect_stall(), detector.detect_stall()] == [False, is_folder]
     entry.unlink()
     assert not detector.detect_stall()
+
+
+def test_id_that_a_restarted_brick_lists_without_a_name_is_resolved_from_the_brick(brick):
+    top, folder, file = "00000000-0000-0000-0000-000000000001", str(uuid.uuid4()), str(uuid.uuid4())
+    handles = {gfid: brick / format_handle_path(gfid) for gfid in (top, folder, file)}
+    for handle in handles.values():
+        handle.parent.mkdir(exist_ok=True)
+    handles[top].symlink_to("../../..")
+    handles[folder].symlink_to(f"../../00/00/{top}/files")
+    handles[file].hardlink_to(brick / "files/a photo.jpg")
+    assert stalled_heals.find_path(brick, file) is None
+    os.setxattr(handles[file], "trusted.gfid2path.0123456789abcdef", f"{folder}/a photo.jpg".encode())
+    found = [stalled_heals.find_path(brick, gfid) for gfid in (file, folder, top, str(uuid.uuid4()))]
+    assert found == ["files/a photo.jpg", "files", None, None]

@@ -61,7 +61,7 @@ EVICTED = {"web1": "web3", "web2": "web3"}
 
 
 @pytest.mark.parametrize(
-    ("kind", "seconds"), [(DISK_HANGS, 5.5), (DISK_SLOW, 10), (NO_CPU, 8), (DATABASE_STALLS, 12), (SILENT, 10)]
+    ("kind", "seconds"), [(DISK_HANGS, 5), (DISK_SLOW, 10), (NO_CPU, 8), (DATABASE_STALLS, 12), (SILENT, 10)]
 )
 def test_both_other_nodes_evict_a_node_once_its_symptom_has_lasted(cluster, kind, seconds):
     cluster.states["web1"] = replace(HEALTHY, is_held_up=True)
@@ -91,7 +91,7 @@ def test_stall_of_all_nodes_evicts_nobody_even_if_one_recovers_last(cluster):
         cluster.strike(name)
     assert cluster.run(60) == {}
     del cluster.symptoms["web1"], cluster.symptoms["web2"]
-    assert cluster.run(5) == {}
+    assert cluster.run(4.5) == {}
     assert cluster.run(2) == EVICTED
 
 
