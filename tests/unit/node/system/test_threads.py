@@ -28,7 +28,7 @@ def test_file_of_an_isolated_thread_is_not_inherited_by_other_threads_commands(t
 
 def test_command_that_cannot_be_killed_still_times_out(monkeypatch):
     survivors = []
-    monkeypatch.setattr(subprocess.Popen, "kill", lambda process: survivors.append(process))
+    monkeypatch.setattr(subprocess.Popen, "kill", lambda process: survivors.extend([process]))
     try:
         assert commands.run("sleep", "600", seconds=0.1).returncode == commands.EXIT_TIMED_OUT
         assert survivors[0].poll() is None
