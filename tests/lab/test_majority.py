@@ -56,7 +56,7 @@ def test_node_that_has_missed_only_releases_and_data_catches_up_by_itself(
     update_shop(sites, code, "// the hotfix")
     sites.run("copy", "main", "test", "--no-before")
     sites.run("promote", "test", "main")
-    sites.run("export", *SHOP, "--to", str(tmp_path))
+    sites.run("export", *SHOP, "--to", str(tmp_path / "export"))
     (dump,) = tmp_path.rglob("*.sql*")
     sites.run("import", *SHOP, "--database", str(dump), "--replace", "--live", *CONFIRM)
     assert list_bans() == [f"release.{DOWN}"]

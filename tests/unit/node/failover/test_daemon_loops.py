@@ -44,7 +44,7 @@ def run_guard(monkeypatch):
                 assert values is VALUES
                 self.last_quorate_at, self.quorum_lost, self.loss_event = clock.now, False, self
 
-            def poll_or_exit(self):
+            def poll_forever(self):
                 pass
 
             def wait(self, seconds):

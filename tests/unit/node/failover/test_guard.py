@@ -190,7 +190,7 @@ def run_quorum_monitor(monkeypatch, *connections, peers=(), number=1, departed=(
         lambda seconds: lost_flags.append(quorum.quorum_lost) if seconds < guard.POLL_SECONDS else None,
     )
     with pytest.raises(StopLoopError):
-        quorum._poll_forever()
+        quorum.poll_forever()
     quorum.finished = library.finished
     return quorum, lost_flags
 
@@ -292,7 +292,7 @@ def test_service_that_removes_the_vip_on_quorum_loss_exits_if_its_quorum_polling
     exit_codes = []
     quorum = guard.QuorumMonitor.__new__(guard.QuorumMonitor)
     monkeypatch.setattr(guard.os, "_exit", exit_codes.append)
-    quorum.poll_or_exit()  # it has no values
+    guard.run_or_exit(quorum.poll_forever)  # it has no values
     assert exit_codes == [1]
 
 

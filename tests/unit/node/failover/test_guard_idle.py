@@ -45,5 +45,5 @@ def test_quorum_is_polled_less_often_only_while_all_nodes_are_up_and_corosync_lo
     monkeypatch.setattr(guard.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
     monkeypatch.setattr(guard.time, "sleep", sleeps.append)
     with pytest.raises(StopLoopError):
-        quorum._poll_forever()
+        quorum.poll_forever()
     assert sleeps[:5] == [0.5, 0.05, 0.05, 0.5, 0.05]
