@@ -12,6 +12,7 @@ webha-docroot.timer runs the keeper (through :mod:`webha_node.site.docroot_servi
   process has exited.
 - It restarts a glusterd that has forgotten the volume although its files are intact. Gluster 11.1 sometimes does that
   when `gluster volume start force` cannot reach the self-heal daemon.
+- It restarts a glusterd that all peers reject, as they do once after :mod:`webha_node.gluster.state_repair`.
 - It stops a brick whose directory has lost the volume ID, because the directory was emptied or the disk replaced.
   Otherwise the brick would keep running on a broken directory.
 - It keeps a restarted brick's former port answering (:mod:`webha_node.gluster.former_port`).
@@ -231,6 +232,13 @@ class DocrootKeeper:
         result = self.run_gluster("volume", "start", self.values.volume, "force")
         output = " ".join((result.stdout + result.stderr).split())
         print(f"{reason}: {output or 'gluster did not answer in time'}")
+        if "Quorum not met" in output and self.is_rejected_by_all_peers():
+            print("all peers have rejected this glusterd, so it is restarted to repeat the handshake")
+            sys.stderr.write(self.run_command("systemctl", "restart", "glusterd", seconds=80).stderr)
+
+    def is_rejected_by_all_peers(self) -> bool:
+        states = re.findall(r"(?m)^State: (.*)", self.run_gluster("peer", "status").stdout)
+        return set(states) == {"Peer Rejected (Connected)"}
 
     def restart_stuck_clients(self) -> dict[str, frozenset[str] | None]:
         """Restart Gluster clients that have stopped trying to reach a brick.
