@@ -20,7 +20,7 @@ from tests.unit.publisher import private_cache, publisher  # noqa: F401 (fixture
 from webha.run import summary
 from webha.secrets import credentials
 from webha_node.site import local_releases
-from webha_node.system import progress
+from webha_node.system import progress, threads
 
 settings.register_profile("unit", derandomize=True, max_examples=40, database=None, deadline=None)
 settings.load_profile("unit")
@@ -85,3 +85,10 @@ def isolated_lab_state(tmp_path_factory, monkeypatch):
 def _forget_deployed_secrets():
     yield
     credentials.DEPLOYED.clear()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _share_descriptors():
+    """Under gevent, an isolated thread is a greenlet, and would close the descriptors of the whole test run."""
+    with patch.object(threads, "_LIBC", SimpleNamespace(close_range=lambda *_: 0)):
+        yield

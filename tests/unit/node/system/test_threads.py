@@ -1,29 +1,33 @@
 """An open file or a stuck process of one thread holds up no other."""
 
-import os
-import queue
 import subprocess
-import threading
+import sys
 
-from webha_node.system import commands, threads
+from webha_node.system import commands
+
+# In a process of its own, because gevent turns this one's threads into greenlets.
+LIST_INHERITED_FILES = """
+import os, sys, threading
+from webha_node.system.threads import start_isolated_thread
+
+opened = threading.Event()
+
+def hold_file():
+    os.set_inheritable(os.open(sys.argv[1], os.O_CREAT), True)
+    opened.set()
+    threading.Event().wait()
+
+start_isolated_thread(hold_file)
+opened.wait()
+os.system("ls -l /proc/self/fd/")
+"""
 
 
 def test_file_of_an_isolated_thread_is_not_inherited_by_other_threads_commands(tmp_path):
-    opened, done, path = queue.Queue(), threading.Event(), tmp_path / "heartbeat"
-
-    def hold_file():
-        with path.open("w") as file:
-            os.set_inheritable(file.fileno(), True)
-            opened.put(file.fileno())
-            done.wait(60)
-
-    threads.start_isolated_thread(hold_file)
-    opened.get(timeout=60)
-    listing = subprocess.run(
-        ["ls", "-l", "/proc/self/fd/"], close_fds=False, capture_output=True, text=True, check=True
-    )
-    done.set()
-    assert str(path) not in listing.stdout
+    listing = subprocess.check_output([sys.executable, "-c", LIST_INHERITED_FILES, tmp_path / "heartbeat"], text=True)
+    assert (tmp_path / "heartbeat").exists()
+    assert "/fd" in listing
+    assert "heartbeat" not in listing
 
 
 def test_command_that_cannot_be_killed_still_times_out(monkeypatch):
