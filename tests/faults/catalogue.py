@@ -111,11 +111,12 @@ _DAEMONS = (
     Fault("glusterd-killed-active", _kill("glusterd"), bound=1),
     Fault("mount-killed-active", run("pkill -KILL -f 'glusterfs.*fs_ha.*drupal'"), bound=15, short=True),
     Fault("memory-exhausted-active", scenarios.exhaust_memory, scenarios.end_hogs, lasting=30, bound=30),
-    Fault("slow-passive", scenarios.slow_down, scenarios.speed_up, active=False, lasting=60, bound=30, says="CPU"),
-    Fault("slow-active", scenarios.slow_down, scenarios.speed_up, lasting=60, bound=30, says="CPU"),
+    Fault("slow-passive", scenarios.slow_down, scenarios.speed_up, active=False, lasting=30, bound=30, says="CPU"),
+    Fault("slow-active", scenarios.slow_down, scenarios.speed_up, lasting=30, bound=30, says="CPU"),
     *(Fault(f"disk-{kind}-{role}", lab("stall", "node", "--seconds", "900", *options), lab("unstall"),
-            active=role == "active", lasting=30, bound=bound, says="its disk")
-      for kind, options, bound in (("throttled", (), 15), ("frozen", ("--freeze",), 15), ("slow", ("--iops", "2"), 30))
+            active=role == "active", lasting=lasting, bound=bound, says="its disk")
+      for kind, options, lasting, bound in (
+          ("throttled", (), 15, 15), ("frozen", ("--freeze",), 15, 15), ("slow", ("--iops", "2"), 20, 30))
       for role in ("active", "passive")),
 )  # fmt: skip
 _CLUSTER = (

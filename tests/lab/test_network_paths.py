@@ -73,7 +73,7 @@ def test_writes_go_on_if_large_packets_to_a_passive_node_are_lost_and_the_status
 def test_status_and_monitor_notice_a_firewall_that_blocks_only_new_connections(passive: str) -> None:
     active = nodes.find_active_node()
     add_filter(passive, "tcp flags syn tcp dport != { 22, 80, 443 } drop")
-    expected = f"{active} cannot connect to {passive} at TCP 4444, 4567, 4568, 24007, 49152-60999"
+    expected = f"{active} cannot connect to {passive} at TCP 694, 4444, 4567, 4568, 24007, 49152-60999"
     assert expected in read_status()
     nodes.wait_until(lambda: expected in nodes.on(active, "cat /run/webha-watch/state.json"), 150, "the monitor knows")
 

@@ -20,6 +20,8 @@ def tolerate_absent_nodes() -> None:
     """Go on without the unreachable nodes if the others have quorum and no longer see them; otherwise stop the run."""
     if arguments.get_needed_nodes() is not NeededNodes.MAJORITY:  # the task is a part of another run
         return
+    if arguments.get_scope() is None and state.limit_hosts is not None:  # start_run() explains that
+        return
     failure = context.get_run().get_part(_FailedLogins).description
     names = context.exclude_unreachable_nodes()
     if not names or not context.is_cluster_node():

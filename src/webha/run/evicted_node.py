@@ -49,7 +49,7 @@ def leave_out_or_refuse(state: State) -> None:
         return
     if needs_all:
         raise build_refusal(node.name)
-    logger.info("%s", f"{node.name} is evicted, so it counts as down.")
+    logger.info("%s", f"{node.name} is evicted, so it counts as down. {TaskHint('back', node=node.name)} lets it in.")
     state.active_hosts.discard(node)
     get_run().evicted_node = node.name
 

@@ -49,7 +49,12 @@ def _list_unhealed_ids(brick: Path) -> set[str]:
     if len(pending | dirty) > MAX_INSPECTED_FILES:
         return set()
     folders = {gfid for gfid in dirty if (brick / format_handle_path(gfid)).is_symlink()}
-    return folders | {gfid for gfid in pending if os.path.lexists(brick / format_handle_path(gfid))}
+    handles = {gfid: read_status(brick, format_handle_path(gfid)) for gfid in pending}
+    return folders | {  # a file that is being written is not stuck
+        gfid if stat.S_ISLNK(status.st_mode) else f"{gfid}@{status.st_mtime_ns}"
+        for gfid, status in handles.items()
+        if status
+    }
 
 
 def resume_healing(values: Values) -> None:

@@ -42,9 +42,9 @@ class Evictor:
         }
         self.is_disk_hung = vitals.DISK_HANGS in reports[self.name].symptoms
         is_shut_out = any(report.eviction.node == self.name for report in reports.values())
-        if is_shut_out and self.shut_out_since is None:
-            self._leave_cluster()
         self.shut_out_since = (self.shut_out_since or now) if is_shut_out else None
+        if self.shut_out_since == now:
+            self._leave_cluster()
         if (recorded := eviction.read_decision()) != self.decision:  # by webha evict or webha back
             self.decision, self._decided_at, self._needed_since = recorded, now, now
         latest = eviction_rules.select_eviction(self.name, self.decision, reports)

@@ -18,8 +18,6 @@ from webha_node.system.reachability import GUARD_PORT
 SILENCE_SECONDS = 3.0
 _RETRY_SECONDS, _CONNECT_TIMEOUT_SECONDS = 1.0, 3.0
 _MAX_LINE_BYTES, _MAX_LISTENERS = 65536, 64
-# The connection to a machine that is off ends after four seconds.
-_KEEPALIVE_OPTIONS = {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_KEEPCNT: 2}
 
 
 class ReportExchange:
@@ -48,7 +46,8 @@ class ReportExchange:
         with socket.create_connection(target, _CONNECT_TIMEOUT_SECONDS, (self._address, 0)) as connection:
             connection.settimeout(None)
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-            for option, value in _KEEPALIVE_OPTIONS.items():
+            # The connection to a machine that is off ends after four seconds.
+            for option, value in ((socket.TCP_KEEPIDLE, 2), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 2)):
                 connection.setsockopt(socket.IPPROTO_TCP, option, value)
             self._lines[peer] = b"", time.monotonic()
             with connection.makefile("rb") as stream:

@@ -2,11 +2,9 @@
 
 import os
 import subprocess
-import threading
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from functools import partial
 
 EXIT_TIMED_OUT = 124  # The same exit code as timeout(1).
 _KILL_SECONDS = 1.0
@@ -54,8 +52,7 @@ def _end_process(process: "subprocess.Popen[str]") -> None:
 
 def start_detached(*argv: str) -> None:
     """Start a command that may hang, and do not wait for it."""
-    command = partial(run, *argv, seconds=8)  # even the start of a program may wait for the disk
-    threading.Thread(target=command, daemon=True).start()
+    subprocess.Popen(["timeout", "-k", "1", "8", *argv], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def capture_stdout(*argv: str, seconds: float = 5.0) -> str | None:

@@ -12,13 +12,14 @@ from .table import COMMANDS, PROGRAMS, Cell, Outcome, create_folder, list_cells,
 from .table_nodes import DRUSH_OUTPUT, REASON, Fault
 
 COMMAND_BY_NAME = {command.name: command for command in COMMANDS}
+PARTLY_SIMULATED = ("import", "update", "patch", "export", "clean", "copy", "promote", "drill")  # only their start
 SINGLE_SURVIVOR = "this task is for a single surviving node"
 
 
 def read_promised_nodes(command: str) -> str:
     """Return the nodes that a command needs according to the manual."""
-    section = (ROOT / "docs/command-line.md").read_text().split("## While a node is down")[1].split("##")[0]
-    row = re.search(rf"`{command}`.*\| (.+) \|", section)
+    section = (ROOT / "docs/faulty-node.md").read_text().split("## Commands while a node is down")[1]
+    row = re.search(rf"(?m)^\|.*`{command}`.*\| (.+) \|", section)
     return row[1] if row else "all"
 
 
@@ -55,11 +56,18 @@ def test_command_that_cannot_log_in_to_any_node_fails_and_names_the_nodes(folder
 
 
 @for_each_cell("one node down")
-def test_with_one_node_down_backup_restore_and_rollback_succeed_and_other_commands_stop(
+def test_with_one_node_down_the_commands_that_need_a_majority_go_on_and_the_others_stop(
     folder: Path, cell: Cell
 ) -> None:
     outcome = cell.run(folder)
-    if read_promised_nodes(cell.command.name) == "a majority":
+    if cell.command.name == "deploy":  # the simulated nodes have no record; tests/lab/test_majority.py has one
+        assert_ending(outcome, 1, "cannot log in to nodoha3.")
+        assert "The first deploy needs all nodes" in outcome.last_line
+    elif cell.command.name in PARTLY_SIMULATED:
+        assert "This run left out nodoha3." in outcome.output
+        assert outcome.has_reached_job, outcome.output
+        return
+    elif read_promised_nodes(cell.command.name) == "a majority":
         endings = (
             "restore point 0a1b2c3d",
             "To undo the restore:",
@@ -134,8 +142,10 @@ def test_status_changes_nothing_and_exits_with_1_for_every_simulated_failure(fol
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-@pytest.mark.parametrize("name", [name for name in COMMAND_BY_NAME if read_promised_nodes(name) == "a majority"])
-def test_backup_restore_and_rollback_are_refused_if_a_running_node_rejects_the_ssh_key(
+@pytest.mark.parametrize(
+    "name", [name for name in COMMAND_BY_NAME if name != "deploy" and read_promised_nodes(name) == "a majority"]
+)
+def test_command_that_needs_a_majority_is_refused_if_a_running_node_rejects_the_ssh_key(
     folder: Path, name: str, program: str
 ) -> None:
     outcome = run_command(folder, Fault(wrong_key=NAMES[2:]), program, COMMAND_BY_NAME[name], "-y")
@@ -286,7 +296,11 @@ def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_wi
 )
 def test_evicted_node_that_still_answers_is_left_out_or_named_in_a_refusal(folder: Path, name: str) -> None:
     outcome = run_command(folder, Fault(evicted=NAMES[2:]), "webha", COMMAND_BY_NAME[name], "-y")
-    assert outcome.exit_code == (0 if read_promised_nodes(name) == "a majority" else 3), outcome.output
+    if name in PARTLY_SIMULATED:
+        assert outcome.has_reached_job, outcome.output
+    else:  # this is the first deploy
+        is_possible = read_promised_nodes(name) == "a majority" and name != "deploy"
+        assert outcome.exit_code == (0 if is_possible else 3), outcome.output
     assert "webha back nodoha3" in outcome.output
     assert not any(change.startswith("nodoha3") for change in outcome.changes)
 

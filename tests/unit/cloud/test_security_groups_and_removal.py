@@ -29,7 +29,7 @@ DESIRED_WITH_GROUP = replace(DESIRED, security_group="web", corosync_port=5410)
 RULES = frozenset(
     {
         Rule("tcp", 80, 80, None),
-        *(Rule("tcp", port, port, "sg") for port in (4444, 4567, 4568, 24007)),
+        *(Rule("tcp", port, port, "sg") for port in (694, 4444, 4567, 4568, 24007)),
         Rule("tcp", 49152, 60999, "sg"),
         Rule("udp", 4567, 4567, "sg"),
         Rule("udp", 5410, 5410, "sg"),

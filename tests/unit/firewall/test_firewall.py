@@ -33,7 +33,10 @@ def is_allowed(rules, source, protocol, port, at="10.0.0.133"):
 
 
 OUTSIDER, MEMBER = "10.0.0.66", "10.0.0.134"
-CLUSTER_PORTS = [("tcp", port) for port in (4444, 4567, 4568, 24007, 49152, 60999)] + [("udp", 5405), ("udp", 4567)]
+CLUSTER_PORTS = [("tcp", port) for port in (694, 4444, 4567, 4568, 24007, 49152, 60999)] + [
+    ("udp", 5405),
+    ("udp", 4567),
+]
 
 
 @pytest.mark.parametrize(("protocol", "port"), CLUSTER_PORTS)

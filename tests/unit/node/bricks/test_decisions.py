@@ -52,7 +52,7 @@ def test_no_content_is_lost_without_the_owners_choice():
     for copies in product((GONE, EMPTY, SHORT, FULL, ROTTEN, NEWER), repeat=3):
         if len(set(copies)) > 1 and (node := choose({"x": by_node(*copies)}).get("x")):
             winner = by_node(*copies)[node]
-            assert winner != GONE or sorted(copies) == [GONE, GONE, EMPTY]  # the remains of a failed upload
+            assert winner != GONE or sorted(copies) == [EMPTY, GONE, GONE]  # the remains of a failed upload
             assert winner.size == max(copy.size for copy in copies)
 
 

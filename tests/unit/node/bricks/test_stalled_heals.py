@@ -97,7 +97,10 @@ def test_folder_that_stays_in_an_index_is_a_stall_but_a_busy_file_is_not(tmp_pat
         handle.unlink()
         handle.symlink_to("../../00/00/parent/files")
     detector = stalled_heals.StallDetector(LocalBrick("a", str(tmp_path), "volume"))
-    assert [detector.detect_stall(), detector.detect_stall()] == [False, is_folder]
+    assert not detector.detect_stall()
+    os.utime(handle, (1, 1), follow_symlinks=False)
+    assert detector.detect_stall() == is_folder
+    assert detector.detect_stall() == (is_folder or index == "xattrop")
     entry.unlink()
     assert not detector.detect_stall()
 

@@ -1,7 +1,6 @@
 """The guard queries Corosync less while the cluster is calm."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
@@ -40,7 +39,7 @@ def test_quorum_is_polled_less_often_only_while_all_nodes_are_up_and_corosync_lo
     library.peers, library.number = [both, both, both, both, one_lost], 1
     monkeypatch.setattr(votequorum.ctypes, "CDLL", lambda _name: library)
     quorum = guard.QuorumMonitor(replace(VALUES, detection=8.0))
-    quorum.departures = SimpleNamespace(update_from_log=iter([False, True, False, False, False]).__next__, names=set())
+    quorum.departures.update_from_log = iter([False, True, False, False, False]).__next__
     quorum._start_connection_cleanup = lambda _: None
     monkeypatch.setattr(guard.time, "monotonic", iter([1, 2, 3, 100, 101, 102, 103]).__next__)
     monkeypatch.setattr(guard.time, "sleep", sleeps.append)

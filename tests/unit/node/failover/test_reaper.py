@@ -100,7 +100,7 @@ def test_tcp_connections_to_a_lost_node_are_destroyed_and_their_count_is_logged(
     output = 'printf "ESTAB 0 0 a b\\nESTAB 0 0 a c\\n"'
     fake_program(tmp_path, "ss", f'echo "$*" >> {tmp_path}/done\n{output}')
     destroy_connections("nodoha3", "10.0.0.135")
-    assert (tmp_path / "done").read_text() == "-H -t -K dst 10.0.0.135\n"
+    assert (tmp_path / "done").read_text() == "-H -t -K dst 10.0.0.135 and sport != :694 and dport != :694\n"
     assert capsys.readouterr().out == "nodoha3 (10.0.0.135) is lost: 2 connections to it destroyed\n"
 
 

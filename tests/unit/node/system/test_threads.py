@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-from webha_node.system import commands
-
 # In a process of its own, because gevent turns this one's threads into greenlets.
 LIST_INHERITED_FILES = """
 import os, sys, threading
@@ -21,6 +19,15 @@ start_isolated_thread(hold_file)
 opened.wait()
 os.system("ls -l /proc/self/fd/")
 """
+RUN_UNKILLABLE_COMMAND = """
+import subprocess
+from webha_node.system.commands import run
+
+survivors = []
+subprocess.Popen.kill = lambda process: survivors.append(process)
+print(run("sleep", "600", seconds=0.1).returncode, survivors[0].poll())
+survivors[0].terminate()
+"""
 
 
 def test_file_of_an_isolated_thread_is_not_inherited_by_other_threads_commands(tmp_path):
@@ -30,12 +37,5 @@ def test_file_of_an_isolated_thread_is_not_inherited_by_other_threads_commands(t
     assert "heartbeat" not in listing
 
 
-def test_command_that_cannot_be_killed_still_times_out(monkeypatch):
-    survivors = []
-    monkeypatch.setattr(subprocess.Popen, "kill", lambda process: survivors.extend([process]))
-    try:
-        assert commands.run("sleep", "600", seconds=0.1).returncode == commands.EXIT_TIMED_OUT
-        assert survivors[0].poll() is None
-    finally:
-        survivors[0].terminate()
-        survivors[0].wait()
+def test_command_that_cannot_be_killed_still_times_out():
+    assert subprocess.check_output([sys.executable, "-c", RUN_UNKILLABLE_COMMAND], text=True) == "124 None\n"

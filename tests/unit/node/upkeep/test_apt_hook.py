@@ -20,7 +20,11 @@ def run_hook(tmp_path, monkeypatch):
     def run(status, *, upgrade=True, archive="/bin/sh"):
         fake_program(tmp_path, "pgrep", f"exit {0 if upgrade else 1}")
         text = render(
-            "vip/apt.conf.j2", archive=archive, program=f"sh -c 'exit {status}'", refused=apt_hook.NO_TURN_EXIT_STATUS
+            "vip/apt.conf.j2",
+            archive=archive,
+            is_daily=True,
+            program=f"sh -c 'exit {status}'",
+            refused=apt_hook.NO_TURN_EXIT_STATUS,
         )
         return subprocess.run(["sh", "-c", re.search(r'\{ "(.*)"; \};', text)[1]], check=False).returncode
 
