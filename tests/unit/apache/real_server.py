@@ -239,6 +239,7 @@ def _start_daemon(stack: ExitStack, folder: Path, *command: str) -> subprocess.P
 def _write_files(server: Server) -> None:
     server.write(str(live.STATUS_PAGE_PATH), "the state")
     server.publish("index.php", "the site")
+    Path(f"{server.folder}{VOLUME}").mkdir(parents=True, exist_ok=True)
     htpasswd = server.write(STATUS_HTPASSWD_PATH, render_htpasswd())
     os.chown(htpasswd, 0, WWW_DATA.pw_gid)
     htpasswd.chmod(0o640)

@@ -12,6 +12,7 @@ from ..prepared import prepare
 from ..settings.drawn_data import DEFAULTS
 
 COMBINED_OPERATION = "Packages: all steps' packages"
+LAST = "VIP: packages for evictions and security updates"
 STEPS = ["Galera: packages", "Apache: packages", "Cluster: packages", "Gluster: packages"]
 
 
@@ -32,15 +33,15 @@ def record_packages(file, **settings):
 @pytest.mark.parametrize(
     ("settings", "steps"),
     [
-        ({}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
-        ({"firewall": False}, ["Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"]),
+        ({}, ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic", LAST]),
+        ({"firewall": False}, ["Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic", LAST]),
         (
             {"wsrep_sst_method": "rsync"},
-            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic"],
+            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, "Backup: restic", LAST],
         ),
         (
             {"backups": False},
-            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS],
+            ["Firewall: packages", "Network: packages", COMBINED_OPERATION, *STEPS, LAST],
         ),
     ],
 )

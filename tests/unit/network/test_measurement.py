@@ -21,7 +21,7 @@ report["is_udp_received"] = bool(packets.exchange_datagrams("127.0.0.1", ["127.0
 assert not select.select([glusterd, transfer], [], [], 0)[0], "a daemon has seen a connection"
 print(json.dumps(report))
 """
-ALL_PORTS = ["4444", "4567", "4568", "8083", "24007", "49152-60999"]
+ALL_PORTS = ["694", "4444", "4567", "4568", "8083", "24007", "49152-60999"]
 
 
 def measure(rule: str, setup: str = ":") -> paths.PathReport:

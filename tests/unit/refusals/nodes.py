@@ -36,6 +36,7 @@ _NOT_CAPTURED = (
     "table copies",
     "slow node",
     "evicted",
+    "lacking",
     "capacity",
     "updates",
     "checks",
