@@ -165,7 +165,8 @@ def test_status_shows_a_single_cause_if_no_node_answers():
 
 
 @pytest.mark.parametrize(
-    ("record", "cause", "task"), [("slow_node", "is so slow", "evict"), ("evicted_node", "is evicted", "back")]
+    ("record", "cause", "task"),
+    [("slow_node", "all writes wait for {}", "evict"), ("evicted_node", "{} is evicted", "back")],
 )
 @pytest.mark.parametrize("has_answered", [True, False])
 def test_status_suggests_evicting_a_slow_node_and_readmitting_an_evicted_one_but_never_replacing_it(
@@ -174,7 +175,7 @@ def test_status_suggests_evicting_a_slow_node_and_readmitting_an_evicted_one_but
     nodes = build_healthy_nodes() | ({} if has_answered else {C: None})
     nodes[A] = replace(nodes[A], recorded=replace(nodes[A].recorded, **{record: C}))
     screen = format_screen(nodes)
-    assert screen[0].startswith(f"cause {C} {cause}")
+    assert screen[0].startswith(f"cause {cause.format(C)}")
     assert screen[1].endswith(f"tasks/{task}.py --data node={C}")
     report = build_report(nodes, EXPECTED)
     assert not report.healthy
