@@ -44,6 +44,7 @@ def assert_evicted_and_back(site: Site, kind: str, role: str, fault: str) -> Non
 
 
 @pytest.mark.core
+@pytest.mark.any_release
 def test_active_node_with_a_frozen_disk_is_evicted_and_returns_without_losing_a_write(site: Site) -> None:
     assert_evicted_and_back(site, "disk-frozen", "active", "its disk hangs")
 
