@@ -6,6 +6,7 @@ from webha.deployment import run as deployment
 from webha.replace.decisions import find_absence_problems
 from webha.replace.facts import ClusterMembership
 from webha.run import arguments, context, outcome, summary, survey
+from webha.run.refusal import refuse_run
 from webha_node.system.task_commands import NeededNodes
 
 
@@ -31,12 +32,13 @@ def tolerate_absent_nodes() -> None:
         deployment.require_majority_deploy(failure)
     settings = context.get_settings()
     limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
-    survey.run_preflight_check(
-        lambda memberships: (problems := find_absence_problems(absent, memberships)) and [*problems, *limit_advice],
+    memberships = survey.query_all_nodes(  # not a preflight check, which lets the first node's task go on
         ClusterMembership(),
         volume=settings.gluster_volume,
         brick=settings.gluster_brick,
         root=settings.volume_mount,
         vip=settings.active_address,
     )
+    if problems := find_absence_problems(absent, memberships):
+        refuse_run(*problems, *limit_advice)
     summary.add_final_note(f"This run left out {', '.join(names)}. A node serves only once it has caught up.")
