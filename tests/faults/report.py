@@ -81,7 +81,7 @@ A fault's name says which nodes are affected: the node that serves the site (`ac
 | `apache-parent-killed` | Only Apache's parent process is killed. |
 | `apache-broken` | Apache is killed, and an invalid configuration file prevents its restart. |
 | `mount-killed` | The Gluster client process that mounts the volume is killed. |
-| `disk-throttled`, `disk-frozen` | The node's disk hangs: it holds the writes that a process waits for, or all writes. |
+| `disk-throttled`, `disk-frozen` | The node's disk holds the writes that a process waits for, or all writes. |
 | `disk-slow` | The node's disk completes two writes a second. |
 | `slow` | The node gets only 3% of one CPU core. |
 | `paused` | The whole node is frozen for the given time. |
