@@ -30,15 +30,16 @@ def list_bans() -> list[str]:
     return sorted(nodes.on(RUNNING, "cibadmin -Q -o constraints | grep -oP 'webha-behind\\.\\K[\\w.]+' || :").split())
 
 
-def switch_off() -> None:
-    nodes.lab("cut", DOWN)
+def switch_off(node: str = DOWN) -> None:
+    nodes.lab("cut", node)
+    others = set(nodes.ADDRESSES) - {node}
     is_lost = "gluster pool list | grep -c Disconnected || :"
-    nodes.wait_until(lambda: {nodes.on(name, is_lost) for name in (RUNNING, "nodoha3")} == {"1"}, 90, "it is noticed")
+    nodes.wait_until(lambda: {nodes.on(name, is_lost) for name in others} == {"1"}, 90, "it is noticed")
     nodes.wait_until(lambda: "<title>" in nodes.page(), 60, "the site is served")
 
 
-def switch_on() -> None:
-    nodes.lab("boot", DOWN)
+def switch_on(node: str = DOWN) -> None:
+    nodes.lab("boot", node)
     nodes.wait_for_healthy_cluster(400)
 
 
@@ -80,6 +81,12 @@ def test_deploy_without_a_node_refuses_to_restart_mariadb_and_keeps_that_node_ou
     assert "it was down when the settings changed: run webha deploy" in " ".join(sites.run("status", code=1).split())
     nodes.on(RUNNING, f"crm_attribute -N {DOWN} -n webha-ready -l reboot -v 5000; crm_resource --wait")
     assert nodes.find_active_node() != DOWN
+    switch_off("nodoha3")  # the deploy that lets a node serve again does not need all others either
+    try:
+        sites.run("deploy", *MEMORY)
+        assert list_bans() == ["settings.nodoha3"]
+    finally:
+        switch_on("nodoha3")
     sites.run("deploy", *MEMORY)
     assert list_bans() == []
     assert nodes.on(DOWN, "grep -rl 333M /etc/webha /etc/php || :")

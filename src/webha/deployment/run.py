@@ -77,7 +77,8 @@ def require_majority_deploy(login_failure: str) -> None:
 def is_caught_up(ban: behind.Ban) -> bool:
     """Return True if this run, once it has reached its last step, has given a node what it has missed."""
     steps, names = _get_keeper().step_starts.get(host.name, ()), context.list_run_names()
-    if not scopes.is_whole_deploy([step for step, _ in steps]):
+    # Only a whole deploy runs without a node. The steps that it skips have had no change since the ban.
+    if not (ban.node in names if context.lacks_nodes() else scopes.is_whole_deploy([step for step, _ in steps])):
         return False
     is_same_machine = ban.node in names and ban.node not in context.get_new_node_names()
     return not (is_same_machine and ban.cleaned_site in context.get_settings().by_site)
@@ -269,12 +270,13 @@ class _RecordKeeper:
         """Remove the bans that last only as long as the run, and the new ones of a run that has changed nothing."""
         needless = () if entry.changed or entry.unfinished else self.new_ban_ids
         lifted = [ban for ban in self.bans if ban.kind == behind.RUN or ban.id in needless]
-        if lifted:
-            self.nodes.send(self.nodes.names[:1], absent_nodes.build_delete_command(lifted))
+        command = absent_nodes.build_delete_command(lifted)
+        if lifted and all(self.nodes.send([name], command) for name in self.nodes.names):  # until one succeeds
+            summary.add_final_note(f"When all nodes are back, run {TaskHint('deploy')}, so that all may serve again.")
         for ban in self.bans:
             if ban not in lifted and ban.kind != behind.RELEASE:
-                command = ban.describe(self.settings.cluster_name)[1]
-                summary.add_final_note(f"When {ban.node} is back, run {command}. It serves nothing until then.")
+                hint = ban.describe(self.settings.cluster_name)[1]
+                summary.add_final_note(f"When {ban.node} is back, run {hint}. It serves nothing until then.")
 
     def finish_changes(self, entry: JournalEntry) -> None:
         """Record what the run has applied, also on nodes that are new or were down."""

@@ -10,6 +10,7 @@ from webha_node.failover.vitals import DISK_HANGS, DISK_SLOW, NO_CPU
 from webha_node.values import select_valid_values
 
 DATABASE_STALLS, SILENT, BRICK_SLOW, ANSWERS_LATE = "database-stalls", "silent", "brick-slow", "answers-late"
+PROOF_SECONDS = 20.0  # for which a readiness score lasts; webha-ready renews it every five seconds
 FIRST_DELAY_SECONDS, MAX_DELAY_SECONDS = 30.0, 3600.0  # for which an evicted node must be free of symptoms
 
 
@@ -68,6 +69,8 @@ class Report:
     is_busy: bool = True
     obstacle: str = "its state is not known yet"  # why it could not go on without another node
     pending: Mapping[str, int] | None = None  # the files that each node's brick lacks; None without a working brick
+    may_serve: bool = True  # False if it is out of service, or has missed a command
+    has_quorum: bool = False  # always measured
 
     def encode(self) -> bytes:
         return f"{json.dumps(asdict(self))}\n".encode()
@@ -88,6 +91,8 @@ def decode_report(line: bytes) -> Report | None:
             bool(fields["is_busy"]),
             str(fields["obstacle"]),
             fields["pending"] and {name: int(count) for name, count in fields["pending"].items()},
+            bool(fields["may_serve"]),
+            bool(fields["has_quorum"]),
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         return None
@@ -115,10 +120,7 @@ def find_fault(node: str, reports: Mapping[str, Report], max_seconds: float = fl
 
 
 def find_obstacle(node: str, nodes: Collection[str], members: Collection[str], reports: Mapping[str, Report]) -> str:
-    """Return why the other nodes could not go on without ``node``, or an empty string.
-
-    A write needs a majority of the bricks, so whatever a remaining brick lacks is noted on another remaining one.
-    """
+    """Return why the other nodes could not go on without ``node``, or an empty string."""
     others = [name for name in nodes if name != node]
     if 2 * len(others) <= len(nodes):
         return "the other nodes are no majority"
@@ -127,7 +129,13 @@ def find_obstacle(node: str, nodes: Collection[str], members: Collection[str], r
             return f"{name} is not in the cluster" if name not in members else f"{name} does not report its state"
         if reports[name].obstacle:
             return f"{name} could not take over: {reports[name].obstacle}"
-    heal_reports = {name: pending for name in others if (pending := reports[name].pending)}
+    if not any(reports[name].may_serve for name in others):
+        return "no other node may take the virtual IP"
+    return _find_volume_obstacle({name: pending for name in others if (pending := reports[name].pending)})
+
+
+def _find_volume_obstacle(heal_reports: Mapping[str, Mapping[str, int]]) -> str:
+    """A write needs a majority of the bricks, so whatever a remaining brick lacks is noted on another remaining one."""
     brick_nodes = {name for pending in heal_reports.values() for name in pending}
     if 2 * len(heal_reports) <= len(brick_nodes) or not heal_reports:
         return "the volume would lose its majority"

@@ -114,7 +114,8 @@ class Evictor:
     def _describe_need(self, node: str, reports: Mapping[str, Report], members: set[str] | None) -> str:
         """Return why the other nodes are better off with the evicted one, or an empty string."""
         if members is None:
-            return "the other nodes have lost their majority"
+            has_majority = any(report.has_quorum for name, report in reports.items() if name != node)
+            return "" if has_majority else "the other nodes have lost their majority"
         for name in sorted(members & reports.keys() - {node, self.name}):
             if reports[name].eviction.node != node:  # a node that reaches only some members disturbs them all
                 return f"{name} does not shut it out"
@@ -146,8 +147,10 @@ class Evictor:
             has_trouble = any(report.symptoms or report.outliers for report in (own, *peers.values()))
             is_thorough, is_shut_out = has_trouble or bool(self.decision.node), self.shut_out_since is not None
             own = reporter.build_report(now, lateness, is_thorough=is_thorough, is_shut_out=is_shut_out)
+            members = get_members()
+            own = replace(own, has_quorum=members is not None)
             try:
-                self.run_round(now, peers | {self.name: own}, get_members())
+                self.run_round(now, peers | {self.name: own}, members)
             except OSError as error:  # the next round tries again
                 if str(error) != last_error:
                     print(last_error := str(error), flush=True)

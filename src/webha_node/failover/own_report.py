@@ -5,12 +5,11 @@ import time
 from dataclasses import replace
 
 from webha_node.failover import vitals
-from webha_node.failover.eviction_rules import DATABASE_STALLS, Report
+from webha_node.failover.eviction_rules import DATABASE_STALLS, PROOF_SECONDS, Report
 from webha_node.gluster import former_port, verification
 from webha_node.system import maintenance, readiness
 from webha_node.system.readiness import ReadinessReport
 
-PROOF_SECONDS = 20.0  # webha-ready proves every five seconds that it is still checking
 BUSY_HOLD_SECONDS = 10.0
 _PROBED_FOLDERS = ("/var/lib/mysql", "/var/log")
 _COMPLETE_STATES = ("Synced", "Donor/Desynced")  # a donor may be the one that the faulty node keeps waiting
@@ -51,7 +50,8 @@ class OwnReporter:
             return replace(report, obstacle="it has trouble too")
         if not is_thorough:
             return report
-        return replace(report, obstacle=_find_obstacle(findings), pending=self._read_heals())
+        is_banned = bool(findings and findings.is_behind) or self._name in maintenance.read_out_of_service_nodes()
+        return replace(report, obstacle=_find_obstacle(findings), pending=self._read_heals(), may_serve=not is_banned)
 
     def _read_heals(self) -> dict[str, int] | None:
         heals = verification.parse_heartbeat(self._name, 0, verification.read_heal_report())

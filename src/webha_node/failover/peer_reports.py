@@ -12,7 +12,7 @@ from contextlib import suppress
 from functools import partial
 from typing import NoReturn
 
-from webha_node.failover.eviction_rules import SILENT, Report, decode_report
+from webha_node.failover.eviction_rules import PROOF_SECONDS, SILENT, Report, decode_report
 from webha_node.system.reachability import GUARD_PORT
 
 SILENCE_SECONDS = 3.0
@@ -59,7 +59,7 @@ class ReportExchange:
         reports = {}
         for peer, (line, received_at) in self._lines.copy().items():
             if now - received_at >= SILENCE_SECONDS:
-                reports[peer] = Report({SILENT: now - received_at}, proves_readiness=False)
+                reports[peer] = Report({SILENT: now - received_at}, proves_readiness=now - received_at < PROOF_SECONDS)
             elif report := decode_report(line):
                 reports[peer] = report
         return reports

@@ -46,11 +46,13 @@ class Work(NamedTuple):
 
 
 def read_total_work(device: int) -> Work:
-    """Return the counters of a disk and of the CPUs. A file system such as ZFS has none."""
-    work = Work()
+    """Return the counters of a disk and of the CPUs. Btrfs and ZFS do not name their disk, so all disks count."""
+    work, own_stat = Work(), BLOCK_DEVICES_DIR / f"{os.major(device)}:{os.minor(device)}/stat"
     with suppress(OSError):  # Documentation/block/stat.rst
-        stat = (BLOCK_DEVICES_DIR / f"{os.major(device)}:{os.minor(device)}/stat").read_text(encoding="ascii").split()
-        work = Work(int(stat[0]), int(stat[2]) * _SECTOR_BYTES, int(stat[4]), int(stat[6]) * _SECTOR_BYTES)
+        paths = [own_stat] if own_stat.exists() else BLOCK_DEVICES_DIR.glob("*/stat")
+        rows = [path.read_text(encoding="ascii").split() for path in paths]
+        reads, read_sectors, writes, sectors = (sum(int(row[column]) for row in rows) for column in (0, 2, 4, 6))
+        work = Work(reads, read_sectors * _SECTOR_BYTES, writes, sectors * _SECTOR_BYTES)
     with suppress(OSError):  # usage_usec would include the time that a hypervisor has stolen
         times = dict(map(str.split, CPU_STAT_PATH.read_text(encoding="ascii").splitlines()))
         work = work._replace(cpu_seconds=(int(times["user_usec"]) + int(times["system_usec"])) / 1e6)

@@ -65,7 +65,7 @@ def run_in_turn(
 
 def _find_problems(values: Values) -> list[str]:
     """A node that has returned during a command lacks that command's lock, and knows of it only by its ban."""
-    late_nodes = sorted({ban.node for ban in behind.read_bans()})
+    late_nodes = [name for name in values.nodes if behind.read_bans(name)]
     return [f"{name} has missed a command" for name in late_nodes] or health.find_cluster_problems(values)
 
 

@@ -136,6 +136,14 @@ def test_administrators_eviction_spreads_and_lasts_until_it_is_ended(cluster):
     assert cluster.run(1) == {}
 
 
+def test_node_whose_own_corosync_is_down_does_not_end_an_eviction_that_a_majority_keeps(cluster):
+    cluster.current, cluster.decisions["web1"] = "web1", Eviction(1, "web3")
+    reports = {"web1": HEALTHY, "web2": replace(HEALTHY, has_quorum=True, eviction=Eviction(1, "web3"))}
+    for second in range(60):
+        cluster.guards["web1"].run_round(cluster.now + second, reports, None)
+    assert cluster.decisions["web1"].node == "web3"
+
+
 def test_eviction_ends_when_a_second_node_is_lost(cluster):
     cluster.strike("web3")
     assert cluster.run(7) == EVICTED
@@ -177,6 +185,8 @@ def test_node_that_all_writes_wait_for_is_evicted_unless_it_is_busy(cluster, own
             {"pending": {"web1": 1, "web2": 0, "web3": 0}},
             "it may have the only copy of some files",
         ),
+        ({"may_serve": False}, {}, ""),
+        ({"may_serve": False}, {"may_serve": False}, "no other node may take the virtual IP"),
         ({"pending": None}, {}, "the volume would lose its majority"),
         ({}, {"obstacle": "its database is not synced"}, "web2 could not take over: its database is not synced"),
     ],

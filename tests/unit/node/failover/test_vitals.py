@@ -45,7 +45,8 @@ def test_disk_stays_slow_from_its_first_slow_write_until_its_next_fast_one(tmp_p
     assert starts[2] is None
 
 
-def test_work_is_measured_from_the_kernels_counters_over_the_last_seconds(tmp_path, monkeypatch):
+@pytest.mark.parametrize("device", [1, 77], ids=["its own disk", "Btrfs or ZFS"])
+def test_work_is_measured_from_the_kernels_counters_over_the_last_seconds(tmp_path, monkeypatch, device):
     monkeypatch.setattr(vitals, "BLOCK_DEVICES_DIR", tmp_path)
     monkeypatch.setattr(vitals, "CPU_STAT_PATH", tmp_path / "cpu.stat")
     (tmp_path / "0:1").mkdir()
@@ -54,7 +55,7 @@ def test_work_is_measured_from_the_kernels_counters_over_the_last_seconds(tmp_pa
         writes = 100 * min(second, 5) + 2 * second
         (tmp_path / "0:1/stat").write_text(f" 31420 6387 1064428 13785 {writes} 167653 {8 * writes} 151663 0 0 0\n")
         (tmp_path / "cpu.stat").write_text(f"usage_usec {second}000000\nuser_usec {second}00000\nsystem_usec 5\n")
-        rate = meter.measure_rate(1, second)
+        rate = meter.measure_rate(device, second)
     assert rate == pytest.approx(Work(0, 0, 2, 2 * 4096, 0.1))
 
 
@@ -84,8 +85,9 @@ def test_peer_that_stops_sending_is_silent_and_one_that_does_not_listen_is_unkno
 
     try:
         assert wait_until(has_arrived, 60, 0.05)
-        (later,) = reader.read_reports(time.monotonic() + 10).values()
-        assert (list(later.symptoms), later.proves_readiness) == ([SILENT], False)
+        for pause, is_proven in ((5, True), (21, False)):
+            (later,) = reader.read_reports(time.monotonic() + pause).values()
+            assert (list(later.symptoms), later.proves_readiness) == ([SILENT], is_proven)
     finally:
         for connection in (sender._server, *sender._listeners):
             connection.close()
