@@ -1,4 +1,4 @@
-"""What a run may change while a node is down, and how that node is kept from serving until it has caught up."""
+"""Absent nodes: what a run may change while one is down, and how it is kept from serving until it has caught up."""
 
 from collections.abc import Collection, Iterable
 from shlex import join

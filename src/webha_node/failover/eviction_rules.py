@@ -57,7 +57,7 @@ class Eviction:
 
 @dataclass(frozen=True)
 class Report:
-    """What a node's guard tells the others."""
+    """The report on a node's health that its guard sends to the other guards."""
 
     symptoms: Mapping[str, float] = field(default_factory=dict)  # each with its duration in seconds
     proves_readiness: bool = True
