@@ -14,7 +14,7 @@ Options:
     --data live=True                         on bare machines, go live at once instead of staying quiet
     --data empty_files=True                  let empty uploads of an unverified point replace files that have content
 
-A part, a table or a path can also be restored while one node is down. See docs/restore.md.
+While a node is down, it restores only the data, and deploys nothing. See docs/restore.md.
 """
 
 from webha.apache.site_files import render_site_description
@@ -33,9 +33,10 @@ from webha.steps.proxy import render_on_active_node
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
-is_full_restore = selection.keys() <= {"point", "until"}
 options = {**selection, "empty_files": data.empty_files}
 context.validate_settings()
+# A full restore includes a deploy of the first steps, which needs all nodes.
+is_full_restore = selection.keys() <= {"point", "until"} and not context.list_unreachable_nodes()
 context.get_run().restores_site = is_full_restore
 
 if not is_full_restore:

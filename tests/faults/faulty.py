@@ -7,28 +7,30 @@ let it in again. With the harmless kinds, it must evict nobody.
 import argparse
 import itertools
 import json
+import re
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import partial
 from typing import Any
 
 from lab import disk, disk_faults, limits, visitor
 from lab.layout import NODES
 from tests.faults import measure, scenarios
-from tests.faults.audit import audit
+from tests.faults.audit import FOLDER, audit
 from tests.faults.comparison import run_benchmark
 from tests.faults.failover import browse, find_nodes
 from tests.faults.fault_actions import run_lab_command, wait
 from tests.faults.ledger import describe_damage
-from tests.faults.node_commands import BY_NAME, map_nodes, query_node, status
+from tests.faults.node_commands import BY_NAME, map_nodes, query_node, start_task
 from tests.faults.node_recorder import record_nodes
 from tests.faults.site import Site
-from tests.lab import nodes
+from tests.lab import nodes, orders
 from webha_node.failover import eviction
 
 RECOVERY_SECONDS = 420
+STATUS_START_SECONDS = 15  # after the fault; an earlier status would take the shared CPUs from the failover
 _READ_FINDING = f"cat {eviction.MARKER_PATH} {eviction.SUSPECT_PATH} 2>/dev/null"
 Injector = Callable[[str], AbstractContextManager[None]]
 
@@ -77,6 +79,24 @@ def stall_without_spare(name: str) -> Iterator[None]:
         run_lab_command("boot", spare)
 
 
+@contextmanager
+def work_on_slow_disks(name: str) -> Iterator[None]:
+    """Limit all disks to 100 IOPS while a brick heals, Drupal rebuilds its caches, and the sites are backed up."""
+    active, folder = nodes.find_active_node(), f"{FOLDER}/healed"
+    nodes.on(name, "systemctl stop webha-docroot.timer webha-docroot.service; pkill -x glusterfsd")
+    nodes.on(
+        active, f"mkdir {folder}; for i in $(seq 300); do head -c 200k /dev/urandom > {folder}/$i; done", timeout=300
+    )
+    with stall_all_disks(name, iops=100):
+        nodes.on(name, "gluster volume start fs_ha force; systemctl start webha-docroot.timer")
+        for task in (("drush", "--data", "run=cache:rebuild", "--data", "site=main"), ("backup",)):
+            process = start_task(*task, "-y")
+            output = process.communicate()[0]
+            assert process.returncode == 0, output
+        yield
+    nodes.on(active, f"rm -r {folder}", timeout=300)
+
+
 FAULTS: dict[str, Injector] = {
     "disk-throttled": stall_disk,
     "disk-frozen": partial(stall_disk, freezes=True),
@@ -87,7 +107,7 @@ HARMLESS: dict[str, Injector] = {
     "brief-stalls": stall_briefly,
     "shared-stall": stall_all_disks,
     "shared-freeze": partial(stall_all_disks, freezes=True),
-    "shared-100-iops": partial(stall_all_disks, iops=100),
+    "shared-100-iops": work_on_slow_disks,
     "stall-without-spare": stall_without_spare,
 }
 
@@ -106,15 +126,17 @@ def forget_evictions() -> None:
 
 
 def _observe_fault(name: str, struck: float) -> dict[str, Any]:
-    """Wait until another node names the faulty one, and run the status."""
+    """Run the status, and note when it first names the node and a fault, and what its report says."""
+    time.sleep(max(0.0, struck + STATUS_START_SECONDS - time.monotonic()))
     observer = next(other for other in nodes.ADDRESSES if other != name)
     wait(lambda: query_node(observer, _READ_FINDING, 10).startswith(f"{name}\n"), 90, f"{name} to be named", 0.5)
-    named_at = time.monotonic()
-    text = status()[1]
+    with start_task("status") as process:
+        lines = [(time.monotonic() - struck, line.strip()) for line in process.stdout]
+    findings = [(round(seconds, 1), line) for seconds, line in lines if re.search(f"{name}[^.]*, because ", line)]
     return {
-        "named_after_s": round(named_at - struck, 1),
-        "status_took_s": round(time.monotonic() - named_at, 1),
-        "status": [line.strip() for line in text.splitlines() if "evicted, because" in line or "wait for" in line][:1],
+        "status_named_after_s": findings[0][0] if findings else None,
+        "status_ended_after_s": round(lines[-1][0], 1),
+        "status": [line for _, line in findings if line.startswith("cause")],
     }
 
 
@@ -158,6 +180,18 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
     }
 
 
+def run_fault_with_shop(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any]:
+    """Run a fault while a customer also places orders in the site shop."""
+    with orders.place_orders(2) as customers:
+        result = run_fault(site, kind, role, seconds)
+    lost = set(customers.confirmed) - orders.list_orders()
+    return result | {
+        "orders": len(customers.confirmed),
+        "orders_failed": len(customers.failures),
+        "orders_lost": len(lost),
+    }
+
+
 @contextmanager
 def prepare_site(rate: float) -> Iterator[Site]:
     """Give the nodes their own disks, and add the client's page to the first site."""
@@ -179,11 +213,13 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=180, help="the length of the fault")
     parser.add_argument("--times", type=int, default=5, help="runs of each")
     parser.add_argument("--rate", type=float, default=10, help="the client's requests per second")
+    parser.add_argument("--shop", action="store_true", help="also place orders in the WordPress site shop")
     arguments = parser.parse_args()
     roles = [arguments.role] if arguments.role else ["passive", "active"]
-    with prepare_site(arguments.rate) as site:
+    run = run_fault_with_shop if arguments.shop else run_fault
+    with prepare_site(arguments.rate) as site, orders.publish_order_page() if arguments.shop else nullcontext():
         for _, kind, role in itertools.product(range(arguments.times), arguments.kinds, roles):
-            print(json.dumps(run_fault(site, kind, role, arguments.seconds)), flush=True)
+            print(json.dumps(run(site, kind, role, arguments.seconds)), flush=True)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """Record what the client was told about its files, and compare every brick with that record."""
 
 import hashlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from tests.faults.node_commands import map_nodes, query_node
@@ -78,9 +78,9 @@ class Ledger:
                 problems[name] = "back after deletion" if allowed == {None} else labels.get(checksum, "wrong content")
         return {Damage(place, problem, f"{self.folder}/{name}") for name, problem in problems.items()}
 
-    def check_bricks(self) -> set[Damage]:
+    def check_bricks(self, nodes: Collection[str] = ADDRESSES) -> set[Damage]:
         """Compare the bricks with the ledger and with each other. Unlike a read of the mount, this heals nothing."""
-        listings = map_nodes(ADDRESSES, lambda node: read_checksums(node, self.folder.replace(DOCROOT, BRICK, 1)))
+        listings = map_nodes(nodes, lambda node: read_checksums(node, self.folder.replace(DOCROOT, BRICK, 1)))
         damage = {item for node, listing in listings.items() for item in self.compare(f"brick of {node}", listing)}
         reported = {item.path for item in damage}
         return damage | {item for item in find_differences(self.folder, listings) if item.path not in reported}

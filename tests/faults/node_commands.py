@@ -66,16 +66,26 @@ def map_nodes(names: Iterable[str], query: Callable[[str], Answer]) -> dict[str,
         return dict(zip(node_names, pool.map(query, node_names), strict=True))
 
 
+def start_task(task: str, *options: str) -> "subprocess.Popen[str]":
+    """Start a task on the lab's cluster. All its output goes to ``stdout``."""
+    return subprocess.Popen(
+        _build_task_command(task, *options),
+        cwd=os.environ.get("WEBHA_LAB_FOLDER", ROOT),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
+
+
+def _build_task_command(task: str, *options: str) -> list[str]:
+    pyinfra = [str(ROOT / "script" / "lab"), "run", "pyinfra", "inventory.py"]
+    return [*pyinfra, f"tasks/{task}.py", *options, *topology.list_data_arguments()]
+
+
 def status(seconds: float = 90) -> tuple[int, str]:
     """Return the exit code and output of tasks/status.py."""
-    command = [
-        str(ROOT / "script" / "lab"),
-        "run",
-        "pyinfra",
-        "inventory.py",
-        "tasks/status.py",
-        *topology.list_data_arguments(),
-    ]
+    command = _build_task_command("status")
     try:
         result = subprocess.run(
             command,

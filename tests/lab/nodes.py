@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -160,9 +160,9 @@ def on(name: str, command: str, check: bool = True, timeout: float = 300) -> str
     return lab("ssh", name, command, check=check, timeout=timeout).strip()
 
 
-def everywhere(command: str) -> dict[str, str]:
-    with ThreadPoolExecutor(len(ADDRESSES)) as pool:
-        return dict(zip(ADDRESSES, pool.map(lambda name: on(name, command), ADDRESSES), strict=True))
+def everywhere(command: str, names: Collection[str] = ADDRESSES) -> dict[str, str]:
+    with ThreadPoolExecutor(len(names)) as pool:
+        return dict(zip(names, pool.map(lambda name: on(name, command), names), strict=True))
 
 
 def boot_packaged_nodes(suite: str) -> None:
@@ -179,13 +179,10 @@ def get_active_address() -> str:
     return {topology.PUBLIC: topology.PUBLIC_VIP, topology.ROUTED: MARKER_ADDRESS}.get(topology.get_topology(), VIP)
 
 
-def find_active_node() -> str:
+def find_active_node(names: Collection[str] = ADDRESSES) -> str:
     """Return the node that has the virtual IP. Raises StopIteration if there is none."""
-    return next(
-        name
-        for name, output in everywhere(f"ip -4 -o address show | grep -cF ' {get_active_address()}/' || :").items()
-        if output == "1"
-    )
+    counts = everywhere(f"ip -4 -o address show | grep -cF ' {get_active_address()}/' || :", names)
+    return next(name for name, count in counts.items() if count == "1")
 
 
 # The directories that a deploy, packages, their scripts or their daemons may write to.

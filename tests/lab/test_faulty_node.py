@@ -3,6 +3,7 @@
 ``WEBHA_LAB_FOLDER`` works as in test_power_cuts.py.
 """
 
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,12 +13,15 @@ from lab import limits
 from lab.layout import NODES
 from lab.patience import get_timeout_factor
 from tests.faults import faulty
+from tests.faults.audit import FOLDER as FAULTS_FOLDER
 from tests.faults.failover import find_nodes
-from tests.faults.node_commands import query_node
+from tests.faults.ledger import BRICK
+from tests.faults.node_commands import query_node, status
 from tests.faults.site import Site
 from tests.lab import nodes
 from tests.lab.test_power_cuts import FOLDER
 from webha_node.failover.eviction import READ_MARKER_COMMAND
+from webha_node.system.disk_space import DATABASE_FREE_MB
 
 pytestmark = [] if FOLDER else [pytest.mark.needs("deployed")]
 needs_throttle = pytest.mark.skipif(not limits.can_throttle_disk(NODES[0]), reason="needs blkio in cgroup v1")
@@ -95,6 +99,27 @@ def test_address_leaves_a_node_whose_readiness_service_hangs() -> None:
     finally:
         nodes.on(active, "systemctl kill -s CONT webha-ready")
     nodes.wait_for_healthy_cluster()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("site")
+def test_healing_pauses_before_it_fills_a_database_disk_and_goes_on_when_there_is_space() -> None:
+    active, passive = find_nodes()
+    folder, filler = f"{FAULTS_FOLDER}/large", "/var/tmp/filler"  # noqa: S108 (on a node)
+    read_free_mb = "df -BMB --output=avail /var/lib/mysql | tr -dc 0-9"
+    nodes.on(passive, f"fallocate -l $(( $({read_free_mb}) - 700 ))MB {filler}; sleep 6")
+    try:
+        nodes.on(active, f"mkdir {folder}; for i in $(seq 70); do yes | head -c 10MB > {folder}/$i; done")
+        nodes.wait_until(lambda: f"{passive} gets no new files" in " ".join(status()[1].split()), 180, "the pause", 5)
+        time.sleep(35)  # longer than the time between two attempts to heal
+        assert int(nodes.on(passive, read_free_mb)) > DATABASE_FREE_MB
+        assert not nodes.find_health_problem()
+    finally:
+        nodes.on(passive, f"rm {filler}")
+    nodes.wait_for_healthy_cluster(300)
+    copy = folder.replace(nodes.DOCROOT, BRICK)
+    assert set(nodes.everywhere(f"cat {copy}/* | wc -c").values()) == {"700000000"}
+    nodes.on(active, f"rm -r {folder}")
 
 
 def test_uploads_answer_503_while_the_volume_has_no_majority() -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 from tests.lab import nodes
 from tests.sequence import lab_folder, plan
 from tests.sequence.lab_driver import LOG, REPOSITORY_DIR, LabDriver
-from tests.sequence.lab_steps import LabSequence
 from tests.sequence.model import LIVE, STAGING
+from tests.sequence.outage_steps import OutageSequence
 
 PASSED_PAIRS_FILE = lab_folder.FOLDER / "passed-pairs"  # the next plans on this cluster prefer other pairs
 
@@ -26,6 +26,8 @@ def parse_arguments() -> argparse.Namespace:
     )
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--commands", type=int, default=40, help="the number of commands that change data")
+    parser.add_argument("--off", type=int, default=4, metavar="N", help="the commands for which a node is off")
+    parser.add_argument("--on", type=int, default=8, metavar="N", help="the commands between two such outages")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run a plan that an earlier run printed")
     arguments = parser.parse_args()
     if not arguments.deploy and not (REPOSITORY_DIR.exists() and lab_folder.FOLDER.exists()):
@@ -55,7 +57,7 @@ def run_plan(driver: LabDriver, steps: list[plan.Step]) -> None:
     if lab_folder.change_settings(further_sites=lab_folder.FURTHER_SITES):  # an earlier plan failed halfway
         driver.run_successfully("deploy")
     driver.clear_history()
-    sequence, passed = LabSequence(driver), []
+    sequence, passed = OutageSequence(driver), []
     try:
         for step in steps:
             print(f"# {time.strftime('%T')} step {len(passed) + 1} of {len(steps)}: {step}", flush=True)
@@ -77,7 +79,7 @@ def main() -> None:
         steps = plan.parse_plan(arguments.replay.read_text())
     else:
         steps = plan.build_plan(arguments.seed, list_missing_pairs(), ("kill", "power-cut"), arguments.commands)
-        steps = plan.add_folder_switches(steps)
+        steps = plan.add_outages(plan.add_folder_switches(steps), arguments.off, arguments.on)
     print("# The plan. To repeat it, save these lines for --replay.", *steps, sep="\n", flush=True)
     run_plan(driver, steps)
     print(json.dumps({"commands": len(plan.list_commands(steps)), "missing_pairs": sorted(list_missing_pairs())}))

@@ -25,6 +25,7 @@ class Driver(Protocol):
 
     sites: Sequence[str]
     repository: Repository
+    lacks_node: bool  # a node is off
     uploads_path: str  # the folder with the model's files, as ``restore --path`` takes it
 
     def run(self, *arguments: str) -> Result:

@@ -14,7 +14,7 @@ from lab import access, network
 from lab.layout import SHARE_DIR
 from lab.patience import scale_timeout
 from tests.faults.restore_points import TARGET
-from tests.lab.nodes import DOCROOT, VIP, find_active_node, find_gluster_problem, lab, on, wait_until
+from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, find_active_node, find_gluster_problem, lab, on, wait_until
 from tests.sequence.driver import Result
 from tests.sequence.lab_folder import (
     ADDED_PLUGIN,
@@ -71,8 +71,13 @@ class LabDriver:
 
     def __init__(self) -> None:
         self.folder = FOLDER  # of the admin whose turn it is
+        self.running = sorted(ADDRESSES)  # the nodes that are on
         self._may_be_locked = True
         self._cookie: tuple[str, ...] = ()  # a visitor who has just written gets past the page cache
+
+    @property
+    def lacks_node(self) -> bool:
+        return len(self.running) < len(ADDRESSES)
 
     @property
     def repository(self) -> Repository:
@@ -85,9 +90,9 @@ class LabDriver:
 
     def run_in_second_folder(self, *arguments: str) -> Result:
         """Run a command in the outdated folder, and check that it has not reconfigured the cluster."""
-        before = set(on("nodoha", _HASH_CONFIGURATION).splitlines())
+        before = set(on(self.running[0], _HASH_CONFIGURATION).splitlines())
         result = self._run_in(SECOND_FOLDER, *arguments)
-        changed = before ^ set(on("nodoha", _HASH_CONFIGURATION).splitlines())
+        changed = before ^ set(on(self.running[0], _HASH_CONFIGURATION).splitlines())
         assert not changed, f"the second folder has changed {changed}:\n{result.output}"
         return result
 
@@ -106,7 +111,11 @@ class LabDriver:
         assert result.code == 0, result.output
 
     def interrupt(self, fault: str, site: str, *arguments: str) -> None:
-        node, root, process = find_active_node(), get_site_root(DOCROOT, site), start_command(*arguments, "-y")
+        node, root, process = (
+            find_active_node(self.running),
+            get_site_root(DOCROOT, site),
+            start_command(*arguments, "-y"),
+        )
         has_begun = f"[ -s {root}/{REPLACEMENT_MARKER} ] || grep -qs '\"updating\"' {root}/.webha-releases/journal.json"
         delay = 0 if arguments[0] == "update" else 0.3
         on(node, f"until {has_begun}; do sleep 0.05; done; sleep {delay}; pkill -STOP -f {_NODE_PROGRAMS}")
@@ -164,6 +173,11 @@ class LabDriver:
         fields = json.loads(body)
         return Content(**fields | {"release": Release(*fields["release"])})
 
+    def read_identity(self, site: str) -> list[str]:
+        """Return the node that serves the site, and its code, settings and secrets. It is empty without an answer."""
+        status, body = self._request(site, "identify", "past the page cache")
+        return json.loads(body) if status == "200" else []
+
     def wait_for_content(self, site: str, expected: Content) -> Content | None:
         deadline = time.monotonic() + _PAGE_CACHE_SECONDS
         while (seen := self.visit(site)) not in (expected, None) and time.monotonic() < deadline:
@@ -172,7 +186,9 @@ class LabDriver:
 
     def _run_sql(self, site: str, statements: str) -> list[str]:
         database = "drupal" if site == LIVE else f"site_{site}"
-        return on("nodoha", f"mariadb -NB {database} -e {shlex.quote(f'SET wsrep_sync_wait=15; {statements}')}").split()
+        return on(
+            self.running[0], f"mariadb -NB {database} -e {shlex.quote(f'SET wsrep_sync_wait=15; {statements}')}"
+        ).split()
 
     def read_tables(self, site: str) -> Tables:
         return {
@@ -194,7 +210,7 @@ class LabDriver:
 
     def write_key(self, site: str, key: str) -> None:
         path = f"{get_site_root(DOCROOT, site)}/.webha-site/wp-config.local.php"
-        on("nodoha", f"printf %s {shlex.quote(format_local_settings(key))} > {path}")
+        on(self.running[0], f"printf %s {shlex.quote(format_local_settings(key))} > {path}")
 
     def prepare_source(self, release: Release, row: str) -> tuple[str, ...]:
         (SOURCE / "version.txt").write_text(release.version)
@@ -212,5 +228,5 @@ class LabDriver:
             for table in self.read_tables(site):
                 self.drop_table(site, table)
             paths = ".webha-site/uploads/sequence .webha-releases/{journal.json,imported.json,*.sql.gz}"
-            on(find_active_node(), f"cd {get_site_root(DOCROOT, site)} && rm -rf {paths}")
+            on(find_active_node(self.running), f"cd {get_site_root(DOCROOT, site)} && rm -rf {paths}")
         self._cookie = ("-b", CACHE_BYPASS_COOKIE)

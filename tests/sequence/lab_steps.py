@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from lab.patience import scale_timeout
 from tests.faults.ledger import BRICK, Ledger, describe_damage
-from tests.lab.nodes import ADDRESSES, DOCROOT, find_active_node, on, wait_until
+from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
 from tests.lab.publisher import publish_plugin, run_publisher
 from tests.sequence import lab_folder
 from tests.sequence.lab_driver import finish_command, start_command
@@ -32,7 +32,7 @@ class LabSequence(Sequence):
             ledger = Ledger(f"{get_site_root(DOCROOT, name)}/.webha-site/uploads/sequence")
             for file in FILES:
                 ledger.expect(file, site.content.files.get(file))
-            findings += describe_damage(ledger.check_bricks())
+            findings += describe_damage(ledger.check_bricks(self.driver.running))
         return findings
 
     def deploy(self, name: str, number: int) -> None:
@@ -68,9 +68,10 @@ class LabSequence(Sequence):
         self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
 
     def repair(self, name: str, number: int) -> None:
-        """Empty the site's uploads on one or two bricks, and repair them."""
+        """Empty the site's uploads on some bricks, and repair them."""
         folder = f"{get_site_root(BRICK, name)}/.webha-site/uploads/sequence"
-        for node in sorted(ADDRESSES)[number % 3 :][:2]:
+        running = self.driver.running
+        for node in running[number % len(running) :][: len(running) - 1]:
             on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec truncate -s 0 {{}} +")
         self.run(name, "repair")
 

@@ -95,6 +95,22 @@ def add_folder_switches(steps: Iterable[Step]) -> list[Step]:
     return result
 
 
+def add_outages(steps: Iterable[Step], length: int, pause: int) -> list[Step]:
+    """Return the plan with a node that is off for ``length`` commands, after every ``pause`` commands with all."""
+    result, commands, is_off = [], 0, False
+    for step in steps:
+        if is_command := bool(list_commands([step])):
+            phase, commands = commands % (pause + length), commands + 1
+            if phase == pause:
+                result.append(Step("switch-off", step.site, step.number))
+            is_off = phase >= pause
+        result.append(step._replace(fault="kill") if is_off and step.fault else step)  # a cut would end the majority
+        if is_command and is_off and phase == pause + length - 1:
+            result.append(Step("switch-on", step.site))
+            is_off = False
+    return [*result, Step("switch-on", LIVE)] if is_off else result
+
+
 def _choose_commands(random: Random, missing: set[Pair], length: int | None) -> list[str]:
     kinds = ["backup"]
     while len(kinds) < length if length else missing:

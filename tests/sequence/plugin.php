@@ -47,9 +47,14 @@ function sequence_read(): array {
     return ['tables' => (object) $tables, 'files' => (object) $files, 'release' => $release, 'key' => $key];
 }
 
+function sequence_identify(): array {
+    $code = [file_get_contents(ABSPATH . 'version.txt'), is_dir(WP_PLUGIN_DIR . '/patched')];
+    return [gethostname(), ...$code, ini_get('max_input_vars'), hash('sha256', DB_PASSWORD . wp_salt())];
+}
+
 // This is late enough for the maintenance mode and the page cache to apply.
 add_filter('template_include', function ($template) {
-    if (!in_array($_GET['sequence'] ?? '', ['read', 'insert', 'drop', 'write'], true)) {
+    if (!in_array($_GET['sequence'] ?? '', ['read', 'identify', 'insert', 'drop', 'write'], true)) {
         return $template;
     }
     exit(json_encode(('sequence_' . $_GET['sequence'])(...$_POST['arguments'] ?? [])));

@@ -224,7 +224,7 @@ class Sequence:
         """Interrupt a command, check that nobody sees half of its work, and return the advised command."""
         self.driver.interrupt(self._step.fault, name, *arguments)
         self._may_lack_logs |= self._step.fault == "power-cut"
-        if name == STAGING and self._step.number % 2:
+        if name == STAGING and self._step.number % 2 and not self.driver.lacks_node:
             rotation = self.driver.run("rotate", "--part", "database")
             assert rotation.code == 0, rotation.output
         seen = self.driver.visit(name)

@@ -64,14 +64,25 @@ def start_step(step: str) -> tuple[Node, ...]:
 
 def require_majority_deploy(login_failure: str) -> None:
     """Raise PyinfraError unless this deploy can do without the nodes that are down."""
-    keeper, absent = _get_keeper(), context.get_run().absent_nodes
-    if keeper.record is None or keeper.record.version != get_package_version():
-        reason = "The first deploy" if keeper.record is None else "An upgrade of pyinfra-webha"
-        state.failed_hosts |= set(map(inventory.get_host, absent)) if login_failure else set()
-        login_failure = login_failure or f"This run leaves out {', '.join(absent)}."
-        raise PyinfraError(f"{login_failure} {reason} needs all nodes.")
-    if refusals := absent_nodes.describe_refused_changes(keeper.changing_paths, absent):
+    keeper = _get_keeper()
+    require_deployed_cluster(login_failure, "The first deploy")
+    if keeper.record and keeper.record.version != get_package_version():
+        raise _build_absence_error(login_failure, "An upgrade of pyinfra-webha")
+    if refusals := absent_nodes.describe_refused_changes(keeper.changing_paths, context.get_run().absent_nodes):
         refuse_run(*refusals)
+
+
+def require_deployed_cluster(login_failure: str, activity: str) -> None:
+    """Raise PyinfraError if the nodes that answer are bare, so that ``activity`` would have to set up all nodes."""
+    if _get_keeper().record is None:
+        raise _build_absence_error(login_failure, activity)
+
+
+def _build_absence_error(login_failure: str, activity: str) -> PyinfraError:
+    absent = context.get_run().absent_nodes
+    state.failed_hosts |= set(map(inventory.get_host, absent)) if login_failure else set()
+    login_failure = login_failure or f"This run leaves out {', '.join(absent)}."
+    return PyinfraError(f"{login_failure} {activity} needs all nodes.")
 
 
 def is_caught_up(ban: behind.Ban) -> bool:

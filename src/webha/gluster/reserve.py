@@ -5,10 +5,10 @@ from shlex import quote
 
 from webha.ground import probe
 from webha.ground.fact import Probe
+from webha_node.system.disk_space import compute_database_margin
 
 OPTION, DEFAULT_PERCENT = "storage.reserve", 1
-# Gluster checks the space every five seconds, so this also covers what a site writes in that time.
-_MARGIN_BYTES, _MIN_SHARE, _MAX_SHARE = 1_000_000_000, 0.01, 0.1
+_MAX_ROOT_SHARE = 0.1
 
 
 def choose_percent(disk_bytes: int, root_bytes: int) -> int:
@@ -16,8 +16,8 @@ def choose_percent(disk_bytes: int, root_bytes: int) -> int:
 
     MariaDB cannot use those, but Gluster counts them as free (f_bfree in posix_disk_space_check).
     """
-    margin = max(_MIN_SHARE, min(_MAX_SHARE, _MARGIN_BYTES / disk_bytes))
-    return ceil(100 * (margin + min(_MAX_SHARE, root_bytes / disk_bytes)))
+    reserve = compute_database_margin(disk_bytes) + min(_MAX_ROOT_SHARE * disk_bytes, root_bytes)
+    return ceil(round(100 * reserve / disk_bytes, 6))
 
 
 class NeededReserve(Probe[int]):

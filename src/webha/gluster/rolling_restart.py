@@ -26,6 +26,7 @@ from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, RUNTIME_DIR, build_program_command
 from webha.ground.scripts import load_script
 from webha.run import remote
+from webha_node.gluster import heal_pause
 from webha_node.protocol import DrainAddress
 from webha_node.system.hints import TaskHint
 
@@ -89,7 +90,7 @@ release_vip() {{ {build_program_command("departure")}; }}
 {load_script("gluster/remount", NODE_ARCHIVE=NODE_ARCHIVE, STATUS_COMMAND=TaskHint("status"))}
 """
 _QUERY_VOLUME_SCRIPT = 'timeout 25 gluster --mode=script volume info "$1" 2>&1 || :'
-_STOP_SELF_HEAL_DAEMON_SCRIPT = "pkill -f '^/usr/sbin/glusterfs .*glustershd' || :; sleep 0.3"
+_STOP_SELF_HEAL_DAEMON_SCRIPT = f"pkill -f '{heal_pause.DAEMON_PATTERN}' || :; sleep 0.3"
 _CLIENT_CONNECTED_CHECK = """
 pid=$(pgrep -U0 -n -f "^/usr/sbin/glusterfs .* $1\\$") || exit 1
 [ "$(ss -Htnp state established | grep "pid=$pid," | awk '{ print $4 }' | grep -v ':24007$' | sed 's/:[0-9]*$//' | \

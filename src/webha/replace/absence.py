@@ -30,6 +30,8 @@ def tolerate_absent_nodes() -> None:
     absent = {node.name: node.address for node in deployment.start_command() if node.name in names}
     if arguments.get_scope() is None:
         deployment.require_majority_deploy(failure)
+    elif arguments.get_deploy_files() == ["restore.py"]:
+        deployment.require_deployed_cluster(failure, "A restore onto bare machines")
     settings = context.get_settings()
     limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
     memberships = survey.query_all_nodes(  # not a preflight check, which lets the first node's task go on

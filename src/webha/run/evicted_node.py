@@ -1,6 +1,7 @@
 """Leave an evicted node out of a run, or refuse the run. Such a node may answer over SSH, but has no current data."""
 
 import gevent
+from gevent.event import AsyncResult
 from pyinfra import logger
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
@@ -18,7 +19,7 @@ from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMA
 from webha_node.system.hints import TaskHint
 from webha_node.system.task_commands import NeededNodes
 
-_TIMEOUT_SECONDS, _POLL_SECONDS = 30, 1.5
+_TIMEOUT_SECONDS, _FIRST_POLL_SECONDS, _POLL_SECONDS, _MAX_POLLS = 30, 0.2, 2.0, 60
 
 
 class EvictedNode(Probe[str]):
@@ -54,16 +55,31 @@ def leave_out_or_refuse(state: State) -> None:
     get_run().evicted_node = node.name
 
 
-def wait_until_named(node: Host) -> bool:
-    """Return True as soon as another node has found this one faulty. With a hung disk, a login may never end."""
-    command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
-    while True:
-        gevent.sleep(_POLL_SECONDS)
-        for witness in (other for other in list_nodes(node.state) if other.connected):
-            found = parse_faulty_node("\n".join(run_or_none(witness, command, _POLL_SECONDS) or ()))
-            if found.name == node.name:
-                logger.info("%s", f"The status does not wait for {node.name}: {found.fault or 'it is evicted'}.")
-                return True
+class FaultWatch:
+    """The status's watch for a node that the others have found faulty. It says so at once, before the other checks."""
+
+    def __init__(self) -> None:
+        self._found = AsyncResult()
+
+    def wait_until_named(self, node: Host) -> bool:
+        """Return whether this is the faulty node, once there is one. With a hung disk, a login may never end."""
+        return bool(self._found.get() == node.name)
+
+    def start(self, witness: Host) -> None:
+        gevent.spawn(self._poll, witness)
+
+    def _poll(self, witness: Host) -> None:
+        command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
+        for _ in range(_MAX_POLLS):
+            gevent.sleep(_FIRST_POLL_SECONDS)
+            if self._found.ready() or not witness.connected:
+                return
+            found = parse_faulty_node("\n".join(run_or_none(witness, command, _TIMEOUT_SECONDS) or ()))
+            if found.name and not self._found.ready():
+                cause = f"is faulty, because {found.fault}" if found.fault else "is evicted"
+                logger.info("%s", f"{found.name} {cause}. The status does not wait for it.")
+                self._found.set(found.name)
+            gevent.sleep(_POLL_SECONDS)
 
 
 def build_refusal(name: str) -> PyinfraError:

@@ -103,12 +103,14 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
     banner_watchdog = gevent.spawn_later(
         SSH_BANNER_TIMEOUT_SECONDS, lambda: _has_sent_banner(connector) or gevent.kill(greenlet, timeout)
     )
-    fault_watchdog = gevent.spawn(evicted_node.wait_until_named, connector.host)
+    fault_watch = get_run().get_part(evicted_node.FaultWatch)
+    fault_watchdog = gevent.spawn(fault_watch.wait_until_named, connector.host)
     fault_watchdog.link_value(lambda job: job.value is True and gevent.kill(greenlet, timeout))
     start_time = time.monotonic()
     try:
         with timeout:
             connect(connector)
+        fault_watch.start(connector.host)
     except gevent.Timeout as expired:
         if expired is not timeout:
             raise

@@ -167,8 +167,9 @@ class Status(ParallelProbe[NodeStatus]):
         glusterd has one lock for the whole pool, so each node delays the query that takes it according to ``turn``.
         :meth:`plan_retry` sets ``only`` and ``seconds`` for a retry.
         """
-        # The clock is read after all other queries: the more recent the reading, the more accurate the comparison.
-        clock = probe.build_script({"clock": "date +%s.%N"})
+        # These come last. A node may be found faulty while the others wait for it, and the clocks are compared later.
+        markers = {"slow node": eviction.READ_SUSPECT_COMMAND, "evicted": eviction.READ_MARKER_COMMAND} if peers else {}
+        closing_script = probe.build_script({**markers, "clock": "date +%s.%N"})
         query_timeout = seconds // 2 if only else seconds
         holds_query = f"ip -4 -o address show | grep -cF ' {vip}/'"
         page_check = (f"{holds_query} >/dev/null || exit 0; " if interface else "") + PAGE_CHECK_COMMAND
@@ -218,8 +219,6 @@ class Status(ParallelProbe[NodeStatus]):
             queries["web tier"] = WebConfiguration().command()
             queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders, max_age)
         if peers:
-            queries["slow node"] = eviction.READ_SUSPECT_COMMAND
-            queries["evicted"] = eviction.READ_MARKER_COMMAND
             queries["lacking"] = f"cat {verification.HEAL_REPORT_PATH} 2>/dev/null || :"
             # The programs of earlier releases lack these two.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
@@ -239,10 +238,10 @@ class Status(ParallelProbe[NodeStatus]):
         if only:
             return (
                 f"{probe.build_parallel_script({name: queries[name] for name in only}, seconds, PARALLEL_RETRIES)}\n"
-                f"{clock}"
+                f"{closing_script}"
             )
         queries[LATENCY_QUERY] = 'read now _ < /proc/uptime; echo "$begun $now"'
-        return f"{probe.build_parallel_script(queries, seconds)}\n{clock}"
+        return f"{probe.build_parallel_script(queries, seconds)}\n{closing_script}"
 
     def plan_retry(self, output: list[str], previous_arguments: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Return the arguments for retrying the queries that timed out, or None if no retry is due.

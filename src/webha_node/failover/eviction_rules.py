@@ -65,12 +65,13 @@ class Report:
     outliers: Mapping[str, float] = field(default_factory=dict)  # the node that they wait for, and since when
     vote: str = ""  # the node that it would evict
     eviction: Eviction = field(default_factory=Eviction)
+    has_quorum: bool = False
+    is_short_of_space: bool = False  # see webha_node.gluster.heal_pause
     # The rest is measured only while some node has trouble.
     is_busy: bool = True
     obstacle: str = "its state is not known yet"  # why it could not go on without another node
     pending: Mapping[str, int] | None = None  # the files that each node's brick lacks; None without a working brick
     may_serve: bool = True  # False if it is out of service, or has missed a command
-    has_quorum: bool = False  # always measured
 
     def encode(self) -> bytes:
         return f"{json.dumps(asdict(self))}\n".encode()
@@ -88,11 +89,12 @@ def decode_report(line: bytes) -> Report | None:
             {name: float(seconds) for name, seconds in fields["outliers"].items()},
             str(fields["vote"]),
             Eviction(**select_valid_values(Eviction, fields["eviction"])),
+            bool(fields["has_quorum"]),
+            bool(fields["is_short_of_space"]),
             bool(fields["is_busy"]),
             str(fields["obstacle"]),
             fields["pending"] and {name: int(count) for name, count in fields["pending"].items()},
             bool(fields["may_serve"]),
-            bool(fields["has_quorum"]),
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         return None

@@ -11,6 +11,7 @@ from webha_node.failover.eviction import FaultyNode
 from webha_node.failover.eviction_rules import FAULTS, Eviction, Report
 from webha_node.failover.own_report import OwnReporter
 from webha_node.failover.peer_reports import ReportExchange
+from webha_node.gluster import heal_pause
 from webha_node.system import attributes
 from webha_node.system.commands import start_detached
 
@@ -19,6 +20,7 @@ READMIT_SECONDS = 15.0  # for which a reason to let a faulty node in must last; 
 FORGET_SECONDS = 86400.0  # without an eviction, after which the next one counts as the first
 LOG_INTERVAL_SECONDS = 600.0
 EXPIRY_INTERVAL_SECONDS, SUSPECT_INTERVAL_SECONDS, FILTER_INTERVAL_SECONDS = 5.0, 1.0, 5.0
+PAUSE_INTERVAL_SECONDS = 0.9
 
 
 class Evictor:
@@ -58,6 +60,9 @@ class Evictor:
             self._judge_nodes(now, reports, members or set())
         if members is not None:
             self._expire_scores(now, reports, members)
+        short_nodes = [name for name, report in reports.items() if report.is_short_of_space]
+        if short_nodes and self._is_due("pause", now, PAUSE_INTERVAL_SECONDS):
+            heal_pause.pause_healing(short_nodes)
 
     def _leave_cluster(self) -> None:
         """End this node's half of the connections. glusterd would notice their loss only after the node's return."""

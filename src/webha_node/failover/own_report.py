@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from webha_node.failover import vitals
 from webha_node.failover.eviction_rules import DATABASE_STALLS, PROOF_SECONDS, Report
-from webha_node.gluster import former_port, verification
+from webha_node.gluster import former_port, heal_pause, verification
 from webha_node.system import maintenance, readiness
 from webha_node.system.readiness import ReadinessReport
 
@@ -19,7 +19,7 @@ class OwnReporter:
     """The source of this node's reports."""
 
     def __init__(self, name: str, volume: str, brick: str) -> None:
-        self._name, self._volume = name, volume
+        self._name, self._volume, self._brick = name, volume, brick
         self._disk = vitals.DiskProbe((*_PROBED_FOLDERS, f"{brick}/.glusterfs"))
         self._cpu, self._meter = vitals.CpuProbe(), vitals.WorkMeter()
         self._started_at, self._busy_until = time.monotonic(), 0.0
@@ -48,6 +48,7 @@ class OwnReporter:
         )
         if symptoms:  # the disk must not be read
             return replace(report, obstacle="it has trouble too")
+        report = replace(report, is_short_of_space=heal_pause.is_short_of_space(self._brick))
         if not is_thorough:
             return report
         is_banned = bool(findings and findings.is_behind) or self._name in maintenance.read_out_of_service_nodes()

@@ -6,6 +6,7 @@ webha-docroot.timer runs the keeper (through :mod:`webha_node.site.docroot_servi
   without a majority of bricks reports the same error and is left alone. So is a slow client, which may be waiting for a
   peer.
 - It restarts this node's brick if the process has died. glusterd does that only when glusterd itself starts.
+- It restarts the self-heal daemon if that has died, or after a pause (:mod:`webha_node.gluster.heal_pause`).
 - It restarts a brick that runs but that clients cannot find. After a power cut on all nodes, glusterd was observed to
   start a brick twice at once and then never to know its port ("Online Y", "TCP Port N/A"). Clients that had already
   found the brick stay connected, but no other client finds it. `gluster volume start force` does not help until the
@@ -36,7 +37,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from webha_node.gluster import former_port, heal_report
+from webha_node.gluster import former_port, heal_pause, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.system import commands, maintenance, vip
 from webha_node.system.hints import TaskHint
@@ -49,6 +50,7 @@ CHECKS_PER_PROCESS, CHECK_INTERVAL_SECONDS = 90, 10.0
 # The number of consecutive failed checks, ten seconds apart, that triggers a repair. A working client tries to
 # reconnect every three seconds.
 FAILED_CHECK_LIMIT = 2
+RETRY_CHECKS = 12  # between attempts to start the self-heal daemon, which the owner may have turned off
 FAILED_CLIENT_CHECK_LIMIT = 3  # leaves a returning node time to restart its brick and to relay the former port
 # The limit doubles, up to this value, each time a client restart does not help. Otherwise the virtual IP would move
 # from node to node forever.
@@ -93,10 +95,8 @@ class DocrootKeeper:
         self._healthy_clients: dict[str, frozenset[str] | None] = {}
         self._brick_pid = ""  # The brick's process at the last healthy check.
         self._log_size = 0  # Of glusterd's log, which grows when glusterd forgets the volume.
-        # The patterns are anchored, so that a process that reads glustershd.log is not mistaken for the self-heal
-        # daemon.
         self.client_patterns = {
-            "self-heal": "^/usr/sbin/glusterfs .*glustershd",
+            "self-heal": heal_pause.DAEMON_PATTERN,
             "mount": f"^/usr/sbin/glusterfs .* {re.escape(values.root)}$",
         }
 
@@ -277,6 +277,11 @@ class DocrootKeeper:
                 self.force_start_volume(f"the self-heal daemon is restarted, {reason}")
         return connected_clients
 
+    def restart_self_heal_daemon(self, *, has_brick: bool) -> None:
+        is_missing = has_brick and not self.find_newest_client_pid("self-heal") and not heal_pause.read_short_nodes()
+        if update_failure_counter("daemon", is_missing) % RETRY_CHECKS == FAILED_CHECK_LIMIT:
+            self.force_start_volume("the self-heal daemon does not run")
+
     def is_still_healthy(self) -> bool:
         """Return True if nothing has changed since a check that found no problem.
 
@@ -325,6 +330,7 @@ class DocrootKeeper:
         volume_exists = (GLUSTERD_VOLUMES_DIR / self.values.volume).is_dir()
         if update_failure_counter("brick", not brick_pids and bool(has_id) and volume_exists) >= FAILED_CHECK_LIMIT:
             self.force_start_volume("this node's brick does not run")
+        self.restart_self_heal_daemon(has_brick=bool(brick_pids))
         clients = self.restart_stuck_clients()
         if brick_pids and has_id and not (lacks_port or is_forgotten) and len(clients) == len(self.client_patterns):
             self._healthy_clients, self._brick_pid, self._log_size = clients, brick_pids[-1], _read_log_size()

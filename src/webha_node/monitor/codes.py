@@ -109,6 +109,9 @@ KINDS = {
     "public-link": Kind("vip", ERROR, "the public network is not reached", "no llega a la red pública"),
     "volume": Kind("gluster", ERROR, "the site's files do not answer", "los ficheros del sitio no responden"),
     "volume-full": Kind("gluster", ERROR, "no space for uploads", "no hay espacio para subir ficheros"),
+    "heal-paused": Kind(
+        "gluster", ERROR, "no space for a copy of the files", "no hay espacio para copiar los ficheros"
+    ),
     "gluster-peer": Kind("gluster", ERROR, "Gluster has rejected a node"),
     "brick-away": Kind(
         "gluster", ERROR, "does not reach all copies of the files", "no llega a todas las copias de los ficheros"

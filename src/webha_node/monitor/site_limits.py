@@ -8,6 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
 
+from webha_node.gluster import heal_pause
 from webha_node.gluster.verification import PROBE_PREFIX
 from webha_node.monitor.space_users import describe_site_sizes
 from webha_node.monitor.state import Problem, create_problem
@@ -20,7 +21,7 @@ from webha_node.values import load_values
 from webha_node.web import fpm
 from webha_node.web.account import SITES_SLICE, Account
 
-CODES = ("site-limit", "site-closed", "volume-full")
+CODES = ("site-limit", "site-closed", "volume-full", "heal-paused")
 CGROUP_DIR, EVENTS_PATH = Path("/sys/fs/cgroup", SITES_SLICE), Path("/run/webha/site-limits.json")
 SOCKETS_PATH = Path("/proc/net/unix")
 REPORTED_SECONDS = 600
@@ -51,6 +52,9 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
     if _is_volume_full(volume):
         text = "the volume is full, so uploads fail" + (f". Its sites: {describe_site_sizes(brick)}" if names else "")
         yield create_problem("volume-full", text, f"du -hd 4 -t 100M --exclude=.glusterfs {brick}")
+    elif short_nodes := heal_pause.read_short_nodes():
+        text = f"{short_nodes} gets no new files, because the database needs the rest of its disk: free space there"
+        yield create_problem("heal-paused", text, "du -xhd 3 -t 200M /")
 
 
 def _is_volume_full(volume: str) -> bool:

@@ -13,6 +13,8 @@ from webha_node.system.refusal import ChangeRefusedError
 BLOCK_BYTES = 4096
 DATABASE_FREE_MB, DATABASE_FREE_INODES = 200, 500  # with less, the node is not ready, and MariaDB is not started
 _RESERVED_SHARE, _MAX_RESERVED_BYTES = 0.02, 2_000_000_000
+# Gluster checks the space every five seconds, so the margin also covers what a site writes in that time.
+_MARGIN_BYTES, _MIN_MARGIN_SHARE, _MAX_MARGIN_SHARE = 1_000_000_000, 0.01, 0.1
 
 
 class NoSpaceError(ChangeRefusedError):
@@ -44,6 +46,11 @@ def describe_database_shortage(directory: Path | str) -> str:
     if disk.f_files and disk.f_favail < DATABASE_FREE_INODES:
         return f"fewer than {DATABASE_FREE_INODES} inodes are free in {directory}"
     return ""
+
+
+def compute_database_margin(disk_bytes: int) -> float:
+    """Return the bytes that the volume leaves free for a database on the same disk."""
+    return max(_MIN_MARGIN_SHARE * disk_bytes, min(_MAX_MARGIN_SHARE * disk_bytes, _MARGIN_BYTES))
 
 
 def compute_reserve(disk_bytes: int) -> int:

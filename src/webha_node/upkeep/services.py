@@ -7,6 +7,7 @@ from pathlib import Path
 
 from webha_node.galera import grastate
 from webha_node.galera.machine import remove_blank_transaction_log
+from webha_node.gluster import heal_pause
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
@@ -21,7 +22,7 @@ APACHE_UNIT = "apache2.service"
 GRASTATE_FILE = Path("/var/lib/mysql/grastate.dat")
 # The bricks and self-heal daemons of all volumes, which glusterd starts. The docroot's client exits with its mount, and
 # other mounts are foreign.
-_GLUSTER_PROCESS_REGEX = "^/usr/sbin/glusterfsd |^/usr/sbin/glusterfs .*glustershd"
+_GLUSTER_PROCESS_REGEX = f"^/usr/sbin/glusterfsd |{heal_pause.DAEMON_PATTERN}"
 # Units that are never restarted, because that would log users out or kill the upgrade itself.
 _NEVER_RESTART_PATTERN = re.compile(r"(user@|getty@|serial-getty@|console-getty|webha-upkeep|apt-daily)")
 

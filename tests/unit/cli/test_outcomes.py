@@ -285,9 +285,15 @@ def test_partial_restore_is_refused_if_the_nodes_would_read_another_repository_t
     assert not outcome.has_changed
 
 
-def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_without_it_too(folder: Path) -> None:
-    command = COMMAND_BY_NAME["restore"]._replace(example="--part all --confirm hacloud")
-    outcome = run_command(folder, Fault(down=NAMES[2:]), "webha", command, "-y")
+@pytest.mark.parametrize(
+    ("fault", "options"),
+    [(Fault(down=NAMES[2:]), "--part all"), (Fault(down=NAMES[2:]), ""), (Fault(evicted=NAMES[2:]), "")],
+)
+def test_whole_site_can_be_restored_without_a_node_and_the_undo_command_works_without_it_too(
+    folder: Path, fault: Fault, options: str
+) -> None:
+    command = COMMAND_BY_NAME["restore"]._replace(example=f"{options} --confirm hacloud")
+    outcome = run_command(folder, fault, "webha", command, "-y")
     assert_ending(outcome, 0, "To undo the restore: webha restore --point 4e5f6a7b --part all --confirm hacloud")
 
 
@@ -303,8 +309,3 @@ def test_evicted_node_that_still_answers_is_left_out_or_named_in_a_refusal(folde
         assert outcome.exit_code == (0 if is_possible else 3), outcome.output
     assert "webha back nodoha3" in outcome.output
     assert not any(change.startswith("nodoha3") for change in outcome.changes)
-
-
-def test_full_restore_is_refused_while_a_node_is_evicted(folder: Path) -> None:
-    command = COMMAND_BY_NAME["restore"]._replace(example="--confirm hacloud")
-    assert_ending(run_command(folder, Fault(evicted=NAMES[2:]), "webha", command, "-y"), 3, "run webha back nodoha3")

@@ -45,6 +45,7 @@ class LocalDriver:
 
     sites = (LIVE, STAGING)
     uploads_path = WORDPRESS.uploads_url
+    lacks_node = False
 
     def __init__(self, folder: Path, repository: Repository) -> None:
         self.repository = repository

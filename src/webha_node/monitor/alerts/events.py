@@ -47,6 +47,7 @@ LOCAL_VIEW_CODES = (*NODE_DOWN_CODES, *SITE_DELAY_SECONDS)  # problems that each
 OTHER_DELAY_SECONDS = {
     "disk-full": (25.0, 60.0),
     "volume-full": (25.0, 60.0),
+    "heal-paused": (25.0, 60.0),
     "site-limit": (120.0, 300.0),
     "inodes-full": (25.0, 60.0),
     "node-certificate": (25.0, 25.0),
@@ -82,7 +83,7 @@ CLUSTER_WIDE_CODES = (
     *("fence-failed", "fence-device", "node-fenced", "backup-inconsistent", "node-certificate", "resource-failed"),
     *("uploads-local", "table-unsuitable", "site-interrupted", "site-incomplete", "front-page", "resource-missing"),
     *("gluster-peer", "backup-target", "version-insecure", "brick-differs", "backup-unverified", "prune-failed"),
-    *("volume-full", "site-closed", "site-limit", "site-quiet-visited", "mail-waiting"),
+    *("volume-full", "heal-paused", "site-closed", "site-limit", "site-quiet-visited", "mail-waiting"),
     *PATH_CODES,
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
