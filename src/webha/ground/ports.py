@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import Literal
 
+from webha_node.system.reachability import GLUSTERD_PORT, GUARD_PORT
+
 _MAX_PORT = 65535
 # IP protocol numbers (iana.org, "Protocol Numbers"). Numbers are used because nft only knows the names from
 # /etc/protocols.
@@ -28,7 +30,7 @@ _SOURCE_PATTERN = r"(?: from ([0-9A-Fa-f.:/]+))?"
 _PORT_RULE_PATTERN = re.compile(rf"(tcp|udp) (\d{{1,5}})(?:-(\d{{1,5}}))?{_SOURCE_PATTERN}", re.ASCII)
 _PROTOCOL_RULE_PATTERN = re.compile(rf"({'|'.join(PORTLESS_PROTOCOLS)}){_SOURCE_PATTERN}", re.ASCII)
 
-STORAGE_PORTS = (694, 4444, 4567, 4568, 24007)  # the guard's, Galera's and glusterd's, which no site may use
+STORAGE_PORTS = (GUARD_PORT, 4444, 4567, 4568, GLUSTERD_PORT)  # with Galera's; no site may use them
 
 
 @dataclass(frozen=True)

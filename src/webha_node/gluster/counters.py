@@ -12,11 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
-from webha_node.gluster import verification
+from webha_node.gluster import peers, verification
 from webha_node.system import files
 from webha_node.system.commands import capture_stdout, run
 from webha_node.system.hints import TaskHint
-from webha_node.system.reachability import GLUSTERD_PORT, probe_tcp_port
 
 OUTDATED_MARKER_PATH = Path("/var/lib/webha/gluster-outdated")  # glusterd does not start while this exists
 RELEASED_MARKER_PATH = Path("/var/lib/webha/gluster-released")  # the outdated brick runs, and a repair is unfinished
@@ -25,7 +24,6 @@ COUNTERS_NAME = f"{verification.BRICK_STATE_DIR}/counters.json"
 # (glusterd-handshake.c, build_volfile_path).
 PUBLISHED_PATH, _VOLFILE_ID = Path("/var/lib/glusterd/webha/webha-server.vol"), "gluster/webha"
 _GLUSTER_PROCESSES = ("-U0", "--ns", "1", "--nslist", "pid", "-x", "glusterfsd?")  # not those of containers
-_QUERY_ATTEMPTS = 3  # now and then, the gluster command fails on a remote TLS connection
 
 
 def read_counters(brick: Path) -> dict[str, int]:
@@ -118,11 +116,7 @@ def _mark_outdated() -> None:
 
 
 def _fetch_counters(node: str) -> dict[str, int]:
-    for _ in range(_QUERY_ATTEMPTS if probe_tcp_port(node, GLUSTERD_PORT, 1.3) else 0):
-        text = capture_stdout("gluster", "--mode=script", f"--remote-host={node}", "system::", "getspec", _VOLFILE_ID)
-        if counters := _parse_counters(text or ""):
-            return counters
-    return {}
+    return _parse_counters(peers.query_glusterd(node, "system::", "getspec", _VOLFILE_ID))
 
 
 def _parse_counters(text: str) -> dict[str, int]:

@@ -7,7 +7,6 @@ from webha_node.failover import eviction
 from webha_node.failover.eviction_rules import Eviction
 from webha_node.gluster import docroot, heal_report, verification
 from webha_node.system import maintenance, sql
-from webha_node.system.commands import run
 from webha_node.system.vip import VIP_RESOURCE
 from webha_node.upkeep import health, pacemaker
 from webha_node.upkeep.values import UpkeepError, Values
@@ -67,8 +66,8 @@ def move_address_away(_values: Values, node: str) -> str:
     if status is None:
         raise UpkeepError("Pacemaker does not answer: see crm_mon -1rf")
     if node in status.active.get(VIP_RESOURCE, ()):
-        standby = ("crm_standby", "--node", node, "--lifetime", "reboot")  # this ends when the node leaves
-        run(*standby, "--update", "on", seconds=pacemaker.COMMAND_TIMEOUT_SECONDS)
+        # This standby ends when the node leaves.
+        pacemaker.set_node_attribute(node, pacemaker.STANDBY_ATTRIBUTE, "on", pacemaker.UNTIL_REBOOT)
         try:
             pacemaker.wait_for_status(
                 lambda status: node not in status.active.get(VIP_RESOURCE, {node}),
@@ -76,7 +75,7 @@ def move_address_away(_values: Values, node: str) -> str:
                 f"the virtual IP to leave {node}",
             )
         except UpkeepError as error:
-            run(*standby, "--delete", seconds=pacemaker.COMMAND_TIMEOUT_SECONDS)
+            pacemaker.delete_node_attribute(node, pacemaker.STANDBY_ATTRIBUTE, pacemaker.UNTIL_REBOOT)
             raise UpkeepError(f"{node} is too slow to give up the virtual IP: switch it off instead") from error
     return ""
 

@@ -30,13 +30,17 @@ def take_out_of_service(values: Values, reason: str = "") -> str:
     except UpkeepError:
         pacemaker.delete_node_attribute(values.name, MAINTENANCE_ATTRIBUTE)  # nothing has changed
         raise
-    pacemaker.set_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, "on")
+    enter_standby(values, pacemaker.PERMANENT)
+    return ""
+
+
+def enter_standby(values: Values, lifetime: str) -> None:
+    pacemaker.set_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, "on", lifetime)
     pacemaker.wait_for_status(
         lambda status: not status.list_active_resources(values.name),
         STOP_TIMEOUT_SECONDS,
         f"all resources to stop on {values.name}",
     )
-    return ""
 
 
 def return_to_service(values: Values) -> str:
@@ -53,7 +57,8 @@ def return_to_service(values: Values) -> str:
         HEAL_TIMEOUT_SECONDS,
         f"{values.name} to be healthy",
     )
-    pacemaker.delete_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE)
+    for lifetime in (pacemaker.PERMANENT, pacemaker.UNTIL_REBOOT):
+        pacemaker.delete_node_attribute(values.name, pacemaker.STANDBY_ATTRIBUTE, lifetime)
     health.wait_until_no_problems(
         lambda: health.find_cluster_problems(values, absent_nodes),
         READY_TIMEOUT_SECONDS,

@@ -9,6 +9,7 @@ from webha_node.upkeep.values import UpkeepError
 
 STANDBY_ATTRIBUTE = "standby"  # Pacemaker's own attribute: no resource runs on a node in standby
 COMMAND_TIMEOUT_SECONDS = 30.0
+PERMANENT, UNTIL_REBOOT = "forever", "reboot"  # an attribute's lifetimes
 
 
 @dataclass(frozen=True)
@@ -43,14 +44,13 @@ def parse_status_xml(text: str) -> PacemakerStatus:
     )
 
 
-def set_node_attribute(node: str, name: str, value: str) -> None:
-    """Set a permanent attribute on a node."""
-    _change_node_attribute(node, name, "--update", value)
+def set_node_attribute(node: str, name: str, value: str, lifetime: str = PERMANENT) -> None:
+    _change_node_attribute(node, name, lifetime, "--update", value)
 
 
-def delete_node_attribute(node: str, name: str) -> None:
-    """Delete a permanent attribute of a node; it is not an error if the attribute is missing."""
-    _change_node_attribute(node, name, "--delete")
+def delete_node_attribute(node: str, name: str, lifetime: str = PERMANENT) -> None:
+    """Delete an attribute of a node; it is not an error if the attribute is missing."""
+    _change_node_attribute(node, name, lifetime, "--delete")
 
 
 def read_out_of_service_note(node: str) -> str | None:
@@ -62,14 +62,14 @@ def read_out_of_service_note(node: str) -> str | None:
         "--name",
         attributes.MAINTENANCE_ATTRIBUTE,
         "--lifetime",
-        "forever",
+        PERMANENT,
         "--query",
         "--quiet",
     )
     return (output or "").strip() or None
 
 
-def _change_node_attribute(node: str, name: str, *options: str) -> None:
+def _change_node_attribute(node: str, name: str, lifetime: str, *options: str) -> None:
     process = run(
         "crm_attribute",
         "--node",
@@ -77,7 +77,7 @@ def _change_node_attribute(node: str, name: str, *options: str) -> None:
         "--name",
         name,
         "--lifetime",
-        "forever",
+        lifetime,
         *options,
         seconds=COMMAND_TIMEOUT_SECONDS,
     )

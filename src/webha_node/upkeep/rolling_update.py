@@ -9,7 +9,16 @@ import json
 from dataclasses import dataclass
 
 from webha_node.system.hints import OptionHint
-from webha_node.upkeep import boot_loader, node_standby, outdated, pacemaker, packages, postponed_upgrades, services
+from webha_node.upkeep import (
+    boot_loader,
+    drain,
+    node_standby,
+    outdated,
+    pacemaker,
+    packages,
+    postponed_upgrades,
+    services,
+)
 from webha_node.upkeep.values import UpkeepError, Values
 
 REBOOT_IF_NEEDED, REBOOT_ALWAYS, REBOOT_NEVER = "needed", "always", "never"
@@ -82,6 +91,16 @@ def upgrade_and_restart_node(values: Values, upgrade: bool, restart: bool, reboo
         print(f"the machine still needs a reboot: {reboot_reason}", flush=True)
     services.restart_outdated_services(values, outdated_units, restart_all=restart)
     return node_standby.return_to_service(values)
+
+
+def restart_outdated_services(values: Values) -> None:
+    """Restart what an unattended upgrade has left with old code. Nobody would end a standby that outlasts a crash."""
+    units = outdated.find_outdated_units()
+    if any(map(services.can_restart_unit, units)):
+        drain.drain_virtual_ip(values)
+        node_standby.enter_standby(values, pacemaker.UNTIL_REBOOT)
+        services.restart_outdated_services(values, units, restart_all=False)
+        node_standby.return_to_service(values)
 
 
 def finish_reboot(values: Values) -> str:

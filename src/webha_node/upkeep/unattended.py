@@ -87,7 +87,7 @@ def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
             work()
             try:
                 if not received_signals and DPKG_STATUS_PATH.stat().st_mtime_ns != packages_changed_at:
-                    _restart_outdated_services(values)
+                    rolling_update.restart_outdated_services(values)
                 health.wait_until_no_problems(
                     lambda: [] if received_signals else health.find_cluster_problems(values),
                     RECOVERY_TIMEOUT_SECONDS,
@@ -98,8 +98,3 @@ def _try_run_in_turn(values: Values, work: Callable[[], object]) -> str:
     except (lock.LockedError, OSError) as error:
         return str(error)
     return ""
-
-
-def _restart_outdated_services(values: Values) -> None:
-    """A service keeps using a replaced library, with its security hole, until it restarts."""
-    rolling_update.upgrade_and_restart_node(values, upgrade=False, restart=False, reboot=rolling_update.REBOOT_NEVER)

@@ -41,6 +41,16 @@ def node(tmp_path, monkeypatch):
     return state
 
 
+def test_standby_of_an_unattended_upgrade_does_not_outlast_a_crash(node, monkeypatch):
+    node.stale, attributes = {"cron.service"}, []
+    monkeypatch.setattr(rolling_update.drain, "drain_virtual_ip", lambda _: "")
+    monkeypatch.setattr(rolling_update.pacemaker, "set_node_attribute", lambda _node, *rest: attributes.append(rest))
+    monkeypatch.setattr(rolling_update.pacemaker, "wait_for_status", lambda *_: None)
+    rolling_update.restart_outdated_services(VALUES)
+    assert attributes == [("standby", "on", "reboot")]
+    assert node.steps() == ["try-restart cron.service", "back"]
+
+
 NETWORK_UNITS = ["ifup@ens3.service", "networking.service", "bird.service", "frr.service", "openvpn@office.service"]
 
 
