@@ -6,11 +6,13 @@ The tests build on each other.
 import json
 import os
 import signal
-from collections.abc import Iterator
+import subprocess
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.faults.cluster_folder import Command
 from tests.lab import nodes
 from tests.lab.hosted_sites import CONFIRM, HostedSites, sites
 from tests.lab.test_power_cuts import FOLDER
@@ -109,8 +111,33 @@ def test_node_that_has_missed_a_cleaning_rejects_the_old_password_and_stays_out_
     assert list_bans() == []
 
 
+@pytest.fixture
+def start_elsewhere(sites: HostedSites, tmp_path: Path) -> Callable[..., Command]:
+    """Return a function that starts a command as on a second control machine, with its own folder and host name."""
+    folder = tmp_path / "second"
+    folder.mkdir()
+    names = ("config.py", "deploy.py", "inventory.py", "group_data", "secrets", "tasks")
+    subprocess.run(["cp", "-a", *names, folder], cwd=sites.folder.path, check=True)
+    rename_host = ("unshare", "--uts", "sh", "-c", 'hostname laptop && exec "$@"', "sh")
+    return lambda *arguments: Command(folder, *rename_host, "webha", *arguments, *sites.options, "-y")
+
+
+@pytest.mark.usefixtures("node_down")
+def test_two_control_machines_that_start_together_without_a_node_never_both_hold_the_lock(
+    sites: HostedSites, start_elsewhere: Callable[..., Command]
+) -> None:
+    backup = ("backup", *SHOP)
+    outcomes = []
+    for _ in range(3):
+        commands = sites.folder.start(*backup, *sites.options), start_elsewhere(*backup)
+        outcomes.append(sorted(command.finish() for command in commands))
+    assert [0, 3] in outcomes
+    assert all(codes in ([0, 3], [3, 3]) for codes in outcomes), outcomes  # each may have locked one node
+    assert not nodes.on(RUNNING, "ls /var/lib/webha/lock 2>/dev/null || :")
+
+
 def test_node_that_returns_during_a_command_cannot_serve_and_gives_a_second_run_no_way_past_the_lock(
-    sites: HostedSites, code: Path
+    sites: HostedSites, code: Path, start_elsewhere: Callable[..., Command]
 ) -> None:
     switch_off()
     (code / PLUGIN).write_text("<?php // the second fix\n")
@@ -119,7 +146,8 @@ def test_node_that_returns_during_a_command_cannot_serve_and_gives_a_second_run_
         nodes.wait_until(lambda: f"run.{DOWN}" in list_bans(), 300, "the update has begun", 0.2)
         os.killpg(first.process.pid, signal.SIGSTOP)
         switch_on()
-        assert "holds the cluster's lock" in sites.run("rollback", *SHOP, code=3)
+        second = start_elsewhere("rollback", *SHOP)
+        assert (second.finish(), "holds the cluster's lock" in second.output) == (3, True), second.output
         assert list_bans() == [f"release.{DOWN}", f"run.{DOWN}"]
     finally:
         os.killpg(first.process.pid, signal.SIGCONT)

@@ -11,6 +11,7 @@ from tests.sequence import lab_folder, plan
 from tests.sequence.lab_driver import LOG, REPOSITORY_DIR, LabDriver
 from tests.sequence.model import LIVE, STAGING
 from tests.sequence.outage_steps import OutageSequence
+from webha_node.system import behind
 
 PASSED_PAIRS_FILE = lab_folder.FOLDER / "passed-pairs"  # the next plans on this cluster prefer other pairs
 
@@ -54,7 +55,9 @@ def list_missing_pairs() -> set[plan.Pair]:
 
 
 def run_plan(driver: LabDriver, steps: list[plan.Step]) -> None:
-    if lab_folder.change_settings(further_sites=lab_folder.FURTHER_SITES):  # an earlier plan failed halfway
+    nodes.wait_after_boot(400)
+    is_behind = behind.ID_PREFIX in nodes.on("nodoha", "cibadmin --query --scope constraints")
+    if lab_folder.change_settings(further_sites=lab_folder.FURTHER_SITES) or is_behind:  # an earlier plan has failed
         driver.run_successfully("deploy")
     driver.clear_history()
     sequence, passed = OutageSequence(driver), []
@@ -74,6 +77,8 @@ def main() -> None:
     arguments, driver = parse_arguments(), LabDriver()
     if arguments.deploy:
         deploy_cluster(driver, *arguments.deploy)
+    for name in nodes.ADDRESSES:
+        nodes.lab("boot", name)
     nodes.use_own_disks()
     if arguments.replay:
         steps = plan.parse_plan(arguments.replay.read_text())

@@ -8,6 +8,7 @@ from tests.faults.ledger import BRICK, Ledger, describe_damage
 from tests.lab.nodes import DOCROOT, find_active_node, on, wait_until
 from tests.lab.publisher import publish_plugin, run_publisher
 from tests.sequence import lab_folder
+from tests.sequence.driver import REFUSED
 from tests.sequence.lab_driver import finish_command, start_command
 from tests.sequence.model import FILES, LIVE, OTHER, STAGING
 from tests.sequence.plan import Step
@@ -62,18 +63,20 @@ class LabSequence(Sequence):
             self.update(LIVE, number)
         release = self.sites[LIVE].content.release
         self.driver.prepare_source(release, "")
-        with run_publisher() as folder:
+        with run_publisher(self.driver.running) as folder:
             publish_plugin(folder, plugin, "1.0")
             result = self.run(LIVE, "patch", "--site", LIVE, "--add-plugin", plugin)
         self._switch_release(LIVE, replace(release, version=f"{release.version}+{plugin}"), result, "")
 
     def repair(self, name: str, number: int) -> None:
-        """Empty the site's uploads on some bricks, and repair them."""
+        """Empty the site's uploads on some bricks, and repair them. Between only two copies, the owner chooses."""
         folder = f"{get_site_root(BRICK, name)}/.webha-site/uploads/sequence"
         running = self.driver.running
-        for node in running[number % len(running) :][: len(running) - 1]:
+        damaged = running[number % len(running) :][: len(running) - 1]
+        for node in damaged:
             on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec truncate -s 0 {{}} +")
-        self.run(name, "repair")
+        if self.run(name, "repair", codes=(0, REFUSED) if self.driver.lacks_node else (0,)).code:
+            self.run(name, "repair", "--prefer", next(node for node in running if node not in damaged))
 
     def clean(self, name: str, _number: int) -> None:
         """Clean the site, which must change none of its rows and uploads."""
