@@ -199,6 +199,18 @@ def test_folder_is_healed_although_a_failed_upload_left_a_file_without_a_handle_
     uploads.assert_everywhere("a:photo b:photo c:photo d:")
 
 
+def test_link_that_got_its_owner_while_a_brick_was_away_is_healed(uploads: Uploads) -> None:
+    node = prepare_passive_node().name
+    nodes.on(node, "systemctl stop webha-docroot.timer webha-docroot.service; pkill -x glusterfsd; sleep 2")
+    try:
+        uploads.change("ln -s a d && chown -h daemon d && ln -s loop loop && chown -h daemon loop")
+    finally:
+        nodes.on(node, "gluster volume start fs_ha force; systemctl start webha-docroot.timer")
+    nodes.wait_for_healthy_cluster(300)
+    links = nodes.everywhere(f"cd {uploads.stored} && find d loop -printf '%u:%l '")
+    assert links == dict.fromkeys(nodes.ADDRESSES, "daemon:a daemon:loop")
+
+
 def test_backup_saves_the_only_good_copy_of_an_upload_that_two_bricks_have_empty(uploads: Uploads) -> None:
     options = enable_backups(uploads)
     uploads.damage(": > a", *(set(nodes.ADDRESSES) - {nodes.find_active_node()}))

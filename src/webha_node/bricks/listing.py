@@ -10,10 +10,10 @@ from io import BufferedReader
 from pathlib import Path
 
 from webha_node.bricks.model import EXCHANGE_DIR_NAME, FILE, FOLDER, LINK, SPECIAL, Copy
+from webha_node.gluster.handles import GFID_ATTRIBUTE, HEAL_ATTRIBUTE_PREFIX
 from webha_node.gluster.verification import HEARTBEAT_PREFIX, PROBE_PREFIX
 from webha_node.trees.paths import TOP, Exclusions, get_parent, join_path, open_folder, scan_folder
 
-GFID_ATTRIBUTE, HEAL_ATTRIBUTE_PREFIX = "trusted.gfid", "trusted.afr."
 UNREADABLE = "unreadable"  # in the place of a checksum
 _NOT_COMPARED = Exclusions(
     *("/.glusterfs", "/.glusterfs-anonymous-inode-*", "/.trashcan", "/lost+found"),

@@ -1,4 +1,4 @@
-"""Remove the two obstacles that a full disk can leave for Gluster's self-heal.
+"""Remove three obstacles for Gluster's self-heal. A full disk can leave the first two.
 
 A file may lack its handle, the hard link in ``.glusterfs`` by which a brick finds a file from its ID. If the disk has
 room for a new file but not for its handle, the brick reports an error and keeps the file (posix_create). Self-heal can
@@ -6,6 +6,9 @@ never open that file. If the other bricks lack it, self-heal also gives up on th
 
 A name may be missing without a note on its folder, because the other bricks had no room for that note. Self-heal looks
 only for the ID, and fails forever. A lookup by name makes Gluster create the entry (afr_lookup_entry_heal).
+
+A new symbolic link may have got its owner or time while a brick was away. If all other bricks have noted that, Gluster
+11 assumes that the brick has the link, and tries forever to give it another name (afr_new_entry_mark_status).
 """
 
 import os
@@ -19,13 +22,21 @@ from uuid import UUID
 
 from webha_node.bricks import listing, replacement, unfinished
 from webha_node.bricks.model import Values
-from webha_node.gluster.handles import HANDLES_DIR, format_handle_path
+from webha_node.gluster.handles import (
+    GFID_ATTRIBUTE,
+    HANDLES_DIR,
+    HEAL_ATTRIBUTE_PREFIX,
+    format_handle_path,
+    is_folder_handle,
+    list_lacking_bricks,
+)
 from webha_node.gluster.healing import MAX_INSPECTED_FILES, LocalBrick, run_heal_command
 from webha_node.trees.paths import join_path, open_folder, read_status, scan_folder
 
 _PENDING_PATH = re.compile(r"^/(.*?)(?: | - Is in split-brain| - Possibly undergoing heal)?$", re.MULTILINE)
 
 _PENDING_ID = re.compile(r"^<gfid:([0-9a-f-]{36})>", re.MULTILINE)  # a restarted brick knows no names yet
+_NOTHING_PENDING = bytes(12)  # the counts of missed changes to the data, the attributes and the entries
 
 
 class StallDetector:
@@ -59,6 +70,7 @@ def _list_unhealed_ids(brick: Path) -> set[str]:
 
 def resume_healing(values: Values) -> None:
     """Make the paths that need healing reachable on this brick. Raises OSError or ChangeError."""
+    release_links(values)
     brick, text = Path(values.brick), run_heal_command(values.volume, "info").stdout
     paths = parse_pending_paths(text)
     # Only a brick that has such a file can name it, so its node makes the lookup for the others.
@@ -67,6 +79,20 @@ def resume_healing(values: Values) -> None:
         restore_handles(brick, path)
     if unhealed_paths := sorted(resolved.union(path for path in paths if not os.path.lexists(brick / path))):
         _look_up_paths(values, unhealed_paths)
+
+
+def release_links(values: Values) -> None:
+    """Remove the notes from the links that need healing, on the first brick that has them. The others keep theirs."""
+    brick, node_by_brick_id = Path(values.brick), values.read_brick_nodes()
+    for entry in (brick / HANDLES_DIR / "indices/xattrop").glob("*"):
+        handle = brick / format_handle_path(entry.name)
+        with suppress(FileNotFoundError):
+            if not handle.is_symlink() or is_folder_handle(handle):
+                continue
+            lacking = node_by_brick_id.keys() & list_lacking_bricks(handle)
+            sources = [node for brick_id, node in node_by_brick_id.items() if brick_id not in lacking]
+            for brick_id in lacking if values.name == min(sources, default="") else ():
+                os.setxattr(handle, HEAL_ATTRIBUTE_PREFIX + brick_id, _NOTHING_PENDING, follow_symlinks=False)
 
 
 def find_path(brick: Path, gfid: str) -> str | None:
@@ -113,7 +139,7 @@ def _restore_handle(brick: Path, path: str) -> None:
         return
     # The file may be gone or have no ID, and the disk may still be full.
     with suppress(OSError, ValueError), listing.pin_path(brick, path) as pinned, listing.open_file(pinned) as file:
-        status, gfid = os.fstat(file.fileno()), os.getxattr(file.fileno(), listing.GFID_ATTRIBUTE).hex()
+        status, gfid = os.fstat(file.fileno()), os.getxattr(file.fileno(), GFID_ATTRIBUTE).hex()
         is_settled = abs(time.time() - status.st_ctime) >= unfinished.MIN_AGE_SECONDS
         if stat.S_ISREG(status.st_mode) and status.st_nlink == 1 and is_settled:
             folder, name = os.path.split(format_handle_path(str(UUID(gfid))))

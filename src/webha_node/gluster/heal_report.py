@@ -1,13 +1,12 @@
 """The docroot keeper's count of the files that the other bricks lack; see :mod:`webha_node.gluster.verification`."""
 
-import os
 import time
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from webha_node.gluster import counters, verification
-from webha_node.gluster.handles import format_handle_path
+from webha_node.gluster.handles import format_handle_path, list_lacking_bricks
 from webha_node.system import files
 
 INTERVAL_SECONDS = 2.0
@@ -39,12 +38,9 @@ def count_pending_heals(brick: Path, node_by_brick_id: dict[str, str]) -> dict[s
             break
         seen |= gfids
         for gfid in gfids:
-            path = brick / format_handle_path(gfid)
             with suppress(FileNotFoundError):  # deleted since
-                for attribute in os.listxattr(path):
-                    node = node_by_brick_id.get(attribute.removeprefix("trusted.afr."))
-                    if node is not None and any(os.getxattr(path, attribute)):
-                        counts[node] += 1
+                for brick_id in node_by_brick_id.keys() & list_lacking_bricks(brick / format_handle_path(gfid)):
+                    counts[node_by_brick_id[brick_id]] += 1
     return counts
 
 
