@@ -4,6 +4,7 @@ If a setting is unset, the cluster keeps what it already runs.
 """
 
 import re
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -48,6 +49,7 @@ class WebTier:
     htaccess: str = "all"
     is_upgrade: bool = False
     removed_sites: tuple[str, ...] = ()  # set up on a node, but no longer in the settings
+    unsaved_sites: tuple[str, ...] = ()  # those on most nodes; the others were saved while a node was down
     has_unused_proxy: bool = False  # a node has the PHP proxy, but the settings no longer need it
 
     @property
@@ -97,9 +99,10 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
     )
     htaccess = data.htaccess or ("all" if applies_all else "access")
     is_upgrade = any(node.htaccess is None for node in deployed.values())
-    deployed_sites = {site for node in nodes.values() if node is not None for site in node.sites}
-    _validate_site_accounts(data, deployed_sites, has_fpm=handler == FPM and not to_switch)
-    removed_sites = tuple(sorted(deployed_sites - data.by_site.keys()))
+    deployed_sites = Counter(site for node in nodes.values() if node is not None for site in node.sites)
+    _validate_site_accounts(data, set(deployed_sites), has_fpm=handler == FPM and not to_switch)
+    removed_sites = tuple(sorted(deployed_sites.keys() - data.by_site.keys()))
+    unsaved = tuple(site for site in removed_sites if 2 * deployed_sites[site] >= len(deployed))
     if data.has_php_proxy and handler != FPM:
         key = "client_limits" if data.client_limits else "render_on_all_nodes"
         raise ValueError(
@@ -107,7 +110,14 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
         )
     has_unused_proxy = not data.has_php_proxy and any(node.has_php_proxy for node in nodes.values() if node)
     return WebTier(
-        handler, seconds if handler == FPM else 0, to_switch, htaccess, is_upgrade, removed_sites, has_unused_proxy
+        handler,
+        seconds if handler == FPM else 0,
+        to_switch,
+        htaccess,
+        is_upgrade,
+        removed_sites,
+        unsaved,
+        has_unused_proxy,
     )
 
 

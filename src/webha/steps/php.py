@@ -159,7 +159,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
     )
 
     for name in host.loop(tier.removed_sites):  # type: ignore[no-untyped-call]
-        if data.repository is not None:
+        if data.repository is not None and name in tier.unsaved_sites:
             local_points.save_removed_site(
                 name=f"Apache: last restore point of {name}",
                 site=data.locate_further_site(name),

@@ -108,6 +108,13 @@ def test_sites_with_accounts_cannot_return_to_apaches_user_and_removed_ones_are_
     assert choose_web_tier(nodes, Settings({"further_sites": {}}), "").removed_sites == ("shop",)
 
 
+@pytest.mark.parametrize(("holders", "unsaved"), [(3, ("shop",)), (2, ("shop",)), (1, ())])
+def test_removed_site_is_not_saved_again_for_a_node_that_has_missed_its_removal(holders, unsaved):
+    nodes = {str(index): WebNode("fpm", sites=("main", "shop")[: 1 + (index < holders)]) for index in range(3)}
+    tier = choose_web_tier(nodes, Settings({"further_sites": {}}), "")
+    assert (tier.removed_sites, tier.unsaved_sites) == (("shop",), unsaved)
+
+
 def test_command_line_settings_apply_to_the_named_site_only():
     stored = {"site_source": "~/main", "further_sites": {"shop": SHOP}}
     overrides = {"site": "shop", "site_source": "~/new"}
