@@ -114,3 +114,17 @@ def test_active_node_stops_waiting_for_the_others_once_it_has_caught_up() -> Non
     active = nodes.find_active_node()
     nodes.wait_until(lambda: run_as_site(active, "SELECT @@wsrep_sync_wait") == "0", 60, "reads are local")
     assert {run_as_site(node, "SELECT @@wsrep_sync_wait") for node in nodes.ADDRESSES if node != active} == {"7"}
+
+
+@pytest.mark.core
+def test_node_that_is_not_synced_gives_a_site_no_session() -> None:
+    """That node may still have a password that was replaced. Rejecting queries puts it in the same state."""
+    node = min(set(nodes.ADDRESSES) - {nodes.find_active_node()})
+    nodes.wait_until(lambda: run_as_site(node, "SELECT @@wsrep_sync_wait", check=False) == "7", 30, "it is passive")
+    answer = nodes.on(
+        node,
+        "mariadb -e 'SET GLOBAL wsrep_reject_queries = ALL'; mariadb -Nu trial -ptrial -e 'SELECT 1' 2>&1; "
+        "mariadb -e 'SET GLOBAL wsrep_reject_queries = NONE'",
+    )
+    assert "ERROR" in answer
+    nodes.wait_until(lambda: run_as_site(node, "SELECT 1", check=False) == "1", 30, "it accepts sessions again")

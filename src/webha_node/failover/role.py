@@ -3,6 +3,9 @@
 A node applies the other nodes' commits with a delay. Until it is active and has caught up, the sites' statements
 therefore wait for all earlier commits (wsrep_sync_wait). That costs a round trip each, so it ends as soon as it can.
 MariaDB starts with it, and does not run init_connect for root, so no monitor waits.
+
+A returning node accepts logins while it still has the old passwords. Galera rejects DO until the node is synced, and a
+failed init_connect ends the session.
 """
 
 import math
@@ -15,7 +18,7 @@ from webha_node.system.commands import run
 from webha_node.system.vip import is_vip_local
 from webha_node.web import fpm
 
-PASSIVE_STATEMENT = "SET SESSION wsrep_sync_wait = 7"  # for reads, updates, deletions and insertions
+PASSIVE_STATEMENT = "DO 0; SET SESSION wsrep_sync_wait = 7"  # 7 is for reads, updates, deletions and insertions
 JOB_UNITS = ("webha-cron*.service", "webha-mail*.service")
 SETTLE_SECONDS = 10.0  # for the requests that the previous active node still finishes
 _POLL_SECONDS, _REPEAT_SECONDS, _QUERY_TIMEOUT_SECONDS = 0.25, 10.0, 35.0
