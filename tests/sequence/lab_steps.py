@@ -15,6 +15,8 @@ from tests.sequence.plan import Step
 from tests.sequence.steps import CONFIRM, Sequence
 from webha_node.system.sites import get_site_root
 
+_LOSE_CONTENT = 'touch -r "$0" /run/time && : > "$0" && touch -r /run/time "$0"'  # a newer file would be a real change
+
 
 class LabSequence(Sequence):
     """A sequence with the commands in :data:`tests.sequence.plan.LAB_COMMANDS`."""
@@ -74,7 +76,7 @@ class LabSequence(Sequence):
         running = self.driver.running
         damaged = running[number % len(running) :][: len(running) - 1]
         for node in damaged:
-            on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec truncate -s 0 {{}} +")
+            on(node, f"[ ! -d {folder} ] || find {folder} -type f -exec sh -c '{_LOSE_CONTENT}' {{}} \\;")
         if self.run(name, "repair", codes=(0, REFUSED) if self.driver.lacks_node else (0,)).code:
             self.run(name, "repair", "--prefer", next(node for node in running if node not in damaged))
 

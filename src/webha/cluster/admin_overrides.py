@@ -74,7 +74,7 @@ def _find_node_overrides(status: CrmStatus, notes: Mapping[str, str]) -> Iterato
     for node in status.nodes:
         name = node.name
         if node.standby and name not in notes:
-            yield build_problem("resource-override", f"{name} is in standby", f"crm node online {name}", nodes=[name])
+            yield build_problem("resource-override", f"{name} is in standby", TaskHint("back", node=name), nodes=[name])
         if node.maintenance:
             yield build_problem(
                 "resource-override", f"{name} is in maintenance", f"crm node ready {name}", nodes=[name]

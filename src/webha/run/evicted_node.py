@@ -17,9 +17,10 @@ from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
 from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND, parse_faulty_node
 from webha_node.system.hints import TaskHint
-from webha_node.system.task_commands import NeededNodes
+from webha_node.system.task_commands import STEPS, NeededNodes
 
 _TIMEOUT_SECONDS, _FIRST_POLL_SECONDS, _POLL_SECONDS, _MAX_POLLS = 30, 0.2, 2.0, 60
+_STEP_FILES = frozenset(f"{step}.py" for step in STEPS)
 
 
 class EvictedNode(Probe[str]):
@@ -45,11 +46,14 @@ class EvictedNode(Probe[str]):
 def leave_out_or_refuse(state: State) -> None:
     """Treat an evicted node as down if a majority is enough. Raise PyinfraError if the command needs that node."""
     scope, needed = arguments.get_scope(), arguments.get_needed_nodes()
-    needs_all = scope is not None and needed is NeededNodes.ALL and not scope.allows_eviction
+    allows_eviction = scope.allows_eviction if scope else not _STEP_FILES.issuperset(arguments.get_deploy_files())
+    needs_all = needed is NeededNodes.ALL and not allows_eviction
     if not (needs_all or needed is NeededNodes.MAJORITY) or (node := _find_evicted_node(state)) is None:
         return
     if needs_all:
         raise build_refusal(node.name)
+    if scope and allows_eviction and node.name == str(node.data.get("node")):
+        return
     logger.info("%s", f"{node.name} is evicted, so it counts as down. {TaskHint('back', node=node.name)} lets it in.")
     state.active_hosts.discard(node)
     get_run().evicted_node = node.name

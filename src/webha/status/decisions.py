@@ -95,8 +95,9 @@ def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
 def _list_reported_problems(node: str, status: NodeStatus) -> Iterator[Problem]:
     """Yield the results of :mod:`webha_node.monitor.node_checks`."""
     if status.problems is None:
-        text = "its own checks gave no result, as with older or damaged programs"
-        yield build_problem("checks-skipped", text, DEPLOY_HINT).found_on(node)
+        text = "its own checks gave no result"
+        advice = f"if the node is not overloaded, its programs are older or damaged: run {DEPLOY_HINT}"
+        yield build_problem("checks-skipped", text, DEPLOY_HINT, advice).found_on(node)
     for found in status.problems or ():
         if found.code in PATH_CODES:
             continue

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from webha.cluster.state import ClusterNodeState, CrmStatus
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
+from webha_node.system import behind
 from webha_node.system.hints import OptionHint, TaskHint
 
 
@@ -26,7 +27,7 @@ def _list_pacemaker_statuses(peers: Mapping[str, ClusterNodeState | None]) -> li
 def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
     """Decide whether ``node`` may be taken out of service.
 
-    Refuses if another node is already out of service, or if Pacemaker does not respond on any node.
+    Refuses if another node is out of service or has missed a command, or if Pacemaker responds on no node.
     """
     statuses = _list_pacemaker_statuses(peers)
     if not statuses:
@@ -42,6 +43,8 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
             f"{standby_nodes[0]} is out of service: bring it back first ({TaskHint('back', node=standby_nodes[0])}), "
             "one node at a time"
         )
+    if ban := next((ban for ban in behind.list_bans(status) if ban.node != node), None):
+        return refuse(f"{ban.node} could not take over, because it has missed a command: run {TaskHint('status')}")
     return Verdict(Action.LEAVE, f"{node} is in service")
 
 

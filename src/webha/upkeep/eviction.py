@@ -47,8 +47,9 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
     all_nodes = NodeRunner(timeout_seconds=600)
 
     def shut_out() -> None:
-        _require_complete_copies(all_nodes, names, node)
-        jobs.run_action_on_all(all_nodes, names[:1], protocol.MoveAddressAway(node=node))
+        if evicted != {node}:  # otherwise this only makes an automatic eviction last
+            _require_complete_copies(all_nodes, names, node)
+            jobs.run_action_on_all(all_nodes, names[:1], protocol.MoveAddressAway(node=node))
         try:
             jobs.run_action_on_all(all_nodes, names, protocol.EvictNode(node=node))
         except PyinfraError as error:
@@ -57,7 +58,7 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
             raise PyinfraError(
                 f"{error}. The eviction was undone and {node} was let in again; run {TaskHint('status')}"
             ) from error
-        add_final_note(f"{node} is evicted. When it is fast again, run {TaskHint('back', node=node)}")
+        add_final_note(f"{node} is evicted. When it works again, run {TaskHint('back', node=node)}")
 
     yield from run_or_refuse(shut_out)
 

@@ -22,7 +22,8 @@ from webha_node.values import select_valid_values
 DECISION_PATH = Path("/run/webha/eviction.json")
 # Each of these holds a FaultyNode. The second is about one that is still in the cluster, and is rewritten often.
 MARKER_PATH, SUSPECT_PATH = Path("/run/webha/evicted"), Path("/run/webha/slow-node")
-MAX_SUSPECT_AGE_MINUTES = 1
+SHUT_OUT_PATH = Path("/run/webha/shut-out")  # on the evicted node, while the others have a majority without it
+MAX_SUSPECT_AGE_MINUTES, MAX_SHUT_OUT_AGE_SECONDS = 1, 15.0
 READ_MARKER_COMMAND = f"[ ! -e {MARKER_PATH} ] || cat {MARKER_PATH}"
 READ_SUSPECT_COMMAND = f"find {SUSPECT_PATH} -mmin -{MAX_SUSPECT_AGE_MINUTES} -exec cat {{}} + 2>/dev/null || :"
 NFT_TABLE = "webha_evicted"
@@ -67,6 +68,13 @@ def read_suspect() -> FaultyNode:
     return FaultyNode()
 
 
+def is_shut_out() -> bool:
+    """Return True if the other nodes have evicted this one, and go on without it."""
+    with suppress(OSError):
+        return time.time() - SHUT_OUT_PATH.stat().st_mtime < MAX_SHUT_OUT_AGE_SECONDS
+    return False
+
+
 def read_decision() -> Eviction:
     """Return the decision that is in force on this node."""
     with suppress(OSError, ValueError):
@@ -99,7 +107,7 @@ def describe_evicted_node(node: FaultyNode) -> tuple[str, str, str]:
     """Return the problem, the next step, and the command that helps."""
     if not node.fault:
         back = TaskHint("back", node=node.name)
-        return f"{node.name} is evicted, and its copies fall behind", f"when it is fast again, run {back}", back.line
+        return f"{node.name} is evicted, and its copies fall behind", f"when it works again, run {back}", back.line
     step = f"check the machine of {node.name}; it returns by itself once it has been healthy for a while"
     return f"{node.name} is evicted, because {node.fault}", step, TaskHint("status").line
 

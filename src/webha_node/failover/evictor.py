@@ -2,7 +2,7 @@
 
 import random
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
@@ -43,10 +43,7 @@ class Evictor:
             name: self._healthy_since.get(name, now) for name, report in reports.items() if not report.symptoms
         }
         self.is_disk_hung = vitals.DISK_HANGS in reports[self.name].symptoms
-        is_shut_out = any(report.eviction.node == self.name for report in reports.values())
-        self.shut_out_since = (self.shut_out_since or now) if is_shut_out else None
-        if self.shut_out_since == now:
-            self._leave_cluster()
+        self._follow_own_eviction(now, [report for report in reports.values() if report.eviction.node == self.name])
         if (recorded := eviction.read_decision()) != self.decision:  # by webha evict or webha back
             self.decision, self._decided_at, self._needed_since = recorded, now, now
         latest = eviction_rules.select_eviction(self.name, self.decision, reports)
@@ -63,6 +60,16 @@ class Evictor:
         short_nodes = [name for name, report in reports.items() if report.is_short_of_space]
         if short_nodes and self._is_due("pause", now, PAUSE_INTERVAL_SECONDS):
             heal_pause.pause_healing(short_nodes)
+
+    def _follow_own_eviction(self, now: float, evicting_reports: Collection[Report]) -> None:
+        if evicting_reports and self.shut_out_since is None:
+            self.shut_out_since = now
+            self._leave_cluster()
+        elif not evicting_reports and self.shut_out_since is not None:
+            self.shut_out_since = None
+            start_detached("crm_standby", "--lifetime", "reboot", "--delete")  # webha evict moves the address with it
+        if any(report.has_quorum for report in evicting_reports):
+            eviction.SHUT_OUT_PATH.touch()
 
     def _leave_cluster(self) -> None:
         """End this node's half of the connections. glusterd would notice their loss only after the node's return."""

@@ -6,6 +6,7 @@ A command that goes on without a node creates them. They take effect as soon as 
 from typing import NamedTuple
 
 from webha_node.system import maintenance
+from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint
 from webha_node.system.vip import VIP_RESOURCE
 
@@ -31,6 +32,10 @@ class Ban(NamedTuple):
         return self.kind.removeprefix(CLEANING) if self.kind.startswith(CLEANING) else ""
 
     @property
+    def needs_command(self) -> bool:
+        return self.kind not in (RUN, RELEASE)
+
+    @property
     def create_command(self) -> tuple[str, ...]:
         constraint = f'<rsc_location id="{self.id}" rsc="{VIP_RESOURCE}" node="{self.node}" score="-INFINITY"/>'
         return ("cibadmin", "--modify", "--allow-create", "--scope", "constraints", "--xml-text", constraint)
@@ -53,6 +58,10 @@ def parse_ban(constraint_id: str) -> Ban | None:
     """Return the ban with this ID, or None if the constraint is another one."""
     kind, _, node = constraint_id.removeprefix(ID_PREFIX).partition(".")
     return Ban(kind, node) if constraint_id.startswith(ID_PREFIX) and node else None
+
+
+def list_bans(status: CrmStatus) -> list[Ban]:
+    return [ban for placement in status.bans if (ban := parse_ban(placement.id))]
 
 
 def read_bans(node: str | None = None) -> list[Ban]:

@@ -26,7 +26,7 @@ class Scope(NamedTuple):
     is_emergency: bool = False  # it also runs from an older package, and with an outdated inventory
     nodes: NeededNodes = NeededNodes.ALL
     reconfigures: bool = False  # it may change the settings of the nodes' programs
-    allows_eviction: bool = False  # it needs all nodes, but one of them may be evicted
+    allows_eviction: bool = False  # it includes an evicted node; with a majority, only the one that it names
     applies_source: bool = False  # the settings with Trait.SOURCE are inputs too
 
 
@@ -181,7 +181,7 @@ SECTIONS = {
             "Return a node to service.",
             "web2",
             arguments=("node",),
-            scope=Scope(is_emergency=True, allows_eviction=True),
+            scope=Scope(is_emergency=True, nodes=NeededNodes.MAJORITY, allows_eviction=True),
         ),
         TaskCommand(
             "repair",

@@ -6,7 +6,7 @@ from pathlib import Path
 from webha_node.failover import eviction
 from webha_node.failover.eviction_rules import Eviction
 from webha_node.gluster import docroot, heal_report, verification
-from webha_node.system import maintenance, sql
+from webha_node.system import behind, maintenance, sql
 from webha_node.system.vip import VIP_RESOURCE
 from webha_node.upkeep import health, pacemaker
 from webha_node.upkeep.values import UpkeepError, Values
@@ -25,10 +25,11 @@ def list_obstacles(values: Values, node: str) -> list[str]:
     status = pacemaker.query_status()
     if status is None:
         return [f"Pacemaker does not answer on {values.name}"]
+    banned = {ban.node for ban in behind.read_bans()}
     return [
         *(["maintenance-mode is on"] if maintenance.is_enabled() else []),
         *health.find_node_problems(values, status, None, [node]),
-        *(f"{name} is out of service" for name in sorted(status.standby - {node})),
+        *([] if values.nodes.keys() - {node, *status.standby, *banned} else ["no other node may take the virtual IP"]),
         *_find_database_obstacles(values),
         *_find_volume_obstacles(values, node),
     ]
@@ -91,7 +92,7 @@ def shut_out_node(values: Values, node: str) -> str:
             return [f"{node} is still a member"]
         if node in status.unclean:
             return [f"{node} is not fenced yet"]
-        return health.find_cluster_problems(values, [node])
+        return health.find_cluster_problems(values, [node], serving=False)
 
     health.wait_until_no_problems(find_problems, LOSS_TIMEOUT_SECONDS, f"the cluster to go on without {node}")
     return ""

@@ -56,7 +56,7 @@ CASES = {
     ),
     "standby": (
         [('online="true" standby="false"', 'online="true" standby="true"')],
-        "nodoha is in standby: crm node online nodoha",
+        "nodoha is in standby: run webha back nodoha",
     ),
     "a node's maintenance": (
         [

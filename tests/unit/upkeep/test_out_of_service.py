@@ -36,6 +36,14 @@ def test_only_one_node_at_a_time_may_be_taken_out_of_service():
     assert refused.reason.startswith(f"{B} is out of service: bring it back first")
 
 
+def test_node_stays_in_service_while_another_has_missed_a_command():
+    peer = build_peers()[A]
+    ban = Placement(Ban(SETTINGS, B).id, "HA_VIP", B, ban=True)
+    peers = dict.fromkeys(NAMES, replace(peer, status=replace(peer.status, bans=(ban,))))
+    assert f"{B} could not take over" in decisions.decide_leave_service(A, peers).reason
+    assert decisions.decide_leave_service(B, peers).action == "leave"
+
+
 def test_a_node_in_standby_is_not_out_of_service_until_apache_has_stopped():
     assert decisions.decide_leave_service(A, build_peers(A, is_stopping=True)).action == "leave"
 
@@ -57,7 +65,7 @@ def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_en
     assert list_messages(describe_overrides(peer, ())) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
     ]
-    assert list_messages(describe_overrides(build_peers(A)[A], ())) == [f"{A} is in standby: crm node online {A}"]
+    assert list_messages(describe_overrides(build_peers(A)[A], ())) == [f"{A} is in standby: run webha back {A}"]
 
 
 def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():

@@ -45,6 +45,7 @@ NODE_DELAY_SECONDS = {
 NODE_DOWN_CODES = ("node-away", "node-left")  # problems of a node other than the one that reports them
 LOCAL_VIEW_CODES = (*NODE_DOWN_CODES, *SITE_DELAY_SECONDS)  # problems that each node determines for itself
 OTHER_DELAY_SECONDS = {
+    "node-behind": (120.0, 120.0),  # a node that has missed only releases fetches them meanwhile
     "disk-full": (25.0, 60.0),
     "volume-full": (25.0, 60.0),
     "heal-paused": (25.0, 60.0),
@@ -87,6 +88,7 @@ CLUSTER_WIDE_CODES = (
     *PATH_CODES,
 )
 SHARED_NODE_CODES = ("brick-away",)  # also one topic, but part of the node's topic on a node that cannot serve
+_LASTING_CODE = "node-behind"  # it keeps a node's outage open until a person acts, so it needs an alert of its own
 
 
 @dataclass(frozen=True)
@@ -293,7 +295,7 @@ class AlertSelector:
         for issue in issues:
             code, belongs_to_node = (
                 issue.problem.code,
-                issue.matter not in major_topics and issue.problem.code not in CLUSTER_WIDE_CODES,
+                issue.matter not in major_topics and issue.problem.code not in (*CLUSTER_WIDE_CODES, _LASTING_CODE),
             )
             if (
                 issue.matter in open_topics

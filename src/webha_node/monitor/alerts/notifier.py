@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from webha_node.failover import eviction
 from webha_node.monitor.alerts import channels, silence
 from webha_node.monitor.alerts.events import (
     LOCAL_VIEW_CODES,
@@ -136,9 +137,11 @@ class Notifier:
     def _is_site_served_by_others(self) -> bool:
         """Return True if the other nodes have quorum without this node, and will therefore send the alerts.
 
-        That is so if the site answers, or if only the link to the active node is broken. Galera relays messages through
-        a third node, so a node that is unreachable from here but still in the Galera component is alive.
+        That is so if they have evicted it, if the site answers, or if only the link to the active node is broken.
+        Galera relays messages through a third node, so an unreachable node that is still in its component is alive.
         """
+        if eviction.is_shut_out():
+            return True
         active = find_active_peer(self.name, self.nodes, self.active_port) if self.active_port else self.vip
         if active is not None and probe_tcp_port(active, 80, 2):
             return True

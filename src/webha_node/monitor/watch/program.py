@@ -217,9 +217,8 @@ class NodeMonitor:
         failovers = self.failovers.update_history(
             self.notifier.reports, problems, planned, holds=holds, now=now, command=find_running_command()
         )
-        own_report = NodeReport(
-            holds=holds, ready=can_serve_site(facts.findings), failovers=failovers, unverified=facts.unverified
-        )
+        is_ready = False if facts.findings and facts.findings.is_behind else can_serve_site(facts.findings)
+        own_report = NodeReport(holds=holds, ready=is_ready, failovers=failovers, unverified=facts.unverified)
         view = self.notifier.publish_and_alert(
             problems, own_report, quorate=bool(facts.seen.quorum), now=now, resting=planned
         )

@@ -23,6 +23,7 @@ class Cluster:
         self.symptoms, self.states, self.sent, self.commands = {}, dict.fromkeys(NODES, HEALTHY), {}, []
         self.random = random.Random(1)  # noqa: S311 -- reproducible on purpose
         monkeypatch.setattr(eviction, "SUSPECT_PATH", folder / "suspect")
+        monkeypatch.setattr(eviction, "SHUT_OUT_PATH", folder / "shut-out")
         monkeypatch.setattr(eviction, "read_decision", lambda: self.decisions.get(self.current, Eviction()))
         monkeypatch.setattr(eviction, "apply_decision", lambda new, _: self.decisions.update({self.current: new}))
         monkeypatch.setattr(eviction, "is_filter_missing", lambda: False)
@@ -228,3 +229,15 @@ def test_random_faults_never_evict_two_nodes_and_always_end_with_all_nodes_back(
 @pytest.mark.parametrize("line", [b"", b"[]", b"{}", b'{"symptoms": 1}', b"\xff"])
 def test_invalid_report_is_ignored(line):
     assert decode_report(line) is None
+
+
+@pytest.mark.parametrize("has_quorum", [True, False])
+def test_evicted_node_knows_whether_the_others_go_on_and_ends_its_standby_when_it_returns(cluster, has_quorum):
+    cluster.states = dict.fromkeys(NODES, replace(HEALTHY, has_quorum=has_quorum))
+    cluster.strike("web3")
+    assert cluster.run(8) == EVICTED
+    assert eviction.is_shut_out() == has_quorum
+    cluster.symptoms.clear()
+    cluster.commands.clear()
+    assert cluster.run(40) == {}
+    assert cluster.commands == [("web3", "crm_standby", "--lifetime", "reboot", "--delete")]

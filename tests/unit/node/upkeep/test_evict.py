@@ -27,7 +27,8 @@ HEALTHY = {"status": STATUS, "galera": "Synced", "pending": {}, "connections": [
         ({"connections": ["the brick of web1 does not run"]}, "the brick of web1 does not run"),
         ({"galera": "Joined"}, "MariaDB on web1 is not Synced: Primary, Joined"),
         ({"status": replace(STATUS, online=frozenset({"web1", "web3"}))}, "web2 is not online"),
-        ({"status": replace(STATUS, standby=frozenset({"web2"}))}, "web2 is out of service"),
+        ({"status": replace(STATUS, standby=frozenset({"web2"}))}, None),
+        ({"status": replace(STATUS, standby=frozenset({"web1", "web2"}))}, "no other node may take the virtual IP"),
         ({"status": None}, "Pacemaker does not answer on web1"),
     ],
 )

@@ -54,7 +54,7 @@ class SimulatedCluster:
         return [node for node in NODES if self.now - self.down.get(node, self.now) < DETECTION_SECONDS]
 
     def can_serve(self, node: str) -> bool:
-        return not any((node, code) in self.faults for code in ("database", "volume", "web-server"))
+        return not any((node, code) in self.faults for code in ("database", "volume", "web-server", "node-behind"))
 
     def move_vip(self) -> None:
         """Act as Pacemaker: move the VIP to a node that can serve, and to none without a majority."""

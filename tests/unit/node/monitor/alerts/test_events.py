@@ -283,3 +283,16 @@ def test_alert_stays_open_after_a_reboot_until_its_check_has_run_again(code, reb
     assert cluster.run(600).list_alerts() == [(topics, ())]
     cluster.unverified = {C: (code,)}
     assert cluster.run(60).list_alerts() == [(topics, ()), ((), topics)]
+
+
+def test_node_that_returns_but_has_missed_a_command_gets_an_alert_and_is_not_well_until_it_has_caught_up():
+    cluster = SimulatedCluster().run(60)
+    cluster.down[B] = cluster.now
+    cluster.run(100)
+    del cluster.down[B]
+    cluster.faults[B, "node-behind"] = cluster.now
+    cluster.run(600)
+    assert cluster.list_alerts() == [((B,), ()), ((f"node-behind {B}",), ())]
+    cluster.faults.clear()
+    cluster.run(100)
+    assert cluster.list_alerts()[2:] == [((), (f"node-behind {B}", B))]

@@ -154,3 +154,13 @@ def test_monitor_keeps_its_previous_alert_destinations_if_their_config_file_beco
     node.publish_and_alert([], OWN_REPORT, quorate=True, now=1005.0)
     assert node.channels.url == receivers.url
     assert "deploy again" in capfd.readouterr().out
+
+
+def test_evicted_node_does_not_alert_that_the_site_is_down(node, monkeypatch, tmp_path):
+    monkeypatch.setattr(notifier, "probe_tcp_port", lambda *_: None)
+    monkeypatch.setattr(notifier.eviction, "SHUT_OUT_PATH", tmp_path / "shut-out")
+    (tmp_path / "shut-out").touch()
+    problems = [NODE_AWAY, Problem("no-quorum", "cluster", "alone", "help")]
+    for now in range(1000, 1100, 5):
+        node.publish_and_alert(problems, NodeReport(), quorate=False, now=float(now))
+    assert not node.outbox.get_expected_marks()
