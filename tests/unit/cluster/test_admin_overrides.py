@@ -56,7 +56,7 @@ CASES = {
     ),
     "standby": (
         [('online="true" standby="false"', 'online="true" standby="true"')],
-        "nodoha is in standby: run webha back nodoha",
+        "nodoha is in standby: run tasks/back.py --data node=nodoha",
     ),
     "a node's maintenance": (
         [

@@ -10,6 +10,8 @@ from webha.cluster.state import CrmResource, parse_cib_summary
 from webha.ground.problem import list_messages
 from webha.upkeep import decisions
 from webha.upkeep.facts import PendingWork
+from webha_node.system.behind import SETTINGS, Ban
+from webha_node.system.crm_mon import Placement
 
 from ..captured_facts import parse_capture, read_capture
 from ..prepared import prepare
@@ -65,7 +67,9 @@ def test_status_shows_start_time_and_reason_of_maintenance_and_the_command_to_en
     assert list_messages(describe_overrides(peer, ())) == [
         f"{A} is out of service for planned work since {SINCE}: tasks/back.py --data node={A} brings it back"
     ]
-    assert list_messages(describe_overrides(build_peers(A)[A], ())) == [f"{A} is in standby: run webha back {A}"]
+    assert list_messages(describe_overrides(build_peers(A)[A], ())) == [
+        f"{A} is in standby: run tasks/back.py --data node={A}"
+    ]
 
 
 def test_maintenance_note_is_read_from_the_pacemaker_node_attributes():

@@ -25,6 +25,7 @@ Number of entries: 1
 @pytest.fixture
 def brick(bricks, monkeypatch):
     monkeypatch.setattr(unfinished, "MIN_AGE_SECONDS", 0)
+    monkeypatch.setattr(stalled_heals, "GFID_ATTRIBUTE", listing.GFID_ATTRIBUTE)
     for number in range(256):
         (bricks.folder / f"a/.glusterfs/{number:02x}").mkdir()
     for path in ("files/a photo.jpg", ".glusterfs/webha/kept/old"):
