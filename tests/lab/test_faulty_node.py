@@ -19,6 +19,7 @@ from tests.faults.ledger import BRICK
 from tests.faults.node_commands import query_node, status
 from tests.faults.site import Site
 from tests.lab import nodes
+from tests.lab.test_eviction_commands import run_webha
 from tests.lab.test_power_cuts import FOLDER
 from webha_node.failover.eviction import READ_MARKER_COMMAND
 from webha_node.system.disk_space import DATABASE_FREE_MB
@@ -114,8 +115,10 @@ def test_healing_pauses_before_it_fills_a_database_disk_and_goes_on_when_there_i
         time.sleep(35)  # longer than the time between two attempts to heal
         assert int(nodes.on(passive, read_free_mb)) > DATABASE_FREE_MB
         assert not nodes.find_health_problem()
+        run_webha("maintenance", passive)  # as before enlarging the disk
     finally:
         nodes.on(passive, f"rm {filler}")
+    run_webha("back", passive)
     nodes.wait_for_healthy_cluster(300)
     copy = folder.replace(nodes.DOCROOT, BRICK)
     assert set(nodes.everywhere(f"cat {copy}/* | wc -c").values()) == {"700000000"}

@@ -37,7 +37,10 @@ def test_backup_restore_of_a_file_and_rollback_work_while_a_node_is_down_and_tha
         selection = ("--data", f"point={parse_restore_point_id(backup)}", "--data", f"path={UPLOAD}")
         nodes.converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *selection)
         nodes.converge("tasks/rollback.py", *TARGET_OPTIONS)
-        assert "A run needs every node" in nodes.expect_refusal("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM)
+        assert (
+            "This run left out nodoha"
+            in nodes.converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *selection[:2]).text
+        )
     finally:
         nodes.lab("boot", "nodoha")
     nodes.wait_for_healthy_cluster(240)

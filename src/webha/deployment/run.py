@@ -65,16 +65,18 @@ def start_step(step: str) -> tuple[Node, ...]:
 def require_majority_deploy(login_failure: str) -> None:
     """Raise PyinfraError unless this deploy can do without the nodes that are down."""
     keeper = _get_keeper()
-    require_deployed_cluster(login_failure, "The first deploy")
-    if keeper.record and keeper.record.version != get_package_version():
-        raise _build_absence_error(login_failure, "An upgrade of pyinfra-webha")
+    if keeper.record is None or keeper.record.version != get_package_version():
+        raise _build_absence_error(
+            login_failure, "An upgrade of pyinfra-webha" if keeper.record else "The first deploy"
+        )
     if refusals := absent_nodes.describe_refused_changes(keeper.changing_paths, context.get_run().absent_nodes):
         refuse_run(*refusals)
 
 
 def require_deployed_cluster(login_failure: str, activity: str) -> None:
     """Raise PyinfraError if the nodes that answer are bare, so that ``activity`` would have to set up all nodes."""
-    if _get_keeper().record is None:
+    keeper = _get_keeper()
+    if keeper.record is None and not any(deployment.version for deployment in keeper.deployments.values()):
         raise _build_absence_error(login_failure, activity)
 
 

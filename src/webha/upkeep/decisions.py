@@ -24,7 +24,9 @@ def _list_pacemaker_statuses(peers: Mapping[str, ClusterNodeState | None]) -> li
     return [peer.status for peer in peers.values() if peer is not None and peer.status is not None]
 
 
-def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]) -> Verdict:
+def decide_leave_service(
+    node: str, peers: Mapping[str, ClusterNodeState | None], *, is_deploy: bool = False
+) -> Verdict:
     """Decide whether ``node`` may be taken out of service.
 
     Refuses if another node is out of service or has missed a command, or if Pacemaker responds on no node.
@@ -43,7 +45,8 @@ def decide_leave_service(node: str, peers: Mapping[str, ClusterNodeState | None]
             f"{standby_nodes[0]} is out of service: bring it back first ({TaskHint('back', node=standby_nodes[0])}), "
             "one node at a time"
         )
-    if ban := next((ban for ban in behind.list_bans(status) if ban.node != node), None):
+    bans = () if is_deploy else behind.list_bans(status)  # a deploy lifts them only at its end
+    if ban := next((ban for ban in bans if ban.node != node), None):
         return refuse(f"{ban.node} could not take over, because it has missed a command: run {TaskHint('status')}")
     return Verdict(Action.LEAVE, f"{node} is in service")
 

@@ -11,6 +11,7 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.cluster.facts import Cluster
 from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
+from webha.run.context import is_command_run
 from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
@@ -36,7 +37,7 @@ def take_out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Co
         take_out_of_service(node="web2", nodes=["web1", "web2", "web3"], reason="new disk")
     """
     names = to_tuple(nodes)
-    verdict = decisions.decide_leave_service(node, get_fact_from_hosts(Cluster, names))
+    verdict = decisions.decide_leave_service(node, get_fact_from_hosts(Cluster, names), is_deploy=not is_command_run())
     if not needs_action(verdict):
         return
     all_nodes = NodeRunner()

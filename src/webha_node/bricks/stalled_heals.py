@@ -91,7 +91,7 @@ def release_links(values: Values) -> None:
                 continue
             lacking = node_by_brick_id.keys() & list_lacking_bricks(handle)
             sources = [node for brick_id, node in node_by_brick_id.items() if brick_id not in lacking]
-            for brick_id in lacking if values.name == min(sources, default="") else ():
+            for brick_id in lacking if len(sources) > 1 and values.name == min(sources) else ():
                 os.setxattr(handle, HEAL_ATTRIBUTE_PREFIX + brick_id, _NOTHING_PENDING, follow_symlinks=False)
 
 

@@ -57,7 +57,7 @@ class Evictor:
             self._judge_nodes(now, reports, members or set())
         if members is not None:
             self._expire_scores(now, reports, members)
-        short_nodes = [name for name, report in reports.items() if report.is_short_of_space]
+        short_nodes = [name for name in reports if reports[name].is_short_of_space and name != self.decision.node]
         if short_nodes and self._is_due("pause", now, PAUSE_INTERVAL_SECONDS):
             heal_pause.pause_healing(short_nodes)
 

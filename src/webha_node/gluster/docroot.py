@@ -41,6 +41,7 @@ from webha_node.gluster import former_port, heal_pause, heal_report
 from webha_node.gluster.client import parse_connected_brick_addresses, read_socket_inodes, stat_mount
 from webha_node.system import commands, maintenance, vip
 from webha_node.system.hints import TaskHint
+from webha_node.system.reachability import is_reachable
 from webha_node.system.threads import start_isolated_thread
 from webha_node.values import NODE_CONFIG_PATH
 
@@ -50,7 +51,7 @@ CHECKS_PER_PROCESS, CHECK_INTERVAL_SECONDS = 90, 10.0
 # The number of consecutive failed checks, ten seconds apart, that triggers a repair. A working client tries to
 # reconnect every three seconds.
 FAILED_CHECK_LIMIT = 2
-RETRY_CHECKS = 12  # between attempts to start the self-heal daemon, which the owner may have turned off
+RETRY_CHECKS = 6  # between attempts to start the self-heal daemon, which the owner may have turned off
 FAILED_CLIENT_CHECK_LIMIT = 3  # leaves a returning node time to restart its brick and to relay the former port
 # The limit doubles, up to this value, each time a client restart does not help. Otherwise the virtual IP would move
 # from node to node forever.
@@ -279,7 +280,10 @@ class DocrootKeeper:
 
     def restart_self_heal_daemon(self, *, has_brick: bool) -> None:
         is_missing = has_brick and not self.find_newest_client_pid("self-heal") and not heal_pause.read_short_nodes()
-        if update_failure_counter("daemon", is_missing) % RETRY_CHECKS == FAILED_CHECK_LIMIT:
+        if update_failure_counter("daemon", is_missing) % RETRY_CHECKS != FAILED_CHECK_LIMIT:
+            return
+        # The command starts the bricks of all nodes, also one that is stopped on purpose or has been emptied.
+        if all(self.is_brick_online(name) for name in self.list_brick_nodes() if is_reachable(self.values.nodes[name])):
             self.force_start_volume("the self-heal daemon does not run")
 
     def is_still_healthy(self) -> bool:

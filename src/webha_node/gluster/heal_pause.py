@@ -34,16 +34,21 @@ def is_short_of_space(brick: str, database: str = "/var/lib/mysql") -> bool:
 
 
 def pause_healing(short_nodes: Collection[str]) -> None:
-    """Stop this node's self-heal daemon if it has files for one of these nodes. Raises OSError."""
+    """Record the pause, and stop this node's self-heal daemon if it has files for one of the nodes. Raises OSError."""
+    files.write_atomically(MARKER_PATH, "\n".join(sorted(short_nodes)))
     pending = verification.parse_heartbeat("", 0, verification.read_heal_report()).pending
-    if names := sorted(name for name in short_nodes if pending.get(name)):
-        files.write_atomically(MARKER_PATH, " and ".join(names))
+    if any(map(pending.get, short_nodes)):
         start_detached("pkill", "-KILL", "-U0", "-f", DAEMON_PATTERN)
 
 
-def read_short_nodes() -> str:
-    """Return the nodes for which healing is paused, as text. It is empty if there is no pause."""
+def read_short_nodes() -> list[str]:
+    """Return the nodes for which healing is paused."""
     with suppress(OSError):
         if time.time() - MARKER_PATH.stat().st_mtime < MAX_MARKER_AGE_SECONDS:
-            return MARKER_PATH.read_text(encoding="utf-8")
-    return ""
+            return MARKER_PATH.read_text(encoding="utf-8").split()
+    return []
+
+
+def describe_pause(short_nodes: Collection[str]) -> str:
+    names = " and ".join(short_nodes)
+    return f"{names} gets no new files, because the database needs the rest of its disk: free space there"

@@ -53,8 +53,7 @@ def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
         text = "the volume is full, so uploads fail" + (f". Its sites: {describe_site_sizes(brick)}" if names else "")
         yield create_problem("volume-full", text, f"du -hd 4 -t 100M --exclude=.glusterfs {brick}")
     elif short_nodes := heal_pause.read_short_nodes():
-        text = f"{short_nodes} gets no new files, because the database needs the rest of its disk: free space there"
-        yield create_problem("heal-paused", text, "du -xhd 3 -t 200M /")
+        yield create_problem("heal-paused", heal_pause.describe_pause(short_nodes), "du -xhd 3 -t 200M /")
 
 
 def _is_volume_full(volume: str) -> bool:

@@ -8,7 +8,7 @@ import re
 import time
 from collections.abc import Callable, Collection
 
-from webha_node.gluster import docroot
+from webha_node.gluster import docroot, heal_pause, verification
 from webha_node.gluster.client import GLUSTERD_PORT
 from webha_node.gluster.heal_info import parse_heal_summary
 from webha_node.system import attributes, sql
@@ -20,7 +20,6 @@ _GALERA_STATUS_QUERY = (
     "SHOW GLOBAL STATUS WHERE Variable_name IN "
     "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_ready','wsrep_cluster_size')"
 )
-GLUSTER_CLIENTS_PER_NODE = 2  # the mount and the self-heal daemon
 
 
 def find_cluster_problems(
@@ -92,8 +91,16 @@ def find_volume_problems(values: Values, without: Collection[str]) -> list[str]:
     if not keeper.is_mounted() or keeper.stat_docroot().returncode != 0:
         return [f"the volume is not mounted on {values.name}, or does not answer"]
     unreachable, messages = find_brick_connection_problems(values, without)
+    if short_nodes := heal_pause.read_short_nodes():
+        return messages or _find_paused_heals(short_nodes, without)
     # Heals for a brick that is down can only happen once it is back.
     return messages or ([] if unreachable else _find_heal_problems(values.volume, len(keeper.list_brick_nodes())))
+
+
+def _find_paused_heals(short_nodes: Collection[str], without: Collection[str]) -> list[str]:
+    pending = verification.parse_heartbeat("", 0, verification.read_heal_report()).pending
+    is_needed = any(count and name not in without for name, count in pending.items())
+    return [f"healing is paused: {heal_pause.describe_pause(short_nodes)}"] if is_needed else []
 
 
 def _build_keeper(values: Values) -> docroot.DocrootKeeper:
@@ -109,7 +116,8 @@ def find_brick_connection_problems(values: Values, without: Collection[str]) -> 
     """
     keeper = _build_keeper(values)
     sockets = keeper.list_tcp_connections()
-    client_pids = [keeper.find_newest_client_pid(kind) for kind in keeper.client_patterns]
+    kinds = ["mount"] if heal_pause.read_short_nodes() else list(keeper.client_patterns)
+    client_pids = [keeper.find_newest_client_pid(kind) for kind in kinds]
     unreachable = {
         name
         for pid in client_pids
@@ -123,9 +131,7 @@ def find_brick_connection_problems(values: Values, without: Collection[str]) -> 
         )
         return unreachable, messages + brick_messages
     disconnected = [
-        name
-        for name, address in values.nodes.items()
-        if count_brick_clients(sockets, brick_pid, address) < GLUSTER_CLIENTS_PER_NODE
+        name for name, address in values.nodes.items() if count_brick_clients(sockets, brick_pid, address) < len(kinds)
     ]
     return unreachable, messages + [
         f"{name} has no connection to the brick of {values.name}" for name in disconnected if name not in without

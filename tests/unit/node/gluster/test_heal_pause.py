@@ -32,15 +32,17 @@ def test_disk_is_short_only_if_it_is_the_databases_too_and_is_well_past_the_rese
     assert heal_pause.is_short_of_space("brick", "database") == is_short
 
 
-def test_pause_needs_a_short_node_that_lacks_files_and_expires(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_daemon_stops_only_for_a_node_that_lacks_files_and_the_pause_expires(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     commands = []
     monkeypatch.setattr(heal_pause, "MARKER_PATH", tmp_path / "paused")
     monkeypatch.setattr(heal_pause, "start_detached", lambda *command: commands.append(command[0]))
     report = verification.format_heal_report(1, {"web2": 0, "web3": 4})
     monkeypatch.setattr(verification, "read_heal_report", lambda: report)
     heal_pause.pause_healing(["web2"])
-    assert (commands, heal_pause.read_short_nodes()) == ([], "")
+    assert (commands, heal_pause.read_short_nodes()) == ([], ["web2"])
     heal_pause.pause_healing(["web2", "web3"])
-    assert (commands, heal_pause.read_short_nodes()) == (["pkill"], "web3")
+    assert (commands, heal_pause.read_short_nodes()) == (["pkill"], ["web2", "web3"])
     os.utime(heal_pause.MARKER_PATH, (0, 0))
-    assert heal_pause.read_short_nodes() == ""
+    assert heal_pause.read_short_nodes() == []
