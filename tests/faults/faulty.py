@@ -131,7 +131,7 @@ def _observe_fault(name: str, struck: float) -> dict[str, Any]:
     observer = next(other for other in nodes.ADDRESSES if other != name)
     wait(lambda: query_node(observer, _READ_FINDING, 10).startswith(f"{name}\n"), 90, f"{name} to be named", 0.5)
     with start_task("status") as process:
-        lines = [(time.monotonic() - struck, line.strip()) for line in process.stdout]
+        lines = [(time.monotonic() - struck, line.strip()) for line in process.stdout or ()]
     findings = [(round(seconds, 1), line) for seconds, line in lines if re.search(f"{name}[^.]*, because ", line)]
     return {
         "status_named_after_s": findings[0][0] if findings else None,

@@ -30,6 +30,13 @@ def list_ineffective_changes(root: Path, current: str, release: str) -> list[str
     return sorted(map(str, paths))
 
 
+def list_compared_files(release_dir: Path) -> list[Path]:
+    """Return the release's own versions of the shared files, with which the next update is compared."""
+    top = release_dir / layout.BUNDLED_SHARED_DIR
+    paths = (path for path in top.rglob("*") if path.is_file() and not path.is_symlink())
+    return [path for path in paths if not _IGNORED_PATTERN.fullmatch(str(path.relative_to(top)))]
+
+
 def _list_changed_files(entry: Path, top: Path, *other_tops: Path) -> list[str]:
     names = (str(path.relative_to(top)) for path in (entry, *entry.rglob("*")) if path.is_file())
     return [name for name in names if not any(_is_equal(top / name, other / name) for other in other_tops)]

@@ -8,7 +8,16 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from webha_node.site import file_list, hard_links, layout, local_releases, own_settings, release_store, writable
+from webha_node.site import (
+    file_list,
+    hard_links,
+    layout,
+    local_releases,
+    own_settings,
+    release_store,
+    shared_changes,
+    writable,
+)
 from webha_node.site.model import Site
 from webha_node.system.disk_space import refuse_if_disk_fills
 from webha_node.system.hints import TaskHint
@@ -80,7 +89,8 @@ def _add_copy(source: Site, release: str, target_root: Path, name: str) -> None:
     metadata.pop(local_releases.CHECKSUM_KEY, None)
     with tempfile.NamedTemporaryFile(prefix="webha-copy.", dir=_SCRATCH_DIR) as archive:
         _run_tar("-c", "-f", archive.name, *exclusions, "-C", str(release_dir.parent), release)
-        if settings := [os.path.relpath(path, current_dir) for path in own_settings.list_release_files(current_dir)]:
+        own_files = (*own_settings.list_release_files(current_dir), *shared_changes.list_compared_files(current_dir))
+        if settings := sorted({os.path.relpath(path, current_dir) for path in own_files}):
             _run_tar("-r", "-f", archive.name, f"--transform=s,^,{release}/,", "-C", str(current_dir), *settings)
         metadata |= {"id": name, release_store.COPY_KEY: source.name}
         release_store.add_release(target_root, Path(archive.name), name, metadata)

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from webha_node.backup import file_restore
-from webha_node.site import first_release, layout, own_settings, release_store
+from webha_node.site import first_release, layout, own_settings, release_store, shared_changes
 from webha_node.site.apps import WORDPRESS
 from webha_node.site.model import Site
 from webha_node.site_copy.data import rewrite_style_sheets
@@ -45,6 +45,19 @@ def test_promoted_release_has_the_code_of_staging_and_the_env_file_of_the_live_s
     assert name != "test-1"  # an update from staging's source must not take this release for its own
     layout.switch_release(Path(live.root), name)
     assert copy_release(staging, "test-1", live) == name
+
+
+def test_update_after_a_promotion_is_compared_with_the_settings_file_of_the_sites_own_code(deploy, tmp_path):
+    live, _ = deploy("shop", {"wp-config.local.php": "in the code"})
+    staging, _ = deploy("test", {"wp-config.local.php": "of staging", "new.php": "new"})
+    root = Path(live.root)
+    (root / ".webha-site/wp-config.local.php").write_text("edited on the volume")
+    promoted = copy_release(staging, "test-1", live)
+    bundled = layout.get_release_dir(root, promoted) / layout.BUNDLED_SHARED_DIR
+    assert (read_files(bundled), bundled.stat().st_mode & 0o777) == ({"wp-config.local.php": "in the code"}, 0o700)
+    for release, archive in (("same", "shop.tar"), ("changed", "test.tar")):
+        release_store.add_release(root, tmp_path / archive, release, {})
+        assert bool(shared_changes.list_ineffective_changes(root, promoted, release)) == (release == "changed")
 
 
 def test_first_deploy_of_staging_leaves_out_the_live_settings_and_names_those_in_the_code(deploy):
