@@ -30,8 +30,6 @@ def tolerate_absent_nodes() -> None:
     absent = {node.name: node.address for node in deployment.start_command() if node.name in names}
     if arguments.get_scope() is None:
         deployment.require_majority_deploy(failure)
-    elif arguments.get_deploy_files() == ["restore.py"]:
-        deployment.require_deployed_cluster(failure, "A restore onto bare machines")
     settings = context.get_settings()
     limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
     memberships = survey.query_all_nodes(  # not a preflight check, which lets the first node's task go on
@@ -41,6 +39,9 @@ def tolerate_absent_nodes() -> None:
         root=settings.volume_mount,
         vip=settings.active_address,
     )
+    has_pacemaker = any(view and view.cluster and view.cluster.status for view in memberships.values())
+    if not has_pacemaker and arguments.get_deploy_files() == ["restore.py"]:
+        deployment.require_deployed_cluster(failure, "A restore onto bare machines")
     if problems := find_absence_problems(absent, memberships):
         refuse_run(*problems, *limit_advice)
     summary.add_final_note(f"This run left out {', '.join(names)}. A node serves only once it has caught up.")

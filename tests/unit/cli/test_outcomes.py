@@ -74,6 +74,7 @@ def test_with_one_node_down_the_commands_that_need_a_majority_go_on_and_the_othe
             "the release 2.0.0-aaaaaaaa runs",
             "same names",
             "is live",
+            *(["only once it has caught up"] if cell.command.name == "back" else []),
         )
         assert_ending(outcome, 0, *endings)
         assert ("restored the file" in outcome.output) == (cell.command.name == "restore")
@@ -90,6 +91,8 @@ def test_with_one_node_down_the_commands_that_need_a_majority_go_on_and_the_othe
 def test_command_gets_past_a_failed_login_only_if_the_manual_says_so(folder: Path, cell: Cell) -> None:
     outcome = cell.run(folder)
     has_stopped = "cannot log in to nodoha2." in outcome.last_line
+    if cell.command.name == "back":  # a majority is enough, but not without the named node
+        assert_ending(outcome, 1, "cannot log in to nodoha2: switch it on")
     assert has_stopped == (read_promised_nodes(cell.command.name) == "all"), outcome.output
 
 
