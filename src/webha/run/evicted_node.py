@@ -73,12 +73,15 @@ class FaultWatch:
         gevent.spawn(self._poll, witness)
 
     def _poll(self, witness: Host) -> None:
-        command = StringCommand(f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
+        command = StringCommand(
+            probe.build_script({"evicted": f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2"})
+        )
         for _ in range(_MAX_POLLS):
             gevent.sleep(_FIRST_POLL_SECONDS)
             if self._found.ready() or not witness.connected:
                 return
-            found = parse_faulty_node("\n".join(run_or_none(witness, command, _TIMEOUT_SECONDS) or ()))
+            answers = probe.split_output(run_or_none(witness, command, _TIMEOUT_SECONDS) or ())
+            found = parse_faulty_node(answers["evicted"].text if "evicted" in answers else "")
             if found.name and not self._found.ready():
                 cause = f"is faulty, because {found.fault}" if found.fault else "is evicted"
                 logger.info("%s", f"{found.name} {cause}. The status does not wait for it.")

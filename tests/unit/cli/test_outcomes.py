@@ -92,7 +92,7 @@ def test_command_gets_past_a_failed_login_only_if_the_manual_says_so(folder: Pat
     outcome = cell.run(folder)
     has_stopped = "cannot log in to nodoha2." in outcome.last_line
     if cell.command.name == "back":  # a majority is enough, but not without the named node
-        assert_ending(outcome, 1, "cannot log in to nodoha2: switch it on")
+        assert_ending(outcome, get_refusal_code(cell.program), "cannot log in to nodoha2: switch it on")
     assert has_stopped == (read_promised_nodes(cell.command.name) == "all"), outcome.output
 
 
