@@ -55,7 +55,7 @@ class OwnReporter:
         return replace(report, obstacle=_find_obstacle(findings), pending=self._read_heals(), may_serve=not is_banned)
 
     def _read_heals(self) -> dict[str, int] | None:
-        heals = verification.parse_heartbeat(self._name, 0, verification.read_heal_report())
+        heals = verification.read_own_heals()
         is_current = time.time() - heals.counted_at < verification.MAX_REPORT_AGE_SECONDS
         return dict(heals.pending) if is_current and former_port.find_brick_process(self._volume) else None
 

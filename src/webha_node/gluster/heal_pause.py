@@ -36,7 +36,7 @@ def is_short_of_space(brick: str, database: str = "/var/lib/mysql") -> bool:
 def pause_healing(short_nodes: Collection[str]) -> None:
     """Record the pause, and stop this node's self-heal daemon if it has files for one of the nodes. Raises OSError."""
     files.write_atomically(MARKER_PATH, "\n".join(sorted(short_nodes)))
-    pending = verification.parse_heartbeat("", 0, verification.read_heal_report()).pending
+    pending = verification.read_own_heals().pending
     if any(map(pending.get, short_nodes)):
         start_detached("pkill", "-KILL", "-U0", "-f", DAEMON_PATTERN)
 

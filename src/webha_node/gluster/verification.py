@@ -45,6 +45,11 @@ def read_heal_report() -> str:
     return ""
 
 
+def read_own_heals() -> Heartbeat:
+    """Return this node's heal report, as the other nodes will see it in its heartbeat."""
+    return parse_heartbeat("", 0, read_heal_report())
+
+
 def format_heartbeat(now: float) -> str:
     return f"{now:.0f}\n{read_heal_report()}\n"
 

@@ -67,7 +67,7 @@ def move_address_away(_values: Values, node: str) -> str:
     if status is None:
         raise UpkeepError("Pacemaker does not answer: see crm_mon -1rf")
     if node in status.active.get(VIP_RESOURCE, ()):
-        # This standby ends when the node leaves.
+        # The node's guard ends this standby together with the eviction.
         pacemaker.set_node_attribute(node, pacemaker.STANDBY_ATTRIBUTE, "on", pacemaker.UNTIL_REBOOT)
         try:
             pacemaker.wait_for_status(

@@ -98,7 +98,7 @@ def find_volume_problems(values: Values, without: Collection[str]) -> list[str]:
 
 
 def _find_paused_heals(short_nodes: Collection[str], without: Collection[str]) -> list[str]:
-    pending = verification.parse_heartbeat("", 0, verification.read_heal_report()).pending
+    pending = verification.read_own_heals().pending
     is_needed = any(count and name not in without for name, count in pending.items())
     return [f"healing is paused: {heal_pause.describe_pause(short_nodes)}"] if is_needed else []
 
