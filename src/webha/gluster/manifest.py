@@ -23,6 +23,7 @@ from webha.gluster.facts import (
 from webha.ground.manifest import PROGRAM_DIR, RUNTIME_DIR, Component, get_drop_in_path
 from webha.ground.ports import Port
 from webha_node.bricks.replacement import MOUNT_DIR
+from webha_node.gluster import heal_pause
 from webha_node.gluster.counters import PUBLISHED_PATH
 from webha_node.gluster.docroot import TIMER_UNIT
 from webha_node.gluster.former_port import PORT_PATH
@@ -38,7 +39,7 @@ DOCROOT_MOUNT = Component(
     "the mount",
     files=(
         f"{RUNTIME_DIR}/gluster-clients",
-        *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH, MOUNT_DIR)),
+        *map(str, (HEAL_REPORT_PATH, COMPLETE_MARKER_PATH, PORT_PATH, MOUNT_DIR, heal_pause.MARKER_PATH)),
     ),
     units=(KEEPER_TIMER,),
     companions=(KEEPER_SERVICE,),

@@ -42,7 +42,7 @@ FAILOVER_SERVICES = Component(
         CACHE_MARKER,
         str(vip.HANDOVER_MARKER_PATH),
         str(vip.FLOATING_IP_PATH),
-        *map(str, (eviction.DECISION_PATH, eviction.MARKER_PATH, eviction.SUSPECT_PATH)),
+        *map(str, (eviction.DECISION_PATH, eviction.MARKER_PATH, eviction.SUSPECT_PATH, eviction.SHUT_OUT_PATH)),
         *map(str, (stall_probe.SOCKET_PATH, stall_probe.MARKER_PATH)),
     ),
     units=(READY_UNIT, GUARD_UNIT, HANDOVER_UNIT),
