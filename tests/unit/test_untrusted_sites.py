@@ -73,8 +73,8 @@ def test_lock_file_of_an_earlier_version_becomes_private_and_still_excludes_its_
     assert (tmp_path / ".lock").stat().st_mode & 0o777 == 0o600
 
 
-def test_atomic_write_does_not_follow_a_link_at_its_temporary_name(tmp_path):
-    (tmp_path / ".file.new").symlink_to("marker")
+def test_atomic_write_does_not_follow_a_link(tmp_path):
+    (tmp_path / "file").symlink_to("marker")
     files.write_atomically(tmp_path / "file", "text")
     assert [path.name for path in tmp_path.iterdir()] == ["file"]
 

@@ -18,7 +18,7 @@ _SYSTEM_DATABASES = {"mysql", "performance_schema", "sys", "information_schema"}
 _MARIADB_FILE_PATTERN = re.compile(
     r"aria_log.*|ib_(buffer_pool(\.incomplete)?|logfile\d+)|innodb_status\.\d+|ibdata\d+|ibtmp\d+|undo_?\d+|lost\+found|\S+\.(flag|pem|pid|err|log|sst)"
     r"|(mariadb|mysql)_upgrade_info|(multi-)?master(-\S+)?\.info|relay-log(-\S+)?\.info|(\S+-bin|\S+-relay-bin-\S+|binlog)\.(\d+(\.idx)?|index|state|~rec~)"
-    r"|\.?grastate\.dat(\.webha|\.new)?|gvwstate\.dat|galera\.cache|gcache\.\S+|donor_galera_info|sst_in_progress|\.sst|wsrep_\S+"
+    r"|\.?grastate\.dat(\.webha|\S*\.new)?|gvwstate\.dat|galera\.cache|gcache\.\S+|donor_galera_info|sst_in_progress|\.sst|wsrep_\S+"
     r"|(rsync|backup)_sst\S*|#binlog_cache_files|stunnel\S*|tables_flushed|sst_error\S*|gvwstate\.dat\.tmp|ib_lru_dump|ddl\.log"
     r"|(xtrabackup|mariadb_backup|mariabackup|innobackup)\S*|backup-my\.cnf|ddl_recovery\S*|core(\.\d+)?|\S+\.sock(et)?|#rocksdb|#sql\S*"
 )

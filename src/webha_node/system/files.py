@@ -8,9 +8,9 @@ import errno
 import hashlib
 import os
 import pwd
-import stat
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import BinaryIO
 
@@ -21,21 +21,20 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
     """Write ``text`` to ``path`` atomically, with the given mode regardless of the umask.
 
     The new content is on disk when this function returns. ``owner`` is a user ID and a group ID, by default those of
-    this process. Raises OSError.
+    this process. Of simultaneous writers, the last one wins. Raises OSError.
     """
-    temp_path = path.with_name(f".{path.name}.new")
-    with suppress(FileNotFoundError):
-        leftover = temp_path.lstat()
-        if not stat.S_ISREG(leftover.st_mode) or leftover.st_uid != os.geteuid():
-            temp_path.unlink()
-    descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW | os.O_NONBLOCK, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
-        os.fchown(descriptor, *owner)
-        os.fchmod(descriptor, mode)
-        file.write(text)
-        file.flush()
-        os.fsync(descriptor)
-    temp_path.replace(path)
+    descriptor, temp_name = tempfile.mkstemp(prefix=f".{path.name}.", suffix=".new", dir=path.parent)
+    try:
+        with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
+            os.fchown(descriptor, *owner)
+            os.fchmod(descriptor, mode)
+            file.write(text)
+            file.flush()
+            os.fsync(descriptor)
+        Path(temp_name).replace(path)
+    except BaseException:
+        Path(temp_name).unlink(missing_ok=True)
+        raise
     sync_folder(path.parent)
 
 

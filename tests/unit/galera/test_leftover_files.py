@@ -60,6 +60,7 @@ def test_galera_node_with_another_clusters_data_is_refused_with_advice_to_empty_
         "f backup_sst_complete",
         "f grastate.dat.webha",
         "f .grastate.dat.new",
+        "f .grastate.dat.k3_x9a1b.new",
         "f mysqld-relay-bin-@0017@0003@0003.000001",
         "f mysqld-relay-bin-shop.index",
     ],

@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -23,6 +24,26 @@ def test_atomic_write_sets_the_file_mode_regardless_of_umask(tmp_path, mode):
         files.write_atomically(path, text, mode)
     assert (path.read_text(), path.stat().st_mode & 0o777) == ("new", mode)
     assert list(tmp_path.iterdir()) == [path]
+
+
+def test_simultaneous_writers_of_one_file_all_succeed_and_publish_only_complete_content(tmp_path):
+    """A deploy and a node's own timer may both write a site's mode."""
+    path, texts = tmp_path / "mode.json", [letter * 5000 for letter in "abcd"]
+
+    def write_and_read(text):
+        files.write_atomically(path, text)
+        return path.read_text()
+
+    with ThreadPoolExecutor(4) as pool:
+        assert set(pool.map(write_and_read, texts * 20)) <= set(texts)
+    assert list(tmp_path.iterdir()) == [path]
+
+
+def test_failed_atomic_write_leaves_no_temporary_file(tmp_path):
+    (tmp_path / "folder").mkdir()
+    with pytest.raises(IsADirectoryError):
+        files.write_atomically(tmp_path / "folder", "text")
+    assert list(tmp_path.iterdir()) == [tmp_path / "folder"]
 
 
 def test_rewriting_a_file_keeps_its_mode_and_non_utf8_bytes(tmp_path):
