@@ -9,8 +9,11 @@ See docs/plugins.md.
 
 from webha.deployment import run as deployment
 from webha.programs.values import install_programs
+from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site.transfer import operations
+
+tolerate_absent_nodes()
 
 if context.is_cluster_node():
     nodes = deployment.start_command()
@@ -21,7 +24,7 @@ if context.is_cluster_node():
     operations.drush(
         name="Site: run drush",
         line=data.run and f"--uri={data.site.url} {data.run}",
-        nodes=[member.name for member in nodes],
+        nodes=context.list_run_names(),
         where=data.site,
         _if=context.is_first_node,
     )

@@ -115,7 +115,9 @@ def connect_with_timeout(connect: Callable[[SSHConnector], None], connector: SSH
         if expired is not timeout:
             raise
         message = f"no login within {time.monotonic() - start_time:.0f} s"
-        if _has_sent_banner(connector) or isinstance(
+        if fault_watchdog.value is True:
+            message = "the login was abandoned, because the other nodes report a fault"
+        elif _has_sent_banner(connector) or isinstance(
             getattr(get_ssh_transport(connector), "sock", None), socket.socket
         ):
             message += "; sshd is too slow"  # a connection through a proxy would prove nothing about the node

@@ -67,7 +67,7 @@ _MEMBERSHIP = Scope(
 )
 # For nodes on which webha.cli.console cannot run Drush.
 DRUSH_TASK = TaskCommand(
-    "drush", "Run the site's drush.", "cache:rebuild", arguments=("run",), asks=False, scope=Scope(allows_eviction=True)
+    "drush", "Run the site's drush.", "cache:rebuild", arguments=("run",), asks=False, scope=_MAJORITY
 )
 SECTIONS = {
     "Deploy": (

@@ -75,6 +75,7 @@ def test_with_one_node_down_the_commands_that_need_a_majority_go_on_and_the_othe
             "same names",
             "is live",
             *(["only once it has caught up"] if cell.command.name == "back" else []),
+            *([DRUSH_OUTPUT.splitlines()[-1]] if cell.command.name == "drush" else []),
         )
         assert_ending(outcome, 0, *endings)
         assert ("restored the file" in outcome.output) == (cell.command.name == "restore")

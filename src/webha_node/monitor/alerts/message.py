@@ -128,8 +128,9 @@ def _describe_opened_topic(topic: str, issues: Iterable[Issue]) -> str:
     topic_issues = [issue for issue in issues if issue.matter == topic]
     if topic == SITE_TOPIC:
         return "the site is not served"
-    if any(issue.problem.code in NODE_DOWN_CODES for issue in topic_issues):
-        return f"{topic} is off or not reached"
+    if absences := [issue.problem.text for issue in topic_issues if issue.problem.code in NODE_DOWN_CODES]:
+        evictions = (text.partition(":")[0] for text in absences if text.startswith(f"{topic} is evicted"))
+        return next(evictions, f"{topic} is off or not reached")
     if any(issue.problem.code in NODE_DELAY_SECONDS for issue in topic_issues):
         # Name the cause: the full disk, not the database that it stopped
         first = min(topic_issues, key=lambda issue: issue.problem.since)

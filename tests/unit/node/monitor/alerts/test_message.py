@@ -6,6 +6,7 @@ from email.policy import default
 
 import pytest
 
+from webha_node.failover.eviction import FaultyNode, describe_evicted_node
 from webha_node.monitor.alerts.events import SITE_TOPIC, AlertUpdate, ClusterView, Issue, NodeReport
 from webha_node.monitor.alerts.message import (
     Message,
@@ -46,6 +47,14 @@ def test_alert_says_whether_the_site_is_served_and_survives_another_failure():
     )
     site_down = Issue(SITE_TOPIC, "nodoha", Problem("site-down", "vip", "no node serves", "crm_mon -1rf"))
     assert describe_site_impact(build_view(*NODES), [site_down]) == "The site is not served."
+
+
+def test_subject_of_an_eviction_alert_names_the_fault():
+    cause, step, command = describe_evicted_node(FaultyNode("nodoha2", "its disk hangs"))
+    evicted = Issue("nodoha2", "nodoha3", Problem("node-away", "cluster", f"{cause}: {step}", command, "nodoha2"))
+    update = AlertUpdate(("nodoha2",), (), (AWAY, evicted), {"nodoha2": (1, True)})
+    message = compose_message(update, build_view("nodoha", "nodoha3"), "hacloud", 1020.0, previous_texts={})
+    assert message.summary == "nodoha2 is evicted, because its disk hangs"
 
 
 def test_alert_names_the_problem_the_node_the_start_time_and_a_helpful_command():
