@@ -68,6 +68,7 @@ class Evictor:
         elif not evicting_reports and self.shut_out_since is not None:
             self.shut_out_since = None
             start_detached("crm_standby", "--lifetime", "reboot", "--delete")  # webha evict moves the address with it
+            start_detached("systemctl", "reset-failed", "webha-*")  # a job that the eviction ended, such as a backup
         if any(report.has_quorum for report in evicting_reports):
             eviction.SHUT_OUT_PATH.touch()
 

@@ -31,11 +31,12 @@ class OwnReporter:
         """``is_thorough`` adds what the nodes need only to decide on an eviction."""
         findings = readiness.read_report(PROOF_SECONDS)
         started_at = self._disk.started_at or now
-        slow_seconds = now - (self._disk.slow_since or started_at)
+        waited, slow_seconds = now - started_at, now - (self._disk.slow_since or started_at)
         is_measured = is_thorough or slow_seconds >= vitals.FAST_WRITE_SECONDS
         rate = self._meter.measure_rate(self._disk.device, now) if is_measured else vitals.Work()
-        self._busy_until = now + BUSY_HOLD_SECONDS if rate.is_busy else self._busy_until
-        symptoms = vitals.find_disk_symptoms(now - started_at, slow_seconds, rate)
+        has_backlog = waited >= vitals.FAST_WRITE_SECONDS and waited < self._disk.estimate_backlog_seconds()
+        self._busy_until = now + BUSY_HOLD_SECONDS if rate.is_busy or has_backlog else self._busy_until
+        symptoms = {} if has_backlog else vitals.find_disk_symptoms(waited, slow_seconds, rate)
         symptoms |= self._cpu.find_symptoms(now, lateness, insists=is_shut_out)
         if findings and findings.applier_stalled_at:
             symptoms[DATABASE_STALLS] = now - findings.applier_stalled_at

@@ -1,6 +1,7 @@
 """The symptoms that a node measures in itself: a disk that hangs or is slow, and a lack of CPU time (decision 0037).
 
-A disk that completes many requests is busy, not faulty, however long each of them waits.
+A disk that completes many requests is busy, not faulty, however long each of them waits. So is one that pauses after a
+burst: a rate limit takes back what it has advanced, and a cache must be emptied.
 """
 
 import mmap
@@ -17,6 +18,7 @@ PROBE_INTERVAL_SECONDS = 1.0
 FAST_WRITE_SECONDS, OVERDUE_WRITE_SECONDS = 0.3, 1.0
 RATE_WINDOW_SECONDS = 3.0
 BUSY_REQUESTS_PER_SECOND, BUSY_BYTES_PER_SECOND, BUSY_CORES = 40, 4 << 20, 0.5
+BACKLOG_WRITES_PER_SECOND, BACKLOG_BYTES_PER_SECOND, MAX_BACKLOG_SECONDS = 80, 16 << 20, 30.0
 LATE_WAKEUP_SECONDS, SPIN_SECONDS, STARVED_SHARE = 0.02, 0.01, 0.1
 _GAP_SECONDS = 0.001  # between two readings of the clock; the thread was not running meanwhile
 _SECTOR_BYTES = 512  # the unit of the kernel's block statistics, on any disk
@@ -45,14 +47,20 @@ class Work(NamedTuple):
         return self.is_disk_busy or self.cpu_seconds >= BUSY_CORES
 
 
-def read_total_work(device: int) -> Work:
-    """Return the counters of a disk and of the CPUs. Btrfs and ZFS do not name their disk, so all disks count."""
-    work, own_stat = Work(), BLOCK_DEVICES_DIR / f"{os.major(device)}:{os.minor(device)}/stat"
+def read_disk_work(device: int) -> Work:
+    """Return the counters of a disk. Btrfs and ZFS do not name their disk, so all disks count."""
+    own_stat = BLOCK_DEVICES_DIR / f"{os.major(device)}:{os.minor(device)}/stat"
     with suppress(OSError):  # Documentation/block/stat.rst
         paths = [own_stat] if own_stat.exists() else BLOCK_DEVICES_DIR.glob("*/stat")
         rows = [path.read_text(encoding="ascii").split() for path in paths]
         reads, read_sectors, writes, sectors = (sum(int(row[column]) for row in rows) for column in (0, 2, 4, 6))
-        work = Work(reads, read_sectors * _SECTOR_BYTES, writes, sectors * _SECTOR_BYTES)
+        return Work(reads, read_sectors * _SECTOR_BYTES, writes, sectors * _SECTOR_BYTES)
+    return Work()
+
+
+def read_total_work(device: int) -> Work:
+    """Return the counters of a disk and of the CPUs."""
+    work = read_disk_work(device)
     with suppress(OSError):  # usage_usec would include the time that a hypervisor has stolen
         times = dict(map(str.split, CPU_STAT_PATH.read_text(encoding="ascii").splitlines()))
         work = work._replace(cpu_seconds=(int(times["user_usec"]) + int(times["system_usec"])) / 1e6)
@@ -85,18 +93,33 @@ class DiskProbe:
         self.device = 0  # the one that is being written to, or else the slowest of the last round
         self.started_at: float | None = None  # of the running round
         self.slow_since: float | None = None  # the start of the first slow round since the last fast one
+        self._counters: dict[int, Work] = {}  # of each disk, when its last probe ended
+
+    def estimate_backlog_seconds(self) -> float:
+        """Return how long a slow but healthy disk may need for the writes that it has accepted since its last probe."""
+        now = read_disk_work(self.device)
+        before = self._counters.get(self.device, now)
+        writes, written_bytes = now.writes - before.writes, now.written_bytes - before.written_bytes
+        seconds = max(writes / BACKLOG_WRITES_PER_SECOND, written_bytes / BACKLOG_BYTES_PER_SECOND)
+        return min(seconds, MAX_BACKLOG_SECONDS)
 
     def probe_once(self) -> None:
         self.started_at = started_at = time.monotonic()
         durations: dict[int, float] = {}
+        is_slow = False
         for folder in self._folders:
             with suppress(OSError):  # an error is an answer too
                 if (device := Path(folder).stat().st_dev) not in durations:
                     self.device, durations[device] = device, 0
-                    durations[device] = self._time_write(folder)
+                    durations[device] = seconds = self._time_write(folder)
+                    is_slow |= seconds >= FAST_WRITE_SECONDS and seconds >= self.estimate_backlog_seconds()
+                    self._counters[device] = read_disk_work(device)
         self.device = max(durations, key=lambda device: durations[device], default=0)
-        is_fast = max(durations.values(), default=0) < FAST_WRITE_SECONDS
-        self.slow_since, self.started_at = None if is_fast else self.slow_since or started_at, None
+        if is_slow:
+            self.slow_since = self.slow_since or started_at
+        elif durations.get(self.device, 0) < FAST_WRITE_SECONDS:
+            self.slow_since = None
+        self.started_at = None
 
     def _time_write(self, folder: str) -> float:
         """Write to a file without a name, past the cache. That leaves nothing behind, and forces no journal commit."""

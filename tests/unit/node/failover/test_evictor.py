@@ -232,7 +232,7 @@ def test_invalid_report_is_ignored(line):
 
 
 @pytest.mark.parametrize("has_quorum", [True, False])
-def test_evicted_node_knows_whether_the_others_go_on_and_ends_its_standby_when_it_returns(cluster, has_quorum):
+def test_evicted_node_knows_whether_the_others_go_on_and_clears_standby_and_failed_jobs_on_return(cluster, has_quorum):
     cluster.states = dict.fromkeys(NODES, replace(HEALTHY, has_quorum=has_quorum))
     cluster.strike("web3")
     assert cluster.run(8) == EVICTED
@@ -240,4 +240,7 @@ def test_evicted_node_knows_whether_the_others_go_on_and_ends_its_standby_when_i
     cluster.symptoms.clear()
     cluster.commands.clear()
     assert cluster.run(40) == {}
-    assert cluster.commands == [("web3", "crm_standby", "--lifetime", "reboot", "--delete")]
+    assert cluster.commands == [
+        ("web3", "crm_standby", "--lifetime", "reboot", "--delete"),
+        ("web3", "systemctl", "reset-failed", "webha-*"),
+    ]

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from webha_node.failover import peer_reports, vitals
+from webha_node.failover import own_report, peer_reports, vitals
 from webha_node.failover.eviction_rules import SILENT, Report
 from webha_node.failover.vitals import DISK_HANGS, DISK_SLOW, NO_CPU, Work
 from webha_node.system.commands import wait_until
@@ -35,6 +35,7 @@ def test_disk_probe_leaves_no_file_and_ignores_a_missing_folder(tmp_path):
 
 
 def test_disk_stays_slow_from_its_first_slow_write_until_its_next_fast_one(tmp_path, monkeypatch):
+    monkeypatch.setattr(vitals, "read_disk_work", lambda _device: Work())
     probe, starts = vitals.DiskProbe([str(tmp_path)]), []
     for seconds in (0.5, 2.0, 0.01):
         monkeypatch.setattr(probe, "_time_write", lambda _folder, seconds=seconds: seconds)
@@ -43,6 +44,35 @@ def test_disk_stays_slow_from_its_first_slow_write_until_its_next_fast_one(tmp_p
     assert starts[0] == starts[1]
     assert starts[0] is not None
     assert starts[2] is None
+
+
+@pytest.mark.parametrize(
+    ("burst", "waited", "is_faulty"),
+    [
+        (Work(writes=1000), 10, False),
+        (Work(writes=50, written_bytes=200e6), 10, False),
+        (Work(writes=1000), 15, True),
+        (Work(writes=300), 5, True),
+        (Work(writes=1e6), 31, True),
+    ],
+    ids=["a backup at 100 IOPS", "a large file", "longer than the burst explains", "normal load", "any burst"],
+)
+def test_disk_may_pause_after_a_burst_for_as_long_as_a_slow_disk_would_need(
+    tmp_path, monkeypatch, burst, waited, is_faulty
+):
+    monkeypatch.setattr(own_report, "_PROBED_FOLDERS", [str(tmp_path)])
+    monkeypatch.setattr(vitals, "read_disk_work", lambda _device: Work())
+    reporter = own_report.OwnReporter("web1", "fs_ha", str(tmp_path))
+    probe = reporter._disk
+    monkeypatch.setattr(probe, "_time_write", lambda _folder: 0.01)
+    probe.probe_once()
+    monkeypatch.setattr(vitals, "read_disk_work", lambda _device: burst)
+    probe.started_at = time.monotonic()
+    report = reporter.build_report(probe.started_at + waited, 0, is_thorough=False, is_shut_out=False)
+    assert (DISK_HANGS in report.symptoms) == is_faulty
+    monkeypatch.setattr(probe, "_time_write", lambda _folder: waited)
+    probe.probe_once()
+    assert (probe.slow_since is not None) == is_faulty
 
 
 @pytest.mark.parametrize("device", [1, 77], ids=["its own disk", "Btrfs or ZFS"])
