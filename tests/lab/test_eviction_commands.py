@@ -13,6 +13,7 @@ from tests.faults.node_commands import query_node
 from tests.lab import nodes
 from tests.lab.test_power_cuts import FOLDER
 from webha_node.failover.eviction import READ_MARKER_COMMAND, SHUT_OUT_PATH
+from webha_node.system.lock import LOCK_PATH
 
 pytestmark = [] if FOLDER else [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.long]
 
@@ -40,6 +41,25 @@ def test_another_node_returns_to_service_while_one_with_a_frozen_disk_is_evicted
         run_webha("back", resting)
         assert "standby" not in nodes.on(active, "crm_mon -1")
     run_webha("back", hung)
+    nodes.wait_for_healthy_cluster(300)
+
+
+def test_command_that_waits_for_a_hung_node_ends_with_the_cause_and_then_works_without_it(tmp_path: Path) -> None:
+    active, other, hung = list_nodes_active_first()
+    faulty.forget_evictions()
+    with faulty.stall_disk(hung, freezes=True):
+        nodes.wait_until(lambda: hung in query_node(active, READ_MARKER_COMMAND), 60, "the eviction")
+        for arguments in (("back", hung), ("evict", other)):
+            assert f"{hung} is evicted and still cannot write to its disk" in run_webha(*arguments, code=3)
+    nodes.wait_for_healthy_cluster(300)
+    command = ClusterFolder(Path(FOLDER or nodes.ROOT)).start(
+        "export", "--site", "main", "--to", str(tmp_path / "export")
+    )
+    nodes.wait_until(lambda: bool(query_node(active, f"ls {LOCK_PATH} 2>/dev/null")), 60, "the lock", pause=0.1)
+    with faulty.stall_disk(active, freezes=True):
+        assert command.finish() == 1
+        assert "the other nodes have evicted it, because its disk hangs" in " ".join(command.output.split())
+        run_webha("export", "--site", "main", "--to", str(tmp_path / "export"))
     nodes.wait_for_healthy_cluster(300)
 
 

@@ -5,6 +5,7 @@ pyinfra reads without a timeout, so a node that loses power during a command wou
 
 import socket
 import sys
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar
@@ -27,6 +28,30 @@ class _WatchedTransports(set[Transport]):
     """The connections of a run that end when their node stops answering."""
 
 
+class _EndReasons(dict[str, str]):
+    """The messages for the connections that this run has ended itself, by node."""
+
+
+class _RunningCommands(dict[object, tuple[Host, float]]):
+    """The node and the start time of each command that has not ended."""
+
+
+def has_long_command(host: Host, seconds: float) -> bool:
+    commands = get_run().get_part(_RunningCommands).values()
+    return any(node is host and time.monotonic() - start > seconds for node, start in commands)
+
+
+def end_connection(host: Host, reason: str) -> None:
+    """Make the running and all further commands on ``host`` fail with this reason."""
+    get_run().get_part(_EndReasons)[host.name] = reason
+    if transport := get_ssh_transport(host.connector):
+        transport.close()
+
+
+def _build_loss_error(host: Host) -> ConnectionError:
+    return ConnectionError(get_run().get_part(_EndReasons).get(host.name, CONNECTION_ENDED_MESSAGE))
+
+
 def get_ssh_transport(connector: object) -> Transport | None:
     """Return the SSH transport of a host's connector, or None if it has none."""
     client = getattr(connector, "client", None)
@@ -35,14 +60,18 @@ def get_ssh_transport(connector: object) -> Transport | None:
 
 def send_or_report_loss(host: Host, send: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
     """Send a command or a file to ``host``; raise ConnectionError with a sentence for the user if the node is gone."""
+    running, key = get_run().get_part(_RunningCommands), object()
+    running[key] = host, time.monotonic()
     try:
         result = send(*arguments, **kwargs)
     except (EOFError, SSHException, ConnectionError) as error:  # pyinfra would print a traceback for the first
-        raise ConnectionError(CONNECTION_ENDED_MESSAGE) from error
+        raise _build_loss_error(host) from error
+    finally:
+        del running[key]
     # A command that is running when the connection ends only fails, without a word (paramiko's recv_exit_status).
     transport = get_ssh_transport(getattr(host, "connector", None))
     if isinstance(result, tuple) and not result[0] and transport is not None and _has_ended(transport):
-        raise ConnectionError(CONNECTION_ENDED_MESSAGE)
+        raise _build_loss_error(host)
     return result
 
 

@@ -10,16 +10,18 @@ from pyinfra.api.state import State
 
 from webha.ground import probe
 from webha.ground.fact import Probe
-from webha.run import arguments
+from webha.run import arguments, connection, fact_cache
 from webha.run.current import get_run
 from webha.run.outcome import list_nodes
 from webha.run.refusal import RunRefusedError
 from webha.run.remote import run_or_none
-from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND, parse_faulty_node
+from webha_node.failover.eviction import READ_MARKER_COMMAND, READ_SUSPECT_COMMAND, FaultyNode, parse_faulty_node
 from webha_node.system.hints import TaskHint
 from webha_node.system.task_commands import STEPS, NeededNodes
 
 _TIMEOUT_SECONDS, _FIRST_POLL_SECONDS, _POLL_SECONDS, _MAX_POLLS = 30, 0.2, 2.0, 60
+_WRITE_TIMEOUT_SECONDS, _WATCH_SECONDS, _DAY_SECONDS = 10, 5.0, 86400
+_WRITE_TO_DISK = 'file=$(mktemp -p /var/tmp) && echo > "$file" && sync "$file"; rm -f "$file"'
 _STEP_FILES = frozenset(f"{step}.py" for step in STEPS)
 
 
@@ -48,15 +50,49 @@ def leave_out_or_refuse(state: State) -> None:
     scope, needed = arguments.get_scope(), arguments.get_needed_nodes()
     allows_eviction = scope.allows_eviction if scope else not _STEP_FILES.issuperset(arguments.get_deploy_files())
     needs_all = needed is NeededNodes.ALL and not allows_eviction
-    if not (needs_all or needed is NeededNodes.MAJORITY) or (node := _find_evicted_node(state)) is None:
+    if needed in (NeededNodes.NONE, NeededNodes.SURVIVOR) or not (scope or needs_all or needed is NeededNodes.MAJORITY):
         return
-    if needs_all:
+    nodes = [node for node in list_nodes(state) if node in state.active_hosts]
+    if needed is NeededNodes.OTHERS:
+        nodes = [node for node in nodes if node.name != str(node.data.get("node"))]
+    node = _find_evicted_node(nodes)
+    if node and needs_all:
         raise build_refusal(node.name)
-    if scope and allows_eviction and node.name == str(node.data.get("node")):
-        return
-    logger.info("%s", f"{node.name} is evicted, so it counts as down. {TaskHint('back', node=node.name)} lets it in.")
-    state.active_hosts.discard(node)
-    get_run().evicted_node = node.name
+    is_named = bool(node and scope and allows_eviction and node.name == str(node.data.get("node")))
+    if node and (is_named or needed is not NeededNodes.MAJORITY):
+        _require_working_disk(node)
+    elif node:
+        hint = TaskHint("back", node=node.name)
+        logger.info("%s", f"{node.name} is evicted, so it counts as down. {hint} lets it in.")
+        state.active_hosts.discard(node)
+        get_run().evicted_node = node.name
+    if needs_all or needed is NeededNodes.MAJORITY:
+        members = [other for other in nodes if other is not node]
+        for witness in members:
+            gevent.spawn(_watch_for_eviction, witness, [other for other in members if other is not witness])
+
+
+def _require_working_disk(node: Host) -> None:
+    """Refuse a command that includes an evicted node if that node could not even store the cluster's lock."""
+    if run_or_none(node, StringCommand(_WRITE_TO_DISK), _WRITE_TIMEOUT_SECONDS) is None:
+        raise RunRefusedError(
+            f"nothing was changed, because {node.name} is evicted and still cannot write to its disk: check that "
+            f"machine, then run {TaskHint('status')}"
+        )
+
+
+def _watch_for_eviction(witness: Host, nodes: list[Host]) -> None:
+    """End the connection to a node that is evicted while the run waits for it, which could last as long as its fault.
+
+    The query has no useful timeout, because sshd limits the sessions, and an abandoned one stays open.
+    """
+    while witness.connected:
+        if waited_for := [node for node in nodes if connection.has_long_command(node, 2 * _WATCH_SECONDS)]:
+            found = _read_faulty_node(witness, READ_MARKER_COMMAND, _DAY_SECONDS)
+            advice = "Run this again: it then goes on without that node, or says why it cannot"
+            for node in (node for node in waited_for if node.name == found.name and found.fault):
+                connection.end_connection(node, f"the other nodes have evicted it, because {found.fault}. {advice}")
+        gevent.sleep(_WATCH_SECONDS)
 
 
 class FaultWatch:
@@ -73,15 +109,11 @@ class FaultWatch:
         gevent.spawn(self._poll, witness)
 
     def _poll(self, witness: Host) -> None:
-        command = StringCommand(
-            probe.build_script({"evicted": f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2"})
-        )
         for _ in range(_MAX_POLLS):
             gevent.sleep(_FIRST_POLL_SECONDS)
             if self._found.ready() or not witness.connected:
                 return
-            answers = probe.split_output(run_or_none(witness, command, _TIMEOUT_SECONDS) or ())
-            found = parse_faulty_node(answers["evicted"].text if "evicted" in answers else "")
+            found = _read_faulty_node(witness, f"({READ_MARKER_COMMAND}; {READ_SUSPECT_COMMAND}) | head -n 2")
             if found.name and not self._found.ready():
                 cause = f"is faulty, because {found.fault}" if found.fault else "is evicted"
                 logger.info("%s", f"{found.name} {cause}. The status does not wait for it.")
@@ -96,12 +128,15 @@ def build_refusal(name: str) -> PyinfraError:
     )
 
 
-def _find_evicted_node(state: State) -> Host | None:
+def _read_faulty_node(witness: Host, query: str, seconds: float = _TIMEOUT_SECONDS) -> FaultyNode:
+    command = StringCommand(probe.build_script({"evicted": query}))
+    with fact_cache.read_only():
+        answers = probe.split_output(run_or_none(witness, command, seconds) or ())
+    return parse_faulty_node(answers["evicted"].text if "evicted" in answers else "")
+
+
+def _find_evicted_node(nodes: list[Host]) -> Host | None:
     """Ask all nodes, but wait for only two. One of those is not the evicted node, which may be very slow."""
-    nodes = [node for node in list_nodes(state) if node in state.active_hosts]
-    command = StringCommand(EvictedNode().command())
-    jobs = [gevent.spawn(run_or_none, node, command, _TIMEOUT_SECONDS) for node in nodes]
-    lines: list[str] = []
-    for job in gevent.wait(jobs, count=2):
-        lines += job.value or []
-    return next((node for node in nodes if node.name in lines), None)
+    jobs = [gevent.spawn(_read_faulty_node, node, READ_MARKER_COMMAND) for node in nodes]
+    names = {job.value.name for job in gevent.wait(jobs, count=2) if job.value}
+    return next((node for node in nodes if node.name in names), None)

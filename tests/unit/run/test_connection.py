@@ -33,7 +33,7 @@ with paramiko.Transport(far) as server, paramiko.Transport(near) as client:
     client.start_client()
     client.auth_none("root")
     channels = [client.open_session() for _ in range(int(sys.argv[1]))]
-    host = SimpleNamespace(connector=SimpleNamespace(client=SimpleNamespace(get_transport=lambda: client)))
+    host = SimpleNamespace(name="web1", connector=SimpleNamespace(client=SimpleNamespace(get_transport=lambda: client)))
     gevent.spawn(far.shutdown, socket.SHUT_RDWR)
     try:
         connection.send_or_report_loss(host, lambda: (channels[0].recv_exit_status() == 0, ""))
