@@ -145,8 +145,9 @@ def _describe_resolved_topic(topic: str, view: ClusterView, previous_texts: Mapp
 
 
 def _format_issue_lines(issue: Issue) -> list[str]:
+    source = "" if issue.problem.code in NODE_DOWN_CODES else f"{issue.node}: "  # that text names another node
     return [
-        sanitize_line(f"- {issue.node}: {issue.problem.text}, since {_format_local_time(issue.problem.since)}"),
+        sanitize_line(f"- {source}{issue.problem.text} (since {_format_local_time(issue.problem.since)})"),
         f"  {sanitize_line(issue.problem.help)}",
     ]
 

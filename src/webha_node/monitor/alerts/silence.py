@@ -4,6 +4,7 @@ import time
 from typing import NamedTuple
 
 from webha_node.backup.coordinator import get_uptime_seconds
+from webha_node.failover import eviction
 from webha_node.system import lock, maintenance
 from webha_node.system.hints import format_task_files
 
@@ -44,6 +45,8 @@ def get_silence_reason(maintenance_seconds: float = 0.0) -> str:
     if get_uptime_seconds() < BOOT_GRACE_SECONDS:
         return "this node has just started"
     try:
-        return "a run" if lock.describe_current_holder() and _is_recent(lock.LOCK_PATH.lstat().st_mtime) else ""
+        locked_at = lock.LOCK_PATH.lstat().st_mtime
+        has_fault = eviction.read_evicted_node().fault and eviction.MARKER_PATH.stat().st_mtime > locked_at
+        return "a run" if lock.describe_current_holder() and _is_recent(locked_at) and not has_fault else ""
     except OSError:  # the lock was removed meanwhile or is unreadable
         return ""

@@ -62,7 +62,7 @@ def test_alert_names_the_problem_the_node_the_start_time_and_a_helpful_command()
     message = compose_message(update, build_view("nodoha", "nodoha3"), "hacloud", 1020.0, previous_texts={})
     assert (message.kind, message.summary) == ("problem", "nodoha2 is off or not reached")
     assert "One more failure ends it." in message.text
-    assert "nodoha2 is not in the cluster, since 1970-01-01" in message.text
+    assert "\n- nodoha2 is not in the cluster (since 1970-01-01" in message.text
     assert "\n  crm_mon -1rf\n" in message.text
     body = build_webhook_payload(message, 1020.0)
     assert body["problems"][0]["code"] == "node-away"

@@ -117,6 +117,20 @@ def test_cluster_lock_silences_alerts_for_at_most_an_hour():
     assert silence.get_silence_reason() == ""
 
 
+@pytest.mark.parametrize(
+    ("fault", "age", "reason"),
+    [("its disk hangs", 0, ""), ("its disk hangs", 90, "a run"), ("", 0, "a run")],
+    ids=["during the run", "before the run", "by the administrator"],
+)
+def test_eviction_of_a_faulty_node_during_a_run_ends_the_silence(tmp_path, monkeypatch, fault, age, reason):
+    monkeypatch.setattr(silence.eviction, "MARKER_PATH", tmp_path / "evicted")
+    lock.LOCK_PATH.touch()
+    os.utime(lock.LOCK_PATH, (time.time() - 60,) * 2)
+    silence.eviction.FaultyNode("web3", fault).write(tmp_path / "evicted")
+    os.utime(tmp_path / "evicted", (time.time() - age,) * 2)
+    assert silence.get_silence_reason() == reason
+
+
 def test_only_a_control_machines_recent_lock_counts_as_a_running_command():
     holder = lock.LockHolder("0" * 32, "admin@laptop", "/cluster", "deploy.py", "0.7.0", 1, 0)
     assert silence.find_running_command() is None
