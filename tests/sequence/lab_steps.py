@@ -108,22 +108,15 @@ class LabSequence(Sequence):
         self.run(name, "back", node)
 
     def _move_address_during_job(self, name: str, node: str) -> None:
-        """The job writes once the new node has filled its cache. It must either fail, or its row must be visible."""
+        """The address must wait for the job, and the new node must then show the job's row."""
         row, flag = self.make_value("row"), f"{get_site_root(DOCROOT, name)}/.webha-state/temporary/job"
-        script = (
-            f"touch('{flag}'); for ($i = 0; $i < 3000 && file_exists('{flag}'); $i++) usleep(200000); "
-            f"sequence_insert('orders', '{row}');"
-        )
+        script = f"touch('{flag}'); sleep(20); sequence_insert('orders', '{row}'); unlink('{flag}');"
         job = start_command("wp", "--site", name, "eval", script)
         wait_until(lambda: bool(on(node, f"ls {flag}", check=False)), 60, "the job to start", pause=0.3)
         self.run(name, "maintenance", node)
-        self.check_sites()
-        on(node, f"rm {flag}")
         result = finish_command(job)
-        if result.code == 0:
-            self.sites[name].content.tables.setdefault("orders", []).append(row)
-        else:
-            assert "run it again" in result.output, result.output
+        assert result.code == 0, result.output
+        self.sites[name].content.tables.setdefault("orders", []).append(row)
         self.check_sites()
 
     def check_health(self) -> None:
