@@ -34,6 +34,7 @@ from webha.machine.decisions import is_masked
 from webha.machine.facts import INSTALLED_PACKAGES_FILE, Daemon, Files, ManagedPrograms, Packages, Units
 from webha.machine.state import FileState, PackageState
 from webha.run.fact_cache import operation, read_or_refuse
+from webha.run.summary import add_deploy_note
 from webha_node.launcher import BYTECODE_CACHE_DIR
 
 Commands = Generator[StringCommand, None, None]
@@ -247,7 +248,7 @@ def unit(
     + enabled: whether the unit should start at boot; None leaves this unchanged
     + seconds: timeout for starting or stopping the unit
     + starts: units that this one starts, whose changed unit files also trigger the reload
-    + wish: whether to leave a masked unit as it is instead of refusing
+    + wish: whether to leave a masked unit as it is, with a note, instead of refusing
 
     Example::
 
@@ -259,6 +260,7 @@ def unit(
     state = next(iter(states.values()))
     if is_masked(state.enabled) and wish:
         host.noop(f"{unit} is masked by an administrator")
+        add_deploy_note(f"{unit} is masked on at least one node, so it never runs there: systemctl unmask {unit}")
         return
     if is_masked(state.enabled) and (enabled or running):
         raise shell.RefusedError(

@@ -66,6 +66,10 @@ def run_services(data: Settings, nodes: Sequence[Node]) -> None:
     if packages := manifest.list_packages(data):
         machine.packages(name="VIP: packages for evictions and security updates", names=packages)
 
+    if data.debian_updates:  # machine images often have these timers disabled
+        machine.unit(name="VIP: timer for Debian's package lists", unit="apt-daily.timer", wish=True)
+        machine.unit(name="VIP: timer for Debian's security updates", unit="apt-daily-upgrade.timer", wish=True)
+
     machine.daemon(name="VIP: readiness service", unit=manifest.READY_UNIT, program="ready")
 
     machine.daemon(name="VIP: address guard service", unit=manifest.GUARD_UNIT, program="guard")
