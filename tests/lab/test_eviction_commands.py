@@ -58,7 +58,9 @@ def test_command_that_waits_for_a_hung_node_ends_with_the_cause_and_then_works_w
     nodes.wait_until(lambda: bool(query_node(active, f"ls {LOCK_PATH} 2>/dev/null")), 60, "the lock", pause=0.1)
     with faulty.stall_disk(active, freezes=True):
         assert command.finish() == 1
-        assert "the other nodes have evicted it, because its disk hangs" in " ".join(command.output.split())
+        assert f"{active} is evicted, because its disk hangs. Run the same command again" in " ".join(
+            command.output.split()
+        )
         run_webha("export", "--site", "main", "--to", str(tmp_path / "export"))
     nodes.wait_for_healthy_cluster(300)
 

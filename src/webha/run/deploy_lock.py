@@ -28,6 +28,7 @@ from webha.lock.facts import LockAndJournal
 from webha.lock.state import JournalEntry, Lock, decode_lock
 from webha.run import changes, fact_cache, inputs, login_errors, outcome, pyinfra_patches, summary
 from webha.run.current import get_run
+from webha.run.evicted_node import query_evicted_node
 from webha.run.refusal import RunRefusedError, format_refusal, refuse_run
 from webha.run.remote import get_operation_privileges, query_fact, run_or_none, run_or_raise
 from webha_node.system.lock import LockHolder
@@ -225,6 +226,20 @@ class DeployLock(BaseStateCallback):
         replaced = tuple(copies.lock for copies in self.replaced_locks)
         return JournalEntry(cast("LockHolder", self.run), int(time.time()), result, changed, unfinished, replaced)
 
+    def _report_lost_nodes(self, unresponsive: list[str]) -> None:
+        """Name the nodes that an unfinished run has lost. An evicted node's own error is only a symptom."""
+        evicted = query_evicted_node([node for node in self.hosts if node.name not in unresponsive])
+        if evicted.fault and any(node.name == evicted.name for node in self.hosts):
+            summary.add_final_note(
+                f"{evicted.name} is evicted, because {evicted.fault}. Run the same command again: it goes on without "
+                "that node, or says why it cannot."
+            )
+        elif unresponsive:
+            summary.add_final_note(
+                f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, "
+                "run the same command again."
+            )
+
     def release(self, entry: JournalEntry) -> None:
         """Release the lock on all nodes in parallel, and write this run's changes to their journals."""
         command = commands.build_release_command(
@@ -238,11 +253,8 @@ class DeployLock(BaseStateCallback):
         }
         gevent.joinall(list(jobs.values()))
         unresponsive = [name for name, job in jobs.items() if job.value is None]
-        if unresponsive and entry.result != "done":
-            summary.add_final_note(
-                f"{' and '.join(unresponsive)} did not answer at the end of this run. When every node answers, "
-                "run the same command again."
-            )
+        if entry.result != "done":
+            self._report_lost_nodes(unresponsive)
         still_locked = [name for name, job in jobs.items() if commands.REPLY_RELEASED not in (job.value or ())]
         if still_locked:
             next_step = "removes it" if len(still_locked) < len(jobs) else "needs --data takeover=True"

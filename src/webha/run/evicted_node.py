@@ -55,7 +55,8 @@ def leave_out_or_refuse(state: State) -> None:
     nodes = [node for node in list_nodes(state) if node in state.active_hosts]
     if needed is NeededNodes.OTHERS:
         nodes = [node for node in nodes if node.name != str(node.data.get("node"))]
-    node = _find_evicted_node(nodes)
+    evicted = query_evicted_node(nodes)
+    node = next((node for node in nodes if node.name == evicted.name), None)
     if node and needs_all:
         raise build_refusal(node.name)
     is_named = bool(node and scope and allows_eviction and node.name == str(node.data.get("node")))
@@ -89,9 +90,8 @@ def _watch_for_eviction(witness: Host, nodes: list[Host]) -> None:
     while witness.connected:
         if waited_for := [node for node in nodes if connection.has_long_command(node, 2 * _WATCH_SECONDS)]:
             found = _read_faulty_node(witness, READ_MARKER_COMMAND, _DAY_SECONDS)
-            advice = "Run this again: it then goes on without that node, or says why it cannot"
             for node in (node for node in waited_for if node.name == found.name and found.fault):
-                connection.end_connection(node, f"the other nodes have evicted it, because {found.fault}. {advice}")
+                connection.end_connection(node, f"the other nodes have evicted it, because {found.fault}")
         gevent.sleep(_WATCH_SECONDS)
 
 
@@ -135,8 +135,7 @@ def _read_faulty_node(witness: Host, query: str, seconds: float = _TIMEOUT_SECON
     return parse_faulty_node(answers["evicted"].text if "evicted" in answers else "")
 
 
-def _find_evicted_node(nodes: list[Host]) -> Host | None:
+def query_evicted_node(nodes: list[Host]) -> FaultyNode:
     """Ask all nodes, but wait for only two. One of those is not the evicted node, which may be very slow."""
     jobs = [gevent.spawn(_read_faulty_node, node, READ_MARKER_COMMAND) for node in nodes]
-    names = {job.value.name for job in gevent.wait(jobs, count=2) if job.value}
-    return next((node for node in nodes if node.name in names), None)
+    return next((job.value for job in gevent.wait(jobs, count=2) if job.value and job.value.name), FaultyNode())
