@@ -1,7 +1,8 @@
 """A node's own disk that hangs or is slow, for a limited time.
 
-Throttling holds the writes that a process waits for, as a stalled cloud volume does. Freezing holds all writes. Each
-fault has a timer that lifts it, because a process that waits for such a disk cannot even be killed.
+Throttling holds the writes that a process waits for, as a stalled cloud volume does. Freezing holds all writes, and on
+a VM all reads too. Each fault has a timer that lifts it, because a process that waits for such a disk cannot even be
+killed.
 """
 
 import contextlib
@@ -9,7 +10,7 @@ import os
 from collections.abc import Iterator
 from shlex import join, quote
 
-from lab import disk, limits
+from lab import disk, limits, vm
 from lab.layout import LabError, Node
 from lab.node import get_disk_timer_cgroup, lift_disk_fault
 
@@ -18,11 +19,15 @@ MAX_SECONDS = 3600
 
 def start_fault(node: Node, seconds: float, *, iops: int = 0, freezes: bool = False) -> None:
     """Limit the disk to ``iops`` writes a second, or make it hang. This replaces an earlier fault."""
-    if not node.has_own_disk:
+    if not (node.has_own_disk or node.vm_kind):
         raise LabError(f"this needs a container with its own disk: script/lab disks ext4 {node.name}")
     if not 0 < seconds <= MAX_SECONDS:
         raise LabError(f"a disk fault may last up to {MAX_SECONDS} seconds, got {seconds:g}")
     lift_disk_fault(node)
+    if node.vm_kind:
+        _start_timer(node, seconds, join(vm.build_unthrottle_command(node)))
+        vm.throttle_disk(node, bps=int(freezes), write_bps=int(not (freezes or iops)), write_iops=iops)
+        return
     root_disk = disk.get_root_disk(node)
     device = root_disk.read_device_number()
     if freezes:

@@ -103,11 +103,25 @@ def build_qemu_command(node: Node) -> list[str]:
 
 
 def set_carrier(node: Node, *, up: bool) -> None:
-    """Tell the guest whether its cable is plugged in. A paused or starting VM may not respond."""
+    """Tell the guest whether its cable is plugged in."""
+    _send_to_monitor(node, f"set_link cable {'on' if up else 'off'}")
+
+
+def throttle_disk(node: Node, *, bps: int = 0, write_bps: int = 0, write_iops: int = 0) -> None:
+    """Limit the disk as a hypervisor does. Zero means no limit."""
+    _send_to_monitor(node, f"block_set_io_throttle disk {bps} 0 {write_bps} 0 0 {write_iops}")
+
+
+def build_unthrottle_command(node: Node) -> list[str]:
+    return [sys.executable, "-P", "-c", f"from lab import layout, vm; vm.throttle_disk(layout.{node!r})"]
+
+
+def _send_to_monitor(node: Node, command: str) -> None:
+    """A paused or starting VM may not respond."""
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as monitor:
         monitor.settimeout(2)
         monitor.connect(str(_get_monitor_path(node)))
-        monitor.sendall(f"set_link cable {'on' if up else 'off'}\n".encode())
+        monitor.sendall(f"{command}\n".encode())
         reply = b""
         while reply.count(b"(qemu)") < 2 and (chunk := monitor.recv(4096)):  # noqa: PLR2004 (the prompts before and after)
             reply += chunk

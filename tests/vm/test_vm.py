@@ -6,12 +6,14 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from lab import visitor
-from tests.faults import audit
+from lab import disk_faults, visitor
+from lab.layout import NODES
+from tests.faults import audit, measure
 from tests.faults.ledger import compare_whole_bricks, describe_damage
 from tests.faults.site import Site
 from tests.lab.nodes import ADDRESSES, VIP, everywhere, find_active_node, lab, on, wait_for_healthy_cluster, wait_until
 from tests.vm.conftest import LOG, VM, Cluster
+from webha_node.failover.eviction import READ_MARKER_COMMAND, parse_faulty_node
 
 pytestmark = pytest.mark.vm
 
@@ -103,6 +105,10 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     print(f"{len(writers)} writes were acknowledged, {writers.count(VM)} of them by the VM")
     assert VM in writers
     assert set(writers) != {VM}
+    assert_no_write_is_lost(cluster, site)
+
+
+def assert_no_write_is_lost(cluster: Cluster, site: Site) -> None:
     assert audit.evaluate_outputs(*audit.query_nodes(site.acknowledged), site.acknowledged).missing == dict.fromkeys(
         ADDRESSES, 0
     )
@@ -111,6 +117,31 @@ def test_vm_rejoins_after_a_reboot_or_power_cut_and_loses_no_write(
     assert site.acknowledged <= set(map(int, on_brick))
     wait_until_healthy(cluster)
     assert describe_damage(site.ledger.check_bricks() | compare_whole_bricks()) == []
+
+
+@pytest.mark.parametrize("cluster", ["trixie-installer"], indirect=True)
+@pytest.mark.parametrize("freezes", [False, True], ids=["writes-hang", "reads-hang-too"])
+def test_active_vm_with_a_hung_disk_is_evicted_and_returns_without_losing_a_write(
+    cluster: Cluster, site: Site, freezes: bool
+) -> None:
+    move_address_to_vm()
+    with site.client() as requests:
+        time.sleep(20)
+        with disk_faults.hold_fault(NODES[0], freezes=freezes):
+            struck = time.monotonic()
+            time.sleep(180)
+            evicted_node = parse_faulty_node(on("nodoha2", READ_MARKER_COMMAND))
+            status = cluster.start("tasks/status.py").wait(), " ".join(LOG.read_text().split())
+        lifted = time.monotonic()
+    writes = [request for request in requests if request.kind == "write" and request.good]
+    print(evicted_node, measure.summarize_requests(requests, struck, lifted))
+    assert evicted_node.name == VM
+    assert status[0] == 1
+    assert f"{VM} is evicted, because {evicted_node.fault}" in status[1]
+    assert writes[0].node == VM
+    assert any(struck < request.begin < struck + 120 and request.node != VM for request in writes)
+    wait_for_healthy_cluster(180)
+    assert_no_write_is_lost(cluster, site)
 
 
 @on_bookworm_cloud
