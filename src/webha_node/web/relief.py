@@ -42,6 +42,13 @@ class Master:
         match = _POOL_PATTERN.search(self.pools.read_text(encoding="utf-8"))
         return match[0] if match else ""
 
+    def read_load_time(self) -> int | None:
+        """Return when the master read its configuration, or None during a reload."""
+        try:
+            return self.pid_file.stat().st_mtime_ns
+        except FileNotFoundError:  # a reload removes the file, and then writes it again
+            return None
+
 
 def find_master(label: str) -> Master:
     if label:
@@ -68,9 +75,9 @@ def reload_master(master: Master, *, is_serving: bool) -> None:
 
 def _reload_when_idle(master: Master) -> None:
     wait_for_requests(master.unit, fpm.get_socket_path(master.label))
-    loaded_at = master.pid_file.stat().st_mtime_ns  # PHP-FPM rewrites this file on each reload
+    loaded_at = master.read_load_time()
     run("systemctl", "reload", master.unit, seconds=_START_TIMEOUT_SECONDS)
-    if not wait_until(lambda: master.pid_file.stat().st_mtime_ns != loaded_at, _START_TIMEOUT_SECONDS, 0.05):
+    if not wait_until(lambda: master.read_load_time() not in (None, loaded_at), _START_TIMEOUT_SECONDS, 0.05):
         raise ChangeError(f"{master.unit} did not read its configuration: see journalctl -u {master.unit}")
 
 
