@@ -331,8 +331,7 @@ apache_threads = None
 page_cache_seconds = None
 
 # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-# only pages that are marked as public. None: the same as False, but when you upgrade from pyinfra-webha 0.4.0, a
-# notice tells you that unmarked pages are no longer cached.
+# only pages that are marked as public. None: the same as False.
 page_cache_public = None
 
 # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site

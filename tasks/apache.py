@@ -8,7 +8,7 @@ from pyinfra.context import host
 
 from webha.apache import files, manifest, virtual_hosts
 from webha.apache import operations as apache
-from webha.apache.tier import announce_upgrade, read_web_tier
+from webha.apache.tier import read_web_tier
 from webha.deployment import run as deployment
 from webha.galera.facts import GALERA_CONF_PATH
 from webha.layers.lists import get_packages_by_layer
@@ -30,8 +30,6 @@ if context.is_cluster_node():
         preflight.require_same_application(settings)
 
     tier = read_web_tier(data)
-    if tier.is_upgrade and context.is_first_node():
-        announce_upgrade(data, tier)
     if context.is_first_node():
         upload_links.announce_foreign_links(data)
     sizes = read_sizes(data, GALERA_CONF_PATH)

@@ -44,9 +44,6 @@ galera.assert_synced(name="All databases are in sync", nodes=names)
 ```
 
 A fact returns None if the node's state is unknown. To see one: `pyinfra inventory.py fact webha.galera.facts.Galera`.
-
-Names of earlier releases keep working and emit a `DeprecationWarning` with their replacement; set
-`PYTHONWARNINGS=default::DeprecationWarning` to see them. `src/webha/compat.py` lists them.
 """
 
 
@@ -65,9 +62,7 @@ class Entry:
 
 def list_modules() -> list[ModuleType]:
     names = sorted(module.name for module in pkgutil.walk_packages(webha.__path__, "webha."))
-    return [
-        import_module(name) for name in names if not name.startswith(("webha.cli", "webha.compat", "webha.__main__"))
-    ]
+    return [import_module(name) for name in names if not name.startswith(("webha.cli", "webha.__main__"))]
 
 
 def parse_entry(value: Any) -> Entry | None:

@@ -1,5 +1,1 @@
 """Facts, operations and decisions that turn three Debian machines into a highly available web server."""
-
-from webha import compat
-
-compat.install_aliases()

@@ -44,11 +44,6 @@ def extract_code(page):
     return "\n".join([*BLOCK.findall(text), *re.findall(r"`([^`\n]+)`", BLOCK.sub("", text))])
 
 
-def is_moved(page):
-    """Return whether the page only links from a former name to the current pages."""
-    return page.read_text().partition("\n")[0].endswith("(moved)")
-
-
 def list_anchors(page):
     """Return the names that GitHub gives the page's headings."""
     titles = re.findall(r"^#+ (.+)$", BLOCK.sub("", page.read_text()), re.MULTILINE)
@@ -73,23 +68,13 @@ def test_every_doc_page_is_reachable_from_the_readme():
         reached.add(page)
         links = re.findall(r"\]\(([^)\s#]+\.md)", extract_prose(page))
         pending |= {(page.parent / link).resolve() for link in links if "://" not in link} - reached
-    assert [str(page) for page in PAGES if page.resolve() not in reached and not is_moved(page)] == []
+    assert [str(page) for page in PAGES if page.resolve() not in reached] == []
 
 
-def test_index_lists_every_page_once_except_the_moved_ones():
+def test_index_lists_every_page_once():
     index = ROOT / "docs/README.md"
     listed = re.findall(r"^- \[.+?\]\(([\w-]+\.md)\): ", index.read_text(), re.MULTILINE)
-    assert sorted(listed) == sorted(
-        page.name for page in ROOT.glob("docs/*.md") if page != index and not is_moved(page)
-    )
-
-
-def test_pages_and_sections_that_released_versions_mention_still_exist():
-    lines = (ROOT / "tests/unit/manual_references.txt").read_text().splitlines()
-    for reference in (line for line in lines if not line.startswith("#")):
-        path, _, anchor = reference.partition("#")
-        assert (ROOT / path).is_file(), reference
-        assert not anchor or anchor in list_anchors(ROOT / path), reference
+    assert sorted(listed) == sorted(page.name for page in ROOT.glob("docs/*.md") if page != index)
 
 
 @every_page

@@ -1,8 +1,4 @@
-"""The public names of released versions keep working. released/ lists them, one per line.
-
-A renamed operation, fact, argument or setting stays as an alias. Leave a line out only where a release that says so
-breaks it.
-"""
+"""The names that the released manual shows keep working. released_names.txt lists them, one per line."""
 
 import inspect
 import json
@@ -17,8 +13,6 @@ from click.testing import CliRunner
 
 from webha.backup.access import build_credentials
 from webha.cli.commands import cli
-from webha.deployment.decisions import describe_outdated_package
-from webha.ground.version import get_package_version
 from webha.secrets.mail import read_alert_mail_settings
 from webha.settings.schema import Settings
 
@@ -26,8 +20,7 @@ from .lock.control import Run, ended
 from .prepared import prepare
 from .stubs import NAMES, ROOT
 
-LISTS = sorted(Path(__file__).with_name("released").glob("*.txt"))
-LINES = [line for path in LISTS for line in path.read_text().splitlines()]
+LINES = Path(__file__).with_name("released_names.txt").read_text().splitlines()
 # Nodes that accept every login and return no output.
 SILENT_NODES_CONFIG = """
 from pyinfra.connectors.ssh import SSHConnector
@@ -36,9 +29,6 @@ from pyinfra.connectors.util import CommandOutput
 SSHConnector.connect = lambda self: None
 SSHConnector.run_shell_command = lambda self, command, **arguments: (False, CommandOutput([]))
 """
-
-
-pytestmark = pytest.mark.filterwarnings("ignore:webha.* is deprecated since")
 
 
 def list_released(kind: str) -> Iterator[list[str]]:
@@ -102,24 +92,6 @@ def test_webha_init_still_creates_every_file_that_earlier_versions_created(proje
     assert [name for name in files if not (project / name).is_file()] == []
 
 
-def test_project_folder_created_by_an_earlier_version_still_deploys(project: Path) -> None:
-    """Its deploy.py has fewer steps than today's, and its settings are those of the release."""
-    ((name, *steps),) = list_released("default")
-    includes = "\n".join(f'local.include("tasks/{step}.py")' for step in steps)
-    (project / name).write_text(f"from pyinfra import local\n\n{includes}\n")
-    settings = "".join(f"{key} = {value!r}\n" for key, value in load_released_values("setting").items())
-    (project / "group_data/all.py").write_text(settings)
-    plan = prepare(name, root=project)
-    assert {name.split(":")[0] for name in plan.operations} >= {
-        "Hosts",
-        "Galera",
-        "Apache",
-        "Cluster",
-        "Gluster",
-        "VIP",
-    }
-
-
 def test_galera_uses_the_inventory_address_instead_of_the_ssh_hostname(project: Path) -> None:
     """This package reads two inventory fields: ``address``, and ``ssh_hostname`` as its fallback."""
     nodes = [
@@ -168,11 +140,6 @@ def test_credentials_for_other_servers_are_still_read_from_their_environment_var
     mail = read_alert_mail_settings(Settings({"site_mail_relay": "mail.example.org:587", "alert_mail_user": "alerts"}))
     used = "".join([*files.values(), mail.relay.password])
     assert [name for _, name in list_released("credential") if f"value_of_{name}" not in used] == []
-
-
-@pytest.mark.parametrize("version", [path.stem for path in LISTS])
-def test_cluster_deployed_by_a_release_or_its_development_version_accepts_this_package(version: str) -> None:
-    assert describe_outdated_package(get_package_version(), [version, f"{version}.dev0"]) == ""
 
 
 def test_status_of_an_unhealthy_cluster_exits_1_and_writes_the_json_fields_of_earlier_versions(project: Path) -> None:

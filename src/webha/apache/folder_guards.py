@@ -56,11 +56,11 @@ def describe_closed_folders(files: Mapping[str, bytes]) -> str:
 
 def describe_open_guards(files: Mapping[str, bytes], app: App) -> str:
     """Name the extensions' folders whose guard has no effect with ``htaccess = "access"``."""
-    folders = [folder for folder, content in select_app_folders(files, app).items() if closes_folder(content)]
+    folders = [folder for folder, content in _select_app_folders(files, app).items() if closes_folder(content)]
     return _format_list('open to visitors despite their .htaccess, until you set htaccess = "all" and deploy', folders)
 
 
-def select_app_folders(files: Mapping[str, bytes], app: App) -> dict[str, bytes]:
+def _select_app_folders(files: Mapping[str, bytes], app: App) -> dict[str, bytes]:
     """Return the files in the application's own directories, which hold its extensions."""
     return {folder: content for folder, content in files.items() if folder.partition("/")[0] in app.top_level_dirs}
 

@@ -27,7 +27,7 @@ class WebNode(JsonSerializable):
     is_running: bool = False  # Apache is running
     is_switching: bool = False  # a handler switch began on this node and has not finished
     stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
-    htaccess: str | None = None  # None if 0.4.0 or an earlier release has configured Apache
+    htaccess: str | None = None  # None if Apache is not deployed yet
     sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
     cached_sites: tuple[str, ...] = ()  # the sites that have an object cache
     has_php_proxy: bool = False
@@ -39,15 +39,13 @@ class WebNode(JsonSerializable):
 class WebTier:
     """The desired PHP handler and page cache lifetime of the cluster.
 
-    ``to_switch`` names the nodes that must leave service to change their handler. ``is_upgrade`` is true if a node
-    still has the rules of 0.4.0 or earlier for .htaccess files and for caching.
+    ``to_switch`` names the nodes that must leave service to change their handler.
     """
 
     handler: str
     cache_seconds: int = 0
     to_switch: tuple[str, ...] = ()
     htaccess: str = "all"
-    is_upgrade: bool = False
     removed_sites: tuple[str, ...] = ()  # set up on a node, but no longer in the settings
     unsaved_sites: tuple[str, ...] = ()  # those on most nodes; the others were saved while a node was down
     has_unused_proxy: bool = False  # a node has the PHP proxy, but the settings no longer need it
@@ -98,7 +96,6 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
         all(node.htaccess == "all" for node in deployed.values()) if deployed else data.site.code_location != "volume"
     )
     htaccess = data.htaccess or ("all" if applies_all else "access")
-    is_upgrade = any(node.htaccess is None for node in deployed.values())
     deployed_sites = Counter(site for node in nodes.values() if node is not None for site in node.sites)
     _validate_site_accounts(data, set(deployed_sites), has_fpm=handler == FPM and not to_switch)
     removed_sites = tuple(sorted(deployed_sites.keys() - data.by_site.keys()))
@@ -114,7 +111,6 @@ def choose_web_tier(nodes: Mapping[str, WebNode | None], data: Settings, rules: 
         seconds if handler == FPM else 0,
         to_switch,
         htaccess,
-        is_upgrade,
         removed_sites,
         unsaved,
         has_unused_proxy,

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from webha.ground.conversions import JsonSerializable
 from webha.ground.php_versions import PHP_VERSIONS
+from webha.ground.user_text import read_user_text
 
 APACHE_UNIT = "apache2.service"
 PREFORK_MPM, THREADED_MPMS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
@@ -116,9 +117,8 @@ def read_owner_rules(path: str | None) -> str:
     if path is None:
         return ""
     try:
-        return Path(path).expanduser().read_text(encoding="utf-8-sig").rstrip()
-    except (OSError, UnicodeDecodeError) as error:
+        return read_user_text(Path(path).expanduser()).rstrip()
+    except OSError as error:
         raise ValueError(
-            f"{path} (apache_rules): cannot be read on this machine ({error}): "
-            "correct the path, and save the file as UTF-8"
+            f"{path} (apache_rules): cannot be read on this machine ({error}): correct the path"
         ) from error

@@ -1,19 +1,14 @@
 """Determine the cluster's PHP handler and page cache settings while a task is prepared."""
 
-from pyinfra import logger
-from pyinfra.context import host
-
 from webha.apache.facts import WebConfiguration
 from webha.apache.handler import WebTier, choose_web_tier
 from webha.apache.site_services import SiteServices
 from webha.apache.state import read_owner_rules
-from webha.apache.upgrade_notes import describe_upgrade
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.problem import DEPLOY_HINT
 from webha.run import context, survey
 from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
-from webha.site.served_files import SiteFiles, list_served_writable_folders
 
 
 def read_web_tier(data: Settings) -> WebTier:
@@ -23,14 +18,6 @@ def read_web_tier(data: Settings) -> WebTier:
     """
     rules = context.call_or_abort(read_owner_rules, data.apache_rules)
     return context.call_or_abort(choose_web_tier, survey.query_all_nodes(WebConfiguration()), data, rules)
-
-
-def announce_upgrade(data: Settings, tier: WebTier) -> None:
-    """Print what this release's Apache rules change for the site, before the run asks for confirmation."""
-    folders = list_served_writable_folders(data)
-    files = host.get_fact(SiteFiles, root=data.site.root, brick=data.gluster_brick, folders=folders, seconds=120)
-    for note in describe_upgrade(data, tier, files):
-        logger.warning(note)
 
 
 def list_deployed_caches() -> list[str]:

@@ -1,7 +1,6 @@
 """The Pacemaker resources for the addresses of the active node, and for the web server that they depend on."""
 
 from webha.cluster.cib import Clone, Colocation, DesiredCib, Operation, Order, Preference, Primitive
-from webha.cluster.manifest import OBSOLETE_CIB_IDS
 from webha.cluster.safety import build_cluster_properties
 from webha.settings.failover import Timers
 from webha.settings.schema import Settings
@@ -33,11 +32,7 @@ def build_desired_cib(settings: Settings, timers: Timers, followers: list[Primit
             *(Colocation(f"{follower.id}-with-HA_VIP", follower.id, manifest.VIP_RESOURCE) for follower in followers),
             *([_CACHE_ORDER] if settings.cached_sites else []),
         ),
-        gone=(
-            *manifest.OBSOLETE_CONSTRAINTS,
-            *OBSOLETE_CIB_IDS,
-            *sorted(set(manifest.FOLLOWER_RESOURCES) - {follower.id for follower in followers}),
-        ),
+        gone=tuple(sorted(set(manifest.FOLLOWER_RESOURCES) - {follower.id for follower in followers})),
     )
 
 

@@ -34,7 +34,7 @@ _ONLY_MANAGED_RESOURCES_CHECK = (
     'E.parse(sys.argv[1]).find("configuration/resources")))\' '
     f"{_CIB_DIRECTORY}/cib.xml {' '.join(vip.CIB_OBJECT_IDS)} 2>/dev/null"
 )
-OBSOLETE_CIB_IDS = ("webha-node-lost",)  # a Pacemaker alert that reported lost nodes until version 0.2
+
 
 SELF_ISOLATION = Component(
     "self-isolation service", files=(str(self_isolation.ISOLATION_MARKER_PATH),), units=(SELF_ISOLATION_UNIT,)

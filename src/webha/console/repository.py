@@ -23,8 +23,8 @@ class RepositoryReader:
     def __init__(self, login: ssh.Login, target: str, host_key: str | None) -> None:
         """Raise ValueError if a credential is missing."""
         self.login, self.target = login, target
-        password = read_supplied_secret("backup_password", f"{target} needs its password")
-        self._credentials = access.build_credentials(target, password, host_key)
+        self._password = read_supplied_secret("backup_password", f"{target} needs its password")
+        self._credentials = access.build_credentials(target, self._password, host_key)
 
     def install_restic(self) -> None:
         try:
@@ -49,4 +49,5 @@ class RepositoryReader:
         except ssh.ScriptError as error:
             if "not found in snapshot" in str(error):  # cmd/restic/cmd_dump.go
                 return ""
-            raise ssh.ConsoleError(f"{self.login.name}: {explain_restic_error(str(error), self.target)}") from error
+            problem = explain_restic_error(str(error), self.target, self._password)
+            raise ssh.ConsoleError(f"{self.login.name}: {problem}") from error

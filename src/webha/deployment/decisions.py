@@ -9,7 +9,7 @@ from webha.deployment.record import Author, Progress, Record
 from webha.deployment.redaction import has_hidden_part
 from webha.deployment.values import Values
 from webha.ground.inventory import CHANGE_NODES_COMMAND
-from webha.ground.version import is_newer
+from webha.ground.version import MINIMUM_COMMIT, MINIMUM_VERSION, is_newer
 from webha.settings.declaration import Trait
 from webha.settings.schema import Settings
 from webha.settings.tables import CONTROL_KEYS, FILE_KEYS, INVENTORY_FIELDS, SOURCE_KEYS, has_trait
@@ -194,6 +194,22 @@ def describe_outdated_package(own_version: str, cluster_versions: Collection[str
     return (
         f"the cluster has pyinfra-webha {newest}, but this machine has {own_version}: install {newest} or later "
         "(docs/upgrade-webha.md), and run webha refresh"
+    )
+
+
+def describe_outdated_cluster(recorded_version: str, program_versions: Collection[str]) -> str:
+    """Give the steps by which a cluster older than ``MINIMUM_VERSION`` gets there, or return an empty string.
+
+    A deploy records its version last, so the record decides. Without one, the version of the nodes' programs does.
+    """
+    versions = [recorded_version] if recorded_version else list(filter(None, program_versions))
+    if not versions or not all(is_newer(MINIMUM_VERSION, version) for version in versions):
+        return ""
+    return (
+        f"the cluster was deployed with a version of pyinfra-webha before {MINIMUM_VERSION}, which this one cannot "
+        f"upgrade. In your clone of the package, run 'git checkout {MINIMUM_COMMIT} && pip install .'. Follow that "
+        "version's CHANGELOG.md, and run 'webha refresh' and 'webha deploy' in this folder. Then install this version "
+        "again, and repeat both commands (docs/upgrade-webha.md)"
     )
 
 

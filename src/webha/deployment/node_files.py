@@ -20,6 +20,10 @@ RECORD_PATHS = tuple(f"{DEPLOYMENT_DIR}/{name}" for name in record.FILE_NAMES)
 WRITE_SCRIPT = load_script("deployment/write_files", FOLDER=DEPLOYMENT_DIR)
 # Without root, a run can change nothing either, and the checks of the machine say so.
 _SKIP_WITHOUT_ROOT = '[ "$(id -u)" = 0 ] || exit 0'
+# The programs name their version from 0.6.0 on.
+_VERSION_COMMAND = (
+    f"[ ! -r {NODE_ARCHIVE} ] || sed -n '3{{s/^{VERSION_PREFIX}//p;q}}' {NODE_ARCHIVE} | grep . || echo 0"
+)
 
 
 @dataclass(frozen=True)
@@ -41,7 +45,7 @@ def build_files_query(paths: Iterable[str]) -> str:
 
 DEPLOYMENT_QUERY = probe.build_script(
     {
-        "program version": f"sed -n '3{{s/^{VERSION_PREFIX}//p;q}}' {NODE_ARCHIVE} 2>/dev/null",
+        "program version": _VERSION_COMMAND,
         "backup target": f"sed -n 's/^RESTIC_REPOSITORY=//p' {ENVIRONMENT_PATH} 2>/dev/null",
         "private files": _build_print_command(RECORD_PATHS),
     }

@@ -171,7 +171,7 @@ def _read_own_secret(name: str, live: str, settings: Settings) -> str | None:
         return next(matching, password)
     if own is None and name.startswith(devices.PASSWORD_NAME):
         own = credentials.find_secret(devices.PASSWORD_NAME)
-    return live if own == f"\ufeff{live}" else own
+    return own
 
 
 def _is_generated(name: str, value: str) -> bool:
@@ -186,7 +186,7 @@ def _is_generated(name: str, value: str) -> bool:
 
 def _read_file(name: str) -> str:
     path = keys.SECRETS_DIR / name
-    return path.read_text(errors="replace").strip() if path.is_file() else ""
+    return path.read_text(encoding="utf-8-sig", errors="replace").strip() if path.is_file() else ""
 
 
 def _parse_pair(pair: str) -> certificates.Certificate | None:

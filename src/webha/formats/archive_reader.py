@@ -16,6 +16,7 @@ from functools import partial
 from io import BufferedReader
 from operator import attrgetter
 from pathlib import Path
+from shlex import quote
 from typing import IO, Any
 
 from webha.formats import folder_list
@@ -23,7 +24,6 @@ from webha.formats.compression import ZIP_MAGIC, ZSTD_MAGIC, open_decompressed
 from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember, MemberKind
 from webha.formats.unsupported_sites import PLUGIN_FORMATS
-from webha_node.sql.dump import DumpError
 from webha_node.system.hints import TaskHint
 
 CHUNK_BYTES = 1 << 20
@@ -83,10 +83,6 @@ def translate_archive_errors(path: Path) -> Generator[None]:
     """Convert errors from reading a damaged archive into a ReleaseError that suggests a remedy."""
     try:
         yield
-    except DumpError as error:
-        raise ReleaseError(
-            f"{path} is a database dump: import it with {TaskHint('import_site', database=path.name)}"
-        ) from error
     except ARCHIVE_READ_ERRORS as error:
         raise ReleaseError(
             f"{path} is a broken archive, damaged or not complete ({error}): download or pack it again"
@@ -172,7 +168,7 @@ def _raise_unsupported_format(path: Path, head: bytes) -> None:
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
     for magic, (description, remedy) in _OTHER_FILE_TYPES.items():
         if text.startswith(magic):
-            raise ReleaseError(f"{path} is {description}: {remedy.replace('FILE', path.name)}")
+            raise ReleaseError(f"{path} is {description}: {remedy.replace('FILE', quote(str(path)))}")
     raise ReleaseError(f"{path} is not an archive of a known format: pack the folder with tar -czf")
 
 
@@ -224,20 +220,23 @@ def _require_known_methods(path: Path, archive: zipfile.ZipFile) -> None:
         except NotImplementedError:
             method = _ZIP_METHOD_NAMES.get(info.compress_type, f"method {info.compress_type}")
             raise ReleaseError(
-                f"{path} is compressed with {method}, which is not supported: unpack it (7z x {path.name}) and pack "
-                "the folder with tar -czf"
+                f"{path} is compressed with {method}, which is not supported: unpack it (7z x {quote(str(path))}) and "
+                "pack the folder with tar -czf"
             ) from None
 
 
 def _decode_zip_name(path: Path, info: zipfile.ZipInfo) -> str:
     """Return the decoded name of a zip member.
 
-    If the archive does not declare an encoding, the name must be UTF-8, as macOS writes it. Raises ReleaseError for a
-    name in a Windows code page.
+    If the archive does not declare an encoding, the name must be UTF-8, as macOS writes it, or be repeated in a Unicode
+    Path field, as WinRAR and 7-Zip write it. Raises ReleaseError for a name that is only in a Windows code page.
     """
     if info.flag_bits & _ZIP_UTF8_FLAG:
         return info.orig_filename
     raw = info.orig_filename.encode("cp437")  # reverses Python's default decoding
+    # APPNOTE.TXT, 4.6.9: the field's tag and length, version 1, the checksum of the other name, and the name.
+    if field := re.search(rb"up(..)\x01%s" % re.escape(zlib.crc32(raw).to_bytes(4, "little")), info.extra, re.DOTALL):
+        raw = info.extra[field.end() : field.end(1) + int.from_bytes(field[1], "little")] or raw
     try:
         return raw.decode()
     except UnicodeDecodeError:

@@ -21,6 +21,7 @@ PLUGIN_FORMATS = (
     (rb"<A><V>", "a .daf file of Duplicator", RESTORE_FIRST_HINT),
 )
 _UPDRAFT_PART = re.compile(r"backup_[\d-]{15}_.*_[0-9a-f]{12}-([a-z-]+\d*\.zip|db\.gz)|log\.[0-9a-f]{12}\.txt")
+_CONTENT_PATH = re.compile(r"([^/]+/)?wp-content/(plugins|themes)/")
 _EXTENSION_PATH = re.compile(r"(plugins|mu-plugins|themes)(/|$)")
 
 
@@ -33,6 +34,16 @@ def require_supported_site(source: Path, names: Collection[str], sites: Iterable
             raise ReleaseError(f"{source} {problem}")
     if app is not PHP:
         reject_updraft_part(source, names)
+    if app is not PHP and source.is_file() and has_only_wp_content(names):
+        raise ReleaseError(
+            f"{source} has WordPress's wp-content, but not WordPress itself, which is added only to a folder: unpack "
+            'it, and give that folder as site_source, with app = "wordpress"'
+        )
+
+
+def has_only_wp_content(names: Collection[str]) -> bool:
+    """Return True if these paths have plugins or themes in a wp-content, but no WordPress."""
+    return any(map(_CONTENT_PATH.match, names)) and not any(name.endswith(WORDPRESS.sign) for name in names)
 
 
 def reject_updraft_part(source: Path, names: Iterable[str]) -> None:

@@ -4,6 +4,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from hashlib import md5
+from io import StringIO
+
+from dotenv.parser import parse_stream
 
 SALT_NAMES = tuple(
     f"{scheme}_{kind}" for scheme in ("AUTH", "SECURE_AUTH", "LOGGED_IN", "NONCE") for kind in ("KEY", "SALT")
@@ -17,15 +20,12 @@ _MANAGED_NAME = re.compile(
 _MULTISITE_NAME = re.compile(r"(WP_ALLOW_)?MULTISITE|SUBDOMAIN_INSTALL|\w+_CURRENT_SITE|SUNRISE")
 _LAYOUT_NAME = re.compile(r"UPLOADS|(WP_CONTENT|WP_PLUGIN|WPMU_PLUGIN)_(DIR|URL)")
 _TOKEN = re.compile(
-    r"""(?P<skipped>\s+|/\*.*?\*/|(?://|\#)(?:(?!\?>)[^\r\n])*|\?>.*?(?:<\?php|\Z))
+    r"""(?P<skipped>\s+|/\*.*?\*/|(?://|\#)(?:(?!\?>)[^\r\n])*|\?>.*?(?:<\?(?i:php)?|\Z))
     |<<<[ \t]*['"]?(?P<label>\w+).*?\n[ \t]*(?P=label)\b
     |'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\$?\w+|.""",
     re.DOTALL | re.VERBOSE,
 )
 _INTERPOLATION = re.compile(r"\\|\$[A-Za-z_{\x80-\U0010ffff]|\{\$")  # in double quotes
-_ENV_LINE = re.compile(
-    r"""^(?:export )?(\w+)=(?:'([^'\n]*)'|"((?:(?!\$\{)[^"\\\n])*)"|([^\s'"#$]+))\s*$""", re.MULTILINE
-)
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,12 @@ def parse_config(code: str) -> WordpressConfig:
 
 def parse_env(text: str) -> WordpressConfig:
     """Return the salts in Bedrock's .env. The file itself is deployed, so its other values are not lost."""
-    values = {match[1]: match[2] or match[3] or match[4] for match in _ENV_LINE.finditer(text)}
+    # phpdotenv expands ${NAME}, except in single quotes. It does so with the old server's variables.
+    values = {
+        line.key: line.value
+        for line in parse_stream(StringIO(text.removeprefix("\ufeff")))
+        if line.value and ("${" not in line.value or f"'{line.value}'" in line.original.string)
+    }
     return WordpressConfig({name: values.get(name) for name in SALT_NAMES})
 
 

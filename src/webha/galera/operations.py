@@ -254,8 +254,6 @@ def join_cluster(
     nodes: Iterable[str],
     seconds: int = 1800,
     vip: str | None = None,
-    *,
-    wait: bool = True,  # noqa: ARG001  # released in 0.3.0
 ) -> Commands:
     """Start a stopped node so that it joins the cluster, and wait until it is Synced.
 
@@ -267,7 +265,6 @@ def join_cluster(
     + nodes: names of all nodes in the cluster
     + seconds: how long to wait for the node to become Synced
     + vip: the virtual IP, whose node is avoided as a donor
-    + wait: ignored; the operation always waits
 
     Example::
 

@@ -22,7 +22,9 @@ def _quote_ini_value(value: object) -> str:
     if isinstance(value, bool):
         return "On" if value else "Off"
     text = str(value)
-    is_plain = re.fullmatch(r"[A-Za-z0-9_.,:/+-]*|~?[A-Z_]+( *[&|^] *~?[A-Z_]+)*", text)
+    operand = r"[ (~!]*(?:[A-Z_][A-Z0-9_]*|-?\d+)[ )]*"
+    is_expression = re.fullmatch(rf"{operand}(?:[&|^]{operand})*", text) and text.count("(") == text.count(")")
+    is_plain = is_expression or re.fullmatch(r"[A-Za-z0-9_.,:/+-]*", text)
     return text if is_plain else f"'{text}'"
 
 

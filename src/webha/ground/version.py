@@ -5,6 +5,8 @@ from importlib.metadata import PackageNotFoundError, version
 
 from packaging.version import InvalidVersion, Version
 
+MINIMUM_VERSION, MINIMUM_COMMIT = "0.7.0", "52516109"  # of a cluster that this version can upgrade
+
 
 @cache
 def get_package_version() -> str:

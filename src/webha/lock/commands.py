@@ -14,7 +14,7 @@ from webha.ground.scripts import load_script
 from webha.lock import state
 from webha.lock.facts import NO_LOCK_EXIT_STATUS, READ_LOCK_SCRIPT
 from webha.lock.manifest import JOURNAL_FILE, LOCK_DIR, LOCK_FILE, MAX_JOURNAL_LINES
-from webha_node.system.lock import FORMER_MUTEX_SECONDS, MAX_LOCK_BYTES, MUTEX_DIR_NAME, LockHolder
+from webha_node.system.lock import MAX_LOCK_BYTES, MUTEX_DIR_NAME, LockHolder
 
 REPLY_NOT_ROOT, REPLY_ACQUIRED, REPLY_RELEASED = "no root", "taken", "given back"  # printed by the scripts
 _SHARED_FUNCTIONS = load_script(
@@ -22,7 +22,6 @@ _SHARED_FUNCTIONS = load_script(
     LOCK_DIR=LOCK_DIR,
     LOCK_FILE=LOCK_FILE,
     MUTEX_DIR=PurePath(LOCK_DIR).with_name(MUTEX_DIR_NAME),
-    FORMER_MUTEX_SECONDS=FORMER_MUTEX_SECONDS,
     MAX_LOCK_BYTES=MAX_LOCK_BYTES,
 )
 _ACQUIRE_SCRIPT = f"""{_SHARED_FUNCTIONS}

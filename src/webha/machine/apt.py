@@ -7,7 +7,7 @@ from webha.ground.scripts import load_script
 from webha.machine.facts import INSTALLED_PACKAGES_FILE, POLICY_RC_FILE, POLICY_RC_MARKER
 
 INSTALL_LOCK_FILE = "/var/lib/webha/install.lock"  # belongs to no layer, so any reset removes it
-LEGACY_INSTALL_DIR = "/var/lib/webha/install"  # an interrupted run of 0.3.0 may have left it
+
 # The first pattern matches extensions that can be installed without the PHP CLI and Apache module. The second matches
 # the packages that provide those.
 _PHP_EXTENSION_PATTERN = re.compile(r"php[\d.]*-(curl|gd|intl|mbstring|mysql|xml|zip)")

@@ -86,9 +86,7 @@ def repository(
         f"cannot read the state of the apt sources: run 'ls -ld {keyring.path} {source.path}' there",
         paths=(keyring.path, source.path),
     )
-    source_state = states[source.path]
-    # A file with only the stanza also counts as managed, because versions up to 0.2 wrote it without the header.
-    if source_state.is_foreign and source_state.sha256 != sha256(stanza.encode()).hexdigest():
+    if states[source.path].is_foreign:
         raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
     outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]
     installed_digest = states[keyring.path].sha256

@@ -25,7 +25,7 @@ class PendingPatch:
     def read(cls, folder: Path) -> "PendingPatch":
         """Return the stored patch, or an empty one."""
         try:
-            fields = json.loads((folder / _FILE_NAME).read_text())
+            fields = json.loads((folder / _FILE_NAME).read_text(encoding="utf-8"))
             return cls(**fields | {"folder": folder, "packages": [Package(**entry) for entry in fields["packages"]]})
         except (OSError, ValueError, KeyError, TypeError):
             return cls(folder)

@@ -129,7 +129,7 @@ def _download_updates(node: str, source: FolderSource, patch: PendingPatch, sele
     data, needs_code = source.data, isinstance(source, NewSource)
     logger.info("%s", f"{node} is asking the publishers for updates.")
     folder = _fetch_from_node(node, data.site.root, DownloadUpdates(vars(selection), needs_code))
-    review = Review.parse(json.loads((folder / downloads.RESULT_FILE).read_text()), selection)
+    review = Review.parse(json.loads((folder / downloads.RESULT_FILE).read_text(encoding="utf-8")), selection)
     if review.packages:
         unpack_from_node(folder / downloads.PACKAGES_FILE, patch.folder)
         if needs_code:

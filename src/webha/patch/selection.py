@@ -74,7 +74,7 @@ def read_version(package: Package, folder: Path) -> str | None:
     if package.kind != "core":
         return read_extension_version(folder, package.kind)
     path = folder / WORDPRESS.sign
-    match = re.search(WORDPRESS.version, path.read_text(errors="replace")) if path.is_file() else None
+    match = re.search(WORDPRESS.version, path.read_text(encoding="utf-8", errors="replace")) if path.is_file() else None
     return match[1] if match else None
 
 

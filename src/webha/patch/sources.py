@@ -121,7 +121,7 @@ class NewSource(FolderSource):
         lines = [f"{variable.format('site_source')} = {json.dumps(str(self.target))}"]
         if self.data.site.release.checksum:
             lines.append(f"{variable.format('site_checksum')} = None")
-        text = SETTINGS_FILE.read_text(encoding="utf-8") if SETTINGS_FILE.exists() else ""
+        text = SETTINGS_FILE.read_text(encoding="utf-8-sig") if SETTINGS_FILE.exists() else ""
         if not text or (name and not re.search(rf"""(?ms)^further_sites\b.*["']{name}["']""", text)):
             return f"the site's code is now in the folder {self.target}. Add this to your settings: {'; '.join(lines)}"
         with SETTINGS_FILE.open("a", encoding="utf-8") as file:

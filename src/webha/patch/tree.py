@@ -73,4 +73,4 @@ def write_replacements(replacements: dict[Path, Path]) -> None:
 def is_composer_project(folder: Path) -> bool:
     """Return True if Composer installs WordPress or its extensions in ``folder``."""
     path = folder / "composer.json"
-    return path.is_file() and bool(_COMPOSER_PACKAGES.search(path.read_text(errors="replace")))
+    return path.is_file() and bool(_COMPOSER_PACKAGES.search(path.read_text(encoding="utf-8", errors="replace")))

@@ -16,7 +16,7 @@ _SHEBANG_HEADER = (
     f"#!/usr/bin/python3\n# {MANAGED_HEADER}: its programs on the nodes, "
     "a zipapp of the package webha_node (unzip -l shows it).\n"
 )
-VERSION_PREFIX = "# Version: "  # begins the third line, from 0.6.0 on
+VERSION_PREFIX = "# Version: "  # begins the third line
 _ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)  # the earliest time that the zip format can store
 
 

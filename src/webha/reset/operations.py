@@ -20,7 +20,7 @@ from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER, PROGRAM_DIR, RUNTIME_DIR, Component
 from webha.ground.ownership import RELEASE_MARKER
 from webha.ground.scripts import load_script
-from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE, LEGACY_INSTALL_DIR
+from webha.machine.apt import FINISH_DPKG_SCRIPT, INSTALL_LOCK_FILE
 from webha.machine.facts import INSTALLED_PACKAGES_FILE
 from webha.machine.operations import Commands
 from webha.reset import decisions
@@ -39,7 +39,7 @@ _REMOVE_PART_SCRIPT = (
 ) + load_script(
     "reset/remove_part",
     RECORD=INSTALLED_PACKAGES_FILE,
-    APT_LEFTOVERS=f"{LEGACY_INSTALL_DIR} {INSTALL_LOCK_FILE}",
+    APT_LEFTOVERS=INSTALL_LOCK_FILE,
     OWN_DIRS=f"{PROGRAM_DIR} /var/lib/webha {RUNTIME_DIR}",
 )
 

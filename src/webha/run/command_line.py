@@ -4,6 +4,7 @@ from pyinfra import logger
 from pyinfra.context import config
 
 from webha.ground.package_data import TASKS_DIR
+from webha.ground.user_text import read_user_text
 from webha.run import failure, login, login_errors, order, outcome, pyinfra_patches, user_files
 from webha.run.arguments import get_deploy_files, get_needed_nodes, get_raw_cli_data
 from webha.run.connection import ignore_abandoned_channels
@@ -27,9 +28,10 @@ def configure() -> None:
     if any(problems):
         refuse_run(*filter(None, problems))
     for path in files:
-        for warning in find_ignored_assignments(path.read_text(encoding="utf-8")):
+        for warning in find_ignored_assignments(read_user_text(path)):
             logger.warning("Warning: %s, %s", path, warning)
     hints.set_inventory(get_cli_parameter("inventory") or hints.DEFAULT_INVENTORY)
+    pyinfra_patches.accept_byte_order_marks()
     pyinfra_patches.install_fast_introspection()
     config.FAIL_PERCENT, config.CONNECT_TIMEOUT = login.get_fail_percent(), login.LOGIN_TIMEOUT_SECONDS
     if _needs_nodes():

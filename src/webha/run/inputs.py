@@ -1,5 +1,6 @@
 """The settings and the inventory of the current run, and their checks. Tasks use them through ``context``."""
 
+import os
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -20,6 +21,7 @@ from webha.settings.names import resolve_inventory_aliases
 from webha.settings.tables import SITE_KEYS
 
 T = TypeVar("T")
+_IMPORT_TASK_FILE = "import_site.py"
 _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is rejected
     "--no-wait": (
         "since each step must end on all nodes before the next begins, so that only one database restarts at a time"
@@ -162,6 +164,14 @@ def validate_all_nodes(state: State) -> None:
             elif errors := schema.find_invalid_value_problems(_route_overrides(_read_host_data()), get_raw_cli_data()):
                 refuse_run(*errors)
             load_inventory_nodes()
+            if get_deploy_files() == [_IMPORT_TASK_FILE]:
+                _require_import_files(get_settings())
+
+
+def _require_import_files(data: schema.Settings) -> None:
+    paths = [str(path) for path in (data.database, data.files, data.private) if path]
+    if missing := [path for path in paths if not os.path.exists(os.path.expanduser(path))]:  # noqa: PTH110, PTH111 (Path raises errors for odd names)
+        refuse_run(*(f"{path}: no such file or folder on this machine" for path in dict.fromkeys(missing)))
 
 
 def call_or_abort(function: Callable[..., T], *arguments: Any) -> T:

@@ -29,6 +29,7 @@ from pyinfra.api.state import State
 from pyinfra.context import ctx_state
 
 from webha.ground.text import escape_lines
+from webha.ground.user_text import read_user_text
 from webha.run.refusal import RunRefusedError
 
 Wrapper = Callable[..., Any]
@@ -110,6 +111,7 @@ SUDO_RETRY = Patch(
     "pyinfra.connectors.ssh", "execute_command_with_sudo_retry", "(host, command_arguments, execute_command)"
 )
 FAIL_HOSTS = Patch("pyinfra.api.state", "fail_hosts", "(self, hosts_to_fail, activated_count=None)", "State")
+_READ_DATA_FILE = Patch("pyinfra_cli.inventory", "exec_file", "(filename, return_locals=False, is_deploy_code=False)")
 _COMMAND_LINE = Patch("pyinfra_cli.main", "cli", "(*args, **kwargs)")
 _HOST_METHODS = (
     Patch("pyinfra.api.host", "get_fact", "(self, name_or_cls, *args, **kwargs)", "Host"),
@@ -162,6 +164,17 @@ def run_deploy_file(path: str) -> None:
     _get_attribute("pyinfra_cli.util", "exec_file")(path)
 
 
+def accept_byte_order_marks() -> None:
+    """Let the inventory and the group data begin with a byte-order mark, as Python does."""
+    _READ_DATA_FILE.wrap(_compile_and_execute)
+
+
+def _compile_and_execute(execute: Callable[..., Any], filename: str, **options: bool) -> Any:
+    compiled_files = _get_attribute("pyinfra_cli.util", "PYTHON_CODES")
+    compiled_files[filename] = compile(read_user_text(Path(filename)), filename, "exec")
+    return execute(filename, **options)
+
+
 def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict[str, Any]]:
     """Load an inventory outside a run. Also return the values of the ``--data`` options ``texts``."""
     # Importing pyinfra_cli makes gevent patch the standard library, which takes long and is needed only for a run.
@@ -170,6 +183,7 @@ def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict
         import_module("pyinfra_cli")
     finally:
         monkey.patch_all = patch_all
+    accept_byte_order_marks()
     overrides = {key: _get_attribute("pyinfra_cli.util", "parse_cli_arg")(text) for key, text in texts.items()}
     with ctx_state.use(State()):
         make_inventory = _get_attribute("pyinfra_cli.inventory", "make_inventory")

@@ -7,8 +7,9 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from symtable import symtable
 
+from webha.ground.user_text import read_user_text
+
 GROUP_DATA_DIR = "group_data"
-_UTF8_BOM = b"\xef\xbb\xbf"
 # A group in INI, a variable in any format, or the hosts in YAML.
 _ANSIBLE_INVENTORY = re.compile(r"^\[[\w:]+\]\s*$|\bansible_(host|user|port)[\"']?\s*[=:]|^ +hosts:\s*$", re.MULTILINE)
 _VALUE_TYPES = (ast.Constant, ast.List, ast.Tuple, ast.Dict, ast.JoinedStr)
@@ -38,27 +39,10 @@ def describe_file_problem(path: Path) -> str:
 
     The message gives the line number but never quotes the line, which may contain a secret.
     """
-    raw = path.read_bytes()
-    if b"\0" in raw:
-        line = raw[: raw.index(b"\0")].count(b"\n") + 1
-        return (
-            f"{path}, line {line}: it is UTF-16 from there on, as PowerShell and some editors write: "
-            "save the file as UTF-8"
-        )
-    if raw.startswith(_UTF8_BOM):
-        return (
-            f"{path}, line 1: it begins with a byte-order mark: save it as UTF-8 without one, "
-            f"or run tail -c +4 {path} > new.py && mv new.py {path}"
-        )
     try:
-        text = raw.decode()
-    except UnicodeDecodeError as error:
-        line = raw[: error.start].count(b"\n") + 1
-        letter = raw[error.start : error.start + 1].decode("cp1252", "replace")
-        return (
-            f"{path}, line {line}: its letter {letter!r} is not written in UTF-8: save the file as UTF-8, or run "
-            f"iconv -f WINDOWS-1252 -t UTF-8 {path} > new.py && mv new.py {path}"
-        )
+        text = read_user_text(path)
+    except ValueError as error:
+        return str(error)
     if _ANSIBLE_INVENTORY.search(text) and (path.suffix != ".py" or not _is_python(text)):
         return (
             f"{path} looks like an Ansible inventory, but pyinfra-webha needs its own, in Python. To create a folder "

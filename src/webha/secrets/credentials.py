@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from pathlib import Path
 
+from webha.ground.user_text import read_user_text
 from webha_node.system.files import sync_file, sync_folder
 
 SECRET_BYTES = 32  # random bytes in a generated secret
@@ -19,6 +20,8 @@ STAGE_DIR: ContextVar[Path | None] = ContextVar("stage", default=None)
 STAGES_SUBDIRECTORY = "rotation"
 # The secrets that this run takes from the nodes instead of the folder (webha.deployment). They stay in memory.
 DEPLOYED: dict[str, str] = {}
+# A byte-order mark in these files may be part of what a repository, an account or a site's sessions already use.
+_NAMES_THAT_KEEP_A_MARK = ("backup_password", "drupal_db_password", "drupal_hash_salt")
 
 
 def describe_password_location(name: str) -> str:
@@ -62,7 +65,7 @@ def get_or_create_secret(name: str, directory: Path | None = None) -> str:
 def read_supplied_secret(name: str, purpose: str) -> str:
     """Return a one-line secret that the user must supply. Raises ValueError, starting with ``purpose``, without it."""
     path = SECRETS_DIR / name
-    secret = (find_secret(name, SECRETS_DIR) or "").removeprefix("\ufeff")
+    secret = find_secret(name, SECRETS_DIR)
     if not secret or "\n" in secret:
         raise ValueError(
             f"{purpose}: write it into {path}, one line (or set the environment variable WEBHA_{name.upper()})"
@@ -85,14 +88,7 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
         finally:
             temp_path.unlink()
         sync_folder(directory)
-    try:
-        # A byte-order mark is kept, because it may be part of an existing repository's password.
-        text = path.read_text().strip()
-    except UnicodeDecodeError as error:
-        raise ValueError(
-            f"{path} is not written in UTF-8 (PowerShell and old editors use other encodings, such as UTF-16): save "
-            "it as UTF-8"
-        ) from error
+    text = read_user_text(path, "utf-8" if name.startswith(_NAMES_THAT_KEEP_A_MARK) else "utf-8-sig").strip()
     if not text:
         raise ValueError(
             f"{path} is empty: write the secret that is in use into it, or delete it to generate a new one"
@@ -115,7 +111,7 @@ def _write_private_temp_file(path: Path, text: str) -> Path:
     sync_folder(path.parent.parent)
     temp_path = path.with_name(f".{path.name}.{os.getpid()}")
     descriptor = os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "w") as file:
+    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
         file.write(text)
     sync_file(temp_path)
     return temp_path

@@ -92,7 +92,7 @@ def read_current_ca(directory: Path) -> str:
     """Return the CA's certificate. Without its key, return all CAs that the nodes trust."""
     if is_ca_key_missing(directory):
         return "".join(list_pem_blocks(credentials.DEPLOYED[CA_CERTIFICATE_FILE]))
-    return certificates.extract_ca_certificate((directory / CA_FILE).read_text())
+    return certificates.extract_ca_certificate((directory / CA_FILE).read_text(encoding="utf-8"))
 
 
 def _get_secrets_directory() -> Path:
@@ -107,9 +107,11 @@ def read_trusted_cas(directory: Path) -> str:
     """Return the certificates of the CAs that the nodes trust as PEM, with the signing CA first."""
     ca_certificates = [read_current_ca(directory)]
     if (directory / NEXT_CA_FILE).exists():
-        ca_certificates.append(certificates.extract_ca_certificate((directory / NEXT_CA_FILE).read_text()))
+        ca_certificates.append(
+            certificates.extract_ca_certificate((directory / NEXT_CA_FILE).read_text(encoding="utf-8"))
+        )
     if (directory / FORMER_CA_FILE).exists():
-        ca_certificates.append((directory / FORMER_CA_FILE).read_text())
+        ca_certificates.append((directory / FORMER_CA_FILE).read_text(encoding="utf-8"))
     return "".join(list_pem_blocks("".join(ca_certificates)))
 
 
@@ -179,7 +181,7 @@ def _get_or_issue_certificate(
         ) from error
     if (
         not (directory / CA_CERTIFICATE_FILE).exists()
-        or (directory / CA_CERTIFICATE_FILE).read_text() != ca_certificate
+        or (directory / CA_CERTIFICATE_FILE).read_text(encoding="utf-8") != ca_certificate
     ):
         credentials.write_secret_file(CA_CERTIFICATE_FILE, ca_certificate, directory)
     return build_pem_bundle(pair, pair)

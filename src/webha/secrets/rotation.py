@@ -197,7 +197,7 @@ def move_stage_files(stage: Path, base: Path) -> None:
     """
     stage_files = {path.name for path in stage.iterdir()}
     for name in sorted(stage_files):
-        credentials.write_secret_file(name, (stage / name).read_text(), base)
+        credentials.write_secret_file(name, (stage / name).read_text(encoding="utf-8"), base)
     for path in base.iterdir():
         if path.is_file() and path.name not in stage_files and path.name in (keys.NEXT_CA_FILE, keys.FORMER_CA_FILE):
             path.unlink()
@@ -209,7 +209,9 @@ def move_stage_files(stage: Path, base: Path) -> None:
 
 def _is_ca_switch_incomplete(base: Path) -> bool:
     """Return True if a run stopped after saving the former CA but before installing the next one."""
-    return keys.is_ca_key_missing(base) or (base / keys.FORMER_CA_FILE).read_text() == keys.read_current_ca(base)
+    return keys.is_ca_key_missing(base) or (base / keys.FORMER_CA_FILE).read_text(
+        encoding="utf-8"
+    ) == keys.read_current_ca(base)
 
 
 def _delete_issued_certificates(stage: Path) -> None:

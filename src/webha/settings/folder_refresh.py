@@ -15,8 +15,6 @@ from webha.settings.folder import (
 )
 from webha_node.system.files import rename_durably
 
-# For the folders of versions 0.2.0 and 0.3.0, which have no CHECKSUMS_FILE.
-_RELEASED_CHECKSUMS_PATH = Path(__file__).with_name("released_checksums.txt")
 _PACKAGE_DIRECTORIES = ("tasks", "docs", "monitoring")
 
 
@@ -33,11 +31,10 @@ def refresh_project_folder(directory: Path) -> RefreshResult:
     """Update the package's files in ``directory``. An interrupted refresh can be repeated."""
     files, result = build_package_files(), RefreshResult()
     recorded = _read_checksums(directory / CHECKSUMS_FILE)
-    known = recorded | _read_checksums(_RELEASED_CHECKSUMS_PATH)
 
     def is_unedited(name: str) -> bool:
         path = directory / name
-        return path.is_file() and not path.is_symlink() and (compute_checksum(path.read_bytes()), name) in known
+        return path.is_file() and not path.is_symlink() and (compute_checksum(path.read_bytes()), name) in recorded
 
     for name, text in files.items():
         path, checksum = directory / name, compute_checksum(text.encode())

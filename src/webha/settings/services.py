@@ -136,8 +136,7 @@ class ServiceSettings:
     page_cache_seconds: Annotated[Annotated[int, accept_number(0, 50)] | None, Setting("apache")] = None
 
     # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
-    # only pages that are marked as public. None: the same as False, but when you upgrade from pyinfra-webha 0.4.0, a
-    # notice tells you that unmarked pages are no longer cached.
+    # only pages that are marked as public. None: the same as False.
     page_cache_public: Annotated[bool | None, Setting("apache", Trait.INHERITED)] = None
 
     # True: keep Drupal's or WordPress's caches in Valkey (Redis on Debian 12) instead of the database. A Drupal site

@@ -244,9 +244,9 @@ Ipv6Address = Annotated[
     ),
 ]
 Retention = Annotated[Mapping[str, int], accept_mapping(accept_number(0, 10000), ("daily", "weekly", "monthly"))]
-MailAddress = Annotated[
-    str, accept_text(f"[^@\\s{FORBIDDEN_CHARACTERS}]+@[^@\\s{FORBIDDEN_CHARACTERS}]+", "a mail address")
-]
+# RFC 5322's special characters would end the address, or begin another one.
+_MAIL_ADDRESS_PART = rf'[^@\s,;:<>()\[\]\\"{FORBIDDEN_CHARACTERS}]+'
+MailAddress = Annotated[str, accept_text(f"{_MAIL_ADDRESS_PART}@{_MAIL_ADDRESS_PART}", "a single mail address")]
 MailRelay = Annotated[str, accept_text(rf"{_HOST_NAME_PATTERN}(:[1-9]\d{{0,4}})?", "a host, or a host and its port")]
 ModuleName = Annotated[str, accept_text(r"[a-z0-9_.]+", "a module's name")]
 MountOptions = Annotated[str, accept_text(r"[A-Za-z0-9_=.,:/-]+", "options of mount(8), with commas between")]

@@ -39,6 +39,8 @@ from webha_node.system.sites import add_label
 from webha_node.system.vip import FLOATING_IP_PATH
 from webha_node.web import object_cache
 
+_WORDPRESS_USER_NAME = re.compile(r"(?=.{1,60}$)(?=.*[a-z0-9_])[\w.@-]+( [\w.@-]+)*", re.ASCII | re.IGNORECASE)
+
 
 @dataclass(frozen=True)
 class FirstRelease:
@@ -180,16 +182,31 @@ def _get_admin_password(site: ConfiguredSite) -> str:
     name = site.get_secret_name("drupal_admin_password")
     if password := find_secret(name):
         return password
+    return get_or_create_secret(name) if _awaits_installation(site) else token_urlsafe()
+
+
+def _awaits_installation(site: ConfiguredSite) -> bool:
+    """Return True on the first node if the site's database has no installation, and no restore brings one."""
+    if context.is_restore_run() or not context.is_first_node():
+        return False
     state = host.get_fact(SiteInstallation, **site.storage)
-    is_installed = state is not None and bool(state.tables) and not state.installing
-    if is_installed or context.is_restore_run() or not context.is_first_node():
-        return token_urlsafe()
-    return get_or_create_secret(name)
+    return state is None or not state.tables or bool(state.installing)
+
+
+def _require_usable_admin_name(site: ConfiguredSite) -> None:
+    """Refuse to install WordPress with a name that it would change (sanitize_user and wp_insert_user)."""
+    is_usable = site.app.family != WORDPRESS.name or _WORDPRESS_USER_NAME.fullmatch(site.admin)
+    if not is_usable and site.install and _awaits_installation(site):
+        refuse_run(
+            f"{site.message_prefix}site_admin is {site.admin!r}, but a WordPress user's name has up to 60 letters "
+            "from a to z, digits, single spaces and _ . - @: choose such a name"
+        )
 
 
 def build_installation_arguments(data: Settings, nodes: Iterable[Node], password: str) -> dict[str, Any]:
     """Return the settings files and the installer's input, as arguments of :func:`webha.site.installation.site`."""
     site = data.site
+    _require_usable_admin_name(site)
     variables = {
         "database": site.database,
         "user": site.user,

@@ -9,7 +9,6 @@ from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.manifest import build_program_command
 from webha.upkeep.release_checks import NodeUpgradeState
 from webha_node import protocol
-from webha_node.upkeep.boot_loader import describe_missing_disks
 
 
 @dataclass(frozen=True)
@@ -111,6 +110,4 @@ class ReleaseUpgradeReadiness(Probe[NodeUpgradeState]):
     def answer(self, answers: probe.Answers) -> NodeUpgradeState:
         fields = _parse_upkeep_response(answers[protocol.CheckReleaseUpgrade.verb]).items()
         values: dict[str, Any] = {key: tuple(value) if isinstance(value, list) else value for key, value in fields}
-        if disks := values.pop("no_disks", ()):  # sent by the node program of 0.3.0, which a dry run does not replace
-            values["boot_loader"] = describe_missing_disks(disks)
         return NodeUpgradeState(**values)

@@ -14,11 +14,6 @@ READY_UNIT, GUARD_UNIT, HANDOVER_UNIT = "webha-ready.service", "webha-guard.serv
 # it as the source address towards the other nodes (ip-sysctl, promote_secondaries, which networkd sets).
 PREFIX_LENGTH = "32"
 VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE = vip.VIP_RESOURCE, "WebServer", "WebServer-clone"
-# Used until 0.2, which started one web server after the virtual IP
-OBSOLETE_CONSTRAINTS = (
-    "WebServer-with-HA_VIP",
-    "HA_VIP-before-WebServer",
-)
 APT_UPGRADE_DROP_IN = get_drop_in_path("apt-daily-upgrade.service")
 APT_CONFIG = "/etc/apt/apt.conf.d/90webha"
 MARIADB_DROP_IN = f"{UNIT_DIR}/mariadb.service.d/webha-vip.conf"
@@ -26,7 +21,7 @@ VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE = vip.VIP6_RESOURCE, "webha-g
 CACHE_RESOURCE, CACHE_ORDER = "webha-cache", "webha-cache-before-HA_VIP"
 # These are optional, and move with the virtual IP.
 FOLLOWER_RESOURCES = (VIP6_RESOURCE, GATEWAY_RESOURCE, GATEWAY6_RESOURCE, CACHE_RESOURCE)
-CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES, *OBSOLETE_CONSTRAINTS)
+CIB_OBJECT_IDS = (VIP_RESOURCE, WEB_RESOURCE, WEB_CLONE, *FOLLOWER_RESOURCES)
 GATEWAY_AGENT_PATH, CACHE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/gateway", "/usr/lib/ocf/resource.d/webha/cache"
 CACHE_MARKER = "/run/webha/cache-resource"  # exists while Pacemaker runs that agent on this node
 PORTS = (Port("the guards' reports", GUARD_PORT, GUARD_PORT, "tcp", "nodes", ("python3",)),)

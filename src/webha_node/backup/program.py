@@ -81,8 +81,10 @@ def initialize_repository(values: Values, second: str = "") -> None:
     if not repository.is_initialized():
         repository.run_restic("init", timeout=300)
         print("made")
-    if second:
-        repository.add_password(second)
+    # Nobody can type a password that an editor has saved with a byte-order mark.
+    password = repository.read_environment()["RESTIC_PASSWORD"]
+    for other in sorted({second, password.removeprefix("\ufeff")} - {"", password}):
+        repository.add_password(other)
     target = repository.read_environment()["RESTIC_REPOSITORY"]
     if record.read_backup_state(values.control_dir).get("begun", target) != target:
         _forget_former_target(values)

@@ -196,7 +196,9 @@ def run_restic(
         if SFTP_COMMAND_VARIABLE in environment and "sftp session" in output:
             output = run(*shlex.split(environment[SFTP_COMMAND_VARIABLE]), seconds=30).stderr + output
         kind = IncompleteSnapshotError if result.returncode == _EXIT_INCOMPLETE else BackupError
-        raise kind(explain_restic_error(output, environment.get("RESTIC_REPOSITORY", "")))
+        raise kind(
+            explain_restic_error(output, environment.get("RESTIC_REPOSITORY", ""), variables.get("RESTIC_PASSWORD", ""))
+        )
     return result.stdout
 
 

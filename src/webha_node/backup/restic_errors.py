@@ -7,12 +7,13 @@ NO_REPOSITORY_TEXT, WRONG_PASSWORD_TEXT = "has no repository", "wrong password f
 TLS_ERROR_TEXT = "x509: "  # starts Go's messages about a certificate
 
 _MAX_OUTPUT_CHARS = 500  # limit for quoted restic output
+_MARK_HINT = ". That file begins with a byte-order mark, which counts as part of the password: save it without one"
 # Pairs of patterns in restic's output and the message to show. The first match wins. A pattern with "&" matches only if
 # all of its parts occur.
 _ERROR_EXPLANATIONS = (
     (
         ("wrong password", "no key found"),
-        f"{{target}}: {WRONG_PASSWORD_TEXT}: write the one it was made with into secrets/backup_password",
+        f"{{target}}: {WRONG_PASSWORD_TEXT}: write the one it was made with into secrets/backup_password{{mark}}",
     ),
     (
         ("permission denied (publickey", "too many authentication failures"),
@@ -79,14 +80,15 @@ _ERROR_EXPLANATIONS = (
 )
 
 
-def explain_restic_error(output: str, target: str) -> str:
+def explain_restic_error(output: str, target: str, password: str = "") -> str:
     """Return a readable error message for the output of a failed restic command."""
     text = _flatten_output(output)
     scheme = target.partition("/")[0]  # some patterns apply to only one kind of target
     lowercase = f"{scheme} {text}".lower()
     for patterns, template in _ERROR_EXPLANATIONS:
         if any(all(part in lowercase for part in pattern.split("&")) for pattern in patterns):
-            return template.format(target=target, words=_shorten_output(text))
+            mark = _MARK_HINT if password.startswith("\ufeff") else ""
+            return template.format(target=target, words=_shorten_output(text), mark=mark)
     return f"{target}: {_shorten_output(text) or 'restic failed without a message'}"
 
 

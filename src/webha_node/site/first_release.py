@@ -2,7 +2,6 @@
 
 import os
 import shutil
-from collections.abc import Iterable
 from pathlib import Path
 
 from webha_node.site import layout, own_settings
@@ -31,7 +30,6 @@ def activate_first_release(root: Path, release: str, without_settings: bool = Fa
         raise layout.LayoutError(
             f"new files appeared in {root} during this run: {', '.join(sorted(foreign_names)[:3])}"
         )
-    _remove_legacy_partial_install(root, served_names | layout.DRUPAL_CORE_NAMES)
     (root / STAGING_DIR).mkdir(exist_ok=True)
     for name in sorted(served_names):
         path = root / name
@@ -73,25 +71,6 @@ def _is_release_symlink(path: Path) -> bool:
 def _is_allowed_on_empty_volume(path: Path) -> bool:
     """Return True if the path is lost+found or was created by this project."""
     return path.name == "lost+found" or path.name.startswith(".webha-") or _is_release_symlink(path)
-
-
-def _remove_legacy_partial_install(root: Path, names: Iterable[str]) -> None:
-    """Remove the files that an interrupted install by version 0.3 or earlier left in the docroot.
-
-    Those versions had verified that the volume had no foreign files. They unpacked a release into the staging
-    directory, wrote ``.complete``, and then moved the entries one by one. So any entry that is no longer in the staging
-    directory is at the top of the volume.
-    """
-    staging = root / STAGING_DIR
-    if not (staging / ".complete").exists():
-        return
-    for name in set(names) - {entry.name for entry in staging.iterdir()}:
-        path = root / name
-        if path.is_dir() and not path.is_symlink():
-            shutil.rmtree(path)
-        elif path.exists() and not path.is_symlink():
-            path.unlink()
-    (staging / ".complete").unlink()
 
 
 def _grant_site_access(settings: list[Path], uploads: list[Path], owner: str) -> None:

@@ -4,30 +4,35 @@ This module does no I/O. Row data is never changed: an INSERT or REPLACE stateme
 wherever it starts and whatever its strings contain.
 """
 
+import io
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from typing import Literal
 
-from webha_node.sql.lexer import StatementLexer
+from webha_node.sql.lexer import StatementLexer, skip_space
 
+MAX_DEFINITION_BYTES = 8 << 20  # of a statement other than INSERT or REPLACE, which is rewritten in memory
+HEAD_BYTES = 4096  # the start of a statement, which tells its kind
 DATA_PATTERN = re.compile(rb"[ \t]*(INSERT|REPLACE)\b", re.IGNORECASE)
 CREATE_TABLE_PATTERN = re.compile(rb"[ \t]*CREATE\s+(OR\s+REPLACE\s+)?TABLE\b", re.IGNORECASE)
-_DEFAULT_DELIMITER = b";"
+_TABLE_STATEMENT_PATTERN = re.compile(
+    rb"\s*(/\*M?!\d*\s*)?(CREATE|ALTER)\s+(OR\s+REPLACE\s+|TEMPORARY\s+)*TABLE\b", re.IGNORECASE
+)
 _VERSION_COMMENT_PATTERN = re.compile(rb"/\*M?!\d* ?")  # version-dependent comments, such as /*!40000 … */
 _COLLATION_PATTERN = re.compile(
-    rb"(COLLATE\s*=?\s*|collation_connection\s*=\s*)(['\"]?)([a-z0-9]+_[a-z0-9_]+)\2", re.IGNORECASE
+    rb"(COLLATE\s*(?:=\s*)?|collation_connection\s*=\s*)(['\"]?)([a-z0-9]+_[a-z0-9_]+)\2", re.IGNORECASE
 )
-# A string literal, whose contents are never changed.
-_STRING_REGEX = rb"""'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*\""""
-_STRING_OR_COMMENT_PATTERN = re.compile(rb"%s|(?:--\s|#).*|/\*(?!M?!).*?\*/" % _STRING_REGEX)  # strings and comments
+# Strings, quoted names and comments, which are never changed. Each also matches unclosed, so none is scanned twice.
+_STRING_OR_COMMENT_REGEX = (
+    rb"""'[^'\\]*(?:\\[\s\S][^'\\]*)*'?|"[^"\\]*(?:\\[\s\S][^"\\]*)*"?|(?:--(?=\s)|#).*|/\*(?!M?!)[\s\S]*?(?:\*/|\Z)"""
+)
+_TEXT_REGEX = rb"%s|`[^`]*`?" % _STRING_OR_COMMENT_REGEX
 # Storage engines that hold rows but are not replicated or not installed here. Engines that expose another table's rows
-# are left alone. MySQL 4 writes TYPE for ENGINE, but has no triggers or routines, so in their bodies "type" is a
-# column.
+# are left alone. MySQL 4 writes TYPE for ENGINE.
 _ENGINE_PATTERN, _ENGINE_IN_BODY_PATTERN = (
     re.compile(
-        rb"(%s)|\b%s\s*=\s*(?:MyISAM|InnoDB|Aria|Maria|MEMORY|HEAP|ARCHIVE|CSV|TokuDB|ROCKSDB|NDB(?:CLUSTER)?)\b"
-        % (_STRING_REGEX, word),
+        rb"\b%s\s*=\s*(?:MyISAM|InnoDB|Aria|Maria|MEMORY|HEAP|ARCHIVE|CSV|TokuDB|ROCKSDB|NDB(?:CLUSTER)?)\b" % word,
         re.IGNORECASE,
     )
     for word in (rb"(?:ENGINE|TYPE)", rb"ENGINE")
@@ -38,9 +43,10 @@ _SEQUENCE_CACHE_PATTERN = re.compile(rb"^(CREATE SEQUENCE\b.*?)\bcache [1-9]\d*"
 # Table options to remove. The default row format accepts keys of any length, whereas a COMPACT table fails with "Index
 # column size too large". A sequence that was dumped as a table is converted after the import
 # (webha_node.sql.sequences).
-_REMOVED_OPTIONS_PATTERN = re.compile(
-    rb"\s+(?:ROW_FORMAT\s*=\s*(?:FIXED|PAGE|COMPACT|REDUNDANT|TOKUDB_\w+)|SEQUENCE\s*=\s*1)\b", re.IGNORECASE
+_ROW_FORMAT_PATTERN = re.compile(
+    rb"(?: |(?<=\s))ROW_FORMAT\s*=\s*(?:FIXED|PAGE|COMPACT|REDUNDANT|TOKUDB_\w+)\b", re.IGNORECASE
 )
+_SEQUENCE_OPTION_PATTERN = re.compile(rb"(?: |(?<=\s))SEQUENCE\s*=\s*1\b", re.IGNORECASE)
 _ACCOUNT_REGEX = rb"(?:`[^`]*`|'[^']*'|\"[^\"]*\"|[\w.%-]+)"
 _DEFINER_PATTERN = re.compile(
     rb"\bDEFINER\s*=\s*(?:CURRENT_USER(?:\(\))?|%s(?:\s*@\s*%s)?)\s*" % (_ACCOUNT_REGEX, _ACCOUNT_REGEX), re.IGNORECASE
@@ -53,7 +59,7 @@ _INVISIBLE_REWRITES = tuple(
     for regex, replacement in (
         (rb"(AUTO_INCREMENT )/\*!80023 INVISIBLE \*/", rb"\1INVISIBLE"),
         (rb"(`my_row_id` bigint unsigned NOT NULL )INVISIBLE\b", rb"\1DEFAULT 0 INVISIBLE"),
-        (rb"(\bKEY\b.*\)) INVISIBLE\b", rb"\1"),
+        (rb"(?m)^((?>.*?\bKEY\b).*\)) INVISIBLE\b", rb"\1"),
     )
 )
 # Statements about the source server (its replication position, binary log, accounts and other databases), and locks,
@@ -110,14 +116,14 @@ def convert_to_innodb(statement: bytes) -> bytes:
     columns, separator, options = statement.rpartition(b"\n) ENGINE=")
     if not separator or options.startswith(b"InnoDB"):
         return statement
-    options = _ENGINE_PATTERN.sub(lambda match: match[1] or b"ENGINE=InnoDB", separator + options)
-    return columns + _replace_outside_strings(_REMOVED_OPTIONS_PATTERN, lambda _: b"", options)
+    return columns + _convert_table_options(separator + options, is_table=True)
 
 
-def split_line(line: bytes, end: int | None) -> tuple[bytes, bytes]:
-    """Split a line after the offset ``end`` and any white space that follows it."""
-    rest = b"" if end is None else line[end:].lstrip()
-    return line[: len(line) - len(rest)], rest
+def _convert_table_options(text: bytes, *, is_table: bool) -> bytes:
+    """Convert the options in a table's definition, or in other text, where "type" and "sequence" can be columns."""
+    text = _replace_in_code(_ENGINE_PATTERN if is_table else _ENGINE_IN_BODY_PATTERN, b"ENGINE=InnoDB", text)
+    text = _replace_in_code(_ROW_FORMAT_PATTERN, b"", text)
+    return _replace_in_code(_SEQUENCE_OPTION_PATTERN, b"", text) if is_table else text
 
 
 def rewrite_dump(lines: Iterable[bytes], collation: Callable[[bytes], bytes] = bytes) -> Iterator[bytes]:
@@ -127,7 +133,8 @@ def rewrite_dump(lines: Iterable[bytes], collation: Callable[[bytes], bytes] = b
     triggers and routines belong to the account that loads the dump. System databases are also removed, as is the old
     database name in front of table names.
 
-    Raises DumpError if the dump covers more than one database or contains a command for the client.
+    Raises DumpError if the dump covers more than one database, contains a command for the client, or has a
+    statement other than rows of more than ``MAX_DEFINITION_BYTES``.
     """
     rewriter = _DumpRewriter(collation)
     for line in lines:
@@ -145,77 +152,87 @@ class _DumpRewriter:
         self._state: Literal["", "data", "dropped", "statement", "comment"] = ""  # "": between statements
         self._databases: dict[bytes, None] = {}
         self._tables = {b"new", b"old"}  # in a trigger, NEW and OLD name rows
-        self._pending_lines: list[bytes] = []  # the statement being read
+        self._statement = bytearray()  # the statement being read
         self._source_database = b""  # the database's name on the source server
 
-    def feed_line(self, line: bytes) -> Sequence[bytes]:
-        """Process one line and return the lines that are ready to run.
+    def feed_line(self, line: bytes) -> Iterator[bytes]:
+        """Process one line and yield the lines that are ready to run.
 
-        Row data is returned at once, other statements when they end, and dropped statements never.
+        Row data is yielded at once, other statements when they end, and dropped statements never.
         """
-        ready: list[bytes] = []
-        while line:
-            pieces, line = self._take_piece(line)
-            ready += () if self.in_system_database else pieces
-        return ready
+        position = 0
+        while position < len(line):
+            pieces, position = self._take_piece(line, position)
+            if not self.in_system_database:
+                yield from pieces
 
-    def _take_piece(self, line: bytes) -> tuple[Sequence[bytes], bytes]:
-        """Process ``line`` up to the end of a statement or comment; return the output and the rest of the line."""
-        text = line if self._state else line.lstrip(b" 	")
-        if self._state == "comment" or (not self._state and _COMMENT_START_PATTERN.match(text)):
-            close = line.find(b"*/", 0 if self._state else line.index(b"/*") + 2)
-            self._state = "comment" if close < 0 else ""
-            comment, rest = split_line(line, None if close < 0 else close + 2)
-            return (self._scan_comment_for_database(comment),), rest
+    def _take_piece(self, line: bytes, start: int) -> tuple[Sequence[bytes], int]:
+        """Process ``line`` from ``start`` to the end of a statement or comment; return the output and that end."""
         is_first_line = not self._state
+        text_start = skip_space(line, start) if is_first_line else start
+        if self._state == "comment" or (is_first_line and _COMMENT_START_PATTERN.match(line, text_start)):
+            close = line.find(b"*/", text_start + 2 if is_first_line else start)
+            self._state = "comment" if close < 0 else ""
+            comment_end = len(line) if close < 0 else skip_space(line, close + 2)
+            return (self._scan_comment_for_database(line[start:comment_end]),), comment_end
         if is_first_line:
-            if (output := self._process_non_statement(line, text)) is not None:
-                return output, b""
-            self._state = "data" if _VERSIONED_DATA_PATTERN.match(text) else self._classify_statement(text)
-        state, end = self._state, self._lexer.find_statement_end(line)
-        piece, rest = split_line(line, end)
+            head = line[text_start : text_start + HEAD_BYTES]
+            if _VERSIONED_DATA_PATTERN.match(head):
+                self._state = "data"
+            elif (output := self._process_non_statement(line, start, head)) is not None:
+                return output, len(line)
+            else:
+                self._state = self._classify_statement(head)
+        state, end = self._state, self._lexer.find_statement_end(line, start)
+        piece = line[start:end]
         self._state = state if end is None else ""
         if state == "data":
-            return (self._strip_database_from_insert(piece) if is_first_line else piece,), rest
+            return (self._strip_database_from_insert(piece) if is_first_line else piece,), start + len(piece)
         if state == "statement":
-            self._pending_lines.append(piece)
-        return () if end is None else self.flush_statement(), rest
+            self._add_to_statement(piece)
+        return () if end is None else self.flush_statement(), start + len(piece)
 
-    def _process_non_statement(self, line: bytes, text: bytes) -> Sequence[bytes] | None:
-        """Return the output for a line between statements, or None if the line starts a statement."""
+    def _add_to_statement(self, piece: bytes) -> None:
+        if len(self._statement) + len(piece) > MAX_DEFINITION_BYTES:
+            head = (bytes(self._statement) or piece)[:_MAX_QUOTED_CHARS]
+            raise DumpError(
+                f"a statement other than INSERT or REPLACE has more than {MAX_DEFINITION_BYTES >> 20} MB, or a quote "
+                f"in it is not closed: {decode_for_display(head)!r}. Dump again with mysqldump"
+            )
+        self._statement += piece
+
+    def _process_non_statement(self, line: bytes, start: int, text: bytes) -> Sequence[bytes] | None:
+        """Return the output for the rest of a line, which begins with ``text``, or None if that is a statement."""
         if (match := DELIMITER_PATTERN.match(text)) is not None:
             self._lexer.delimiter = match[1]
-            return (line,)
+            return (line[start:],)
         if _SANDBOX_PATTERN.match(text) or HARMLESS_MESSAGE_PATTERN.match(text):
             return ()
-        if not text.strip() or text.startswith((b"--", b"#")):
-            return (self._scan_comment_for_database(line),)
+        if not text or text.startswith((b"--", b"#")):
+            return (self._scan_comment_for_database(line[start:]),)
         return None
 
     def flush_statement(self) -> Sequence[bytes]:
         """Return the rewritten lines of the buffered statement, and clear the buffer."""
-        lines, self._pending_lines = [self._rewrite_statement_line(line) for line in self._pending_lines], []
-        if not self._source_database or (
-            lines and not CREATE_TABLE_PATTERN.match(lines[0]) and self._is_database_name_ambiguous(lines)
+        statement = self._rewrite_statement(bytes(self._statement))
+        self._statement.clear()
+        if self._source_database and (
+            CREATE_TABLE_PATTERN.match(statement) or not self._is_database_name_ambiguous(statement)
         ):
-            return lines
-        return [
-            _compile_database_prefix_pattern(self._source_database).sub(lambda match: match[1] or b"", line)
-            for line in lines
-        ]
+            statement = _replace_in_code(_compile_database_prefix_pattern(self._source_database), b"", statement)
+        return io.BytesIO(statement).readlines()
 
-    def _is_database_name_ambiguous(self, lines: Iterable[bytes]) -> bool:
+    def _is_database_name_ambiguous(self, statement: bytes) -> bool:
         """Return True if a table or alias has the same name as the source database.
 
         The name may then qualify a column, and must not be removed.
         """
-        return self._source_database in self._tables or any(
-            _compile_table_or_alias_pattern(self._source_database).search(_STRING_OR_COMMENT_PATTERN.sub(b"", line))
-            for line in lines
-        )
+        code = re.sub(rb"%s|(`[^`]*`?)" % _STRING_OR_COMMENT_REGEX, rb"\1", statement)
+        is_alias = _compile_table_or_alias_pattern(self._source_database).search(code)
+        return self._source_database in self._tables or bool(is_alias)
 
     def _scan_comment_for_database(self, line: bytes) -> bytes:
-        if not self._source_database and (match := _DATABASE_COMMENT_PATTERN.match(line)) is not None:
+        if not self._source_database and (match := _DATABASE_COMMENT_PATTERN.match(line, 0, HEAD_BYTES)) is not None:
             self._source_database = match[1].lower()
         return line
 
@@ -252,31 +269,27 @@ class _DumpRewriter:
             )
 
     def _strip_database_from_insert(self, line: bytes) -> bytes:
-        return (
-            _compile_insert_prefix_pattern(self._source_database).sub(rb"\1", line, count=1)
-            if self._source_database
-            else line
+        match = self._source_database and _compile_insert_prefix_pattern(self._source_database).match(
+            line, 0, HEAD_BYTES
         )
+        return b"".join((match[1], memoryview(line)[match.end() :])) if match else line
 
-    def _rewrite_statement_line(self, line: bytes) -> bytes:
-        line = _replace_outside_strings(
-            _COLLATION_PATTERN, lambda match: match[1] + match[2] + self._map_collation(match[3]) + match[2], line
+    def _rewrite_statement(self, statement: bytes) -> bytes:
+        statement = _replace_in_code(
+            _COLLATION_PATTERN, lambda match: match[1] + match[2] + self._map_collation(match[3]) + match[2], statement
         )
-        engine_pattern = _ENGINE_PATTERN if self._lexer.delimiter == _DEFAULT_DELIMITER else _ENGINE_IN_BODY_PATTERN
-        line = engine_pattern.sub(lambda match: match[1] or b"ENGINE=InnoDB", line)
-        line = _SEQUENCE_CACHE_PATTERN.sub(rb"\1nocache", line)
-        for removed in (_REMOVED_OPTIONS_PATTERN, _DEFINER_PATTERN):
-            line = _replace_outside_strings(removed, lambda _: b"", line)
-        for pattern, replacement in _INVISIBLE_REWRITES if b"INVISIBLE" in line else ():
-            line = pattern.sub(replacement, line)
-        return line
+        statement = _replace_in_code(_DEFINER_PATTERN, b"", _SEQUENCE_CACHE_PATTERN.sub(rb"\1nocache", statement))
+        statement = _convert_table_options(statement, is_table=bool(_TABLE_STATEMENT_PATTERN.match(statement)))
+        for pattern, replacement in _INVISIBLE_REWRITES if b"INVISIBLE" in statement else ():
+            statement = pattern.sub(replacement, statement)
+        return statement
 
 
 @cache
 def _compile_database_prefix_pattern(database: bytes) -> re.Pattern[bytes]:
-    """Return a pattern that matches a string literal, or the database name qualifying another name."""
+    """Return a pattern that matches the database name qualifying another name."""
     name = re.escape(database)
-    return re.compile(rb"(%s)|(?<![\w`.@$])(?:`%s`|%s)\s*\.\s*(?=[`\w])" % (_STRING_REGEX, name, name), re.IGNORECASE)
+    return re.compile(rb"(?<![\w`.@$])(?:`%s`|%s)\s*\.\s*(?=[`\w])" % (name, name), re.IGNORECASE)
 
 
 @cache
@@ -296,16 +309,17 @@ def _compile_insert_prefix_pattern(database: bytes) -> re.Pattern[bytes]:
     return re.compile(rb"^(\s*(?:INSERT|REPLACE)(?:\s+\w+)*?\s+)(?:`%s`|%s)\s*\.\s*" % (name, name), re.IGNORECASE)
 
 
-def _replace_outside_strings(
-    pattern: re.Pattern[bytes], replace: Callable[[re.Match[bytes]], bytes], line: bytes
+def _replace_in_code(
+    pattern: re.Pattern[bytes], replacement: bytes | Callable[[re.Match[bytes]], bytes], statement: bytes
 ) -> bytes:
-    """Replace the matches that do not start inside a string, such as a column's default or a value in a trigger."""
-    if not pattern.search(line):
-        return line
-    strings = [match.span() for match in re.finditer(_STRING_REGEX, line)]
-    return pattern.sub(
-        lambda match: match[0] if any(start < match.start() < end for start, end in strings) else replace(match), line
-    )
+    """Replace the matches that do not start inside a string, a quoted name or a comment."""
+    if not pattern.search(statement):
+        return statement
+
+    def replace(match: re.Match[bytes]) -> bytes:
+        return match["text"] or (replacement if isinstance(replacement, bytes) else replacement(match))
+
+    return re.sub(rb"%s|(?P<text>%s)" % (pattern.pattern, _TEXT_REGEX), replace, statement, flags=pattern.flags)
 
 
 def decode_for_display(raw: bytes) -> str:

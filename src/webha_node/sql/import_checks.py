@@ -107,8 +107,8 @@ def describe_changed_values(warnings: Iterable[bytes]) -> list[str]:
         return [
             (
                 "the dump has text in another character set than it says "
-                f"({decode_for_display(charset_warning)}), so some letters become ?. Convert the dump "
-                "(iconv -f windows-1252 -t utf-8)"
+                f"({decode_for_display(charset_warning)}), so some letters become ?. Take the dump as it was made, or "
+                "convert it from the code page in which it was saved (iconv -f CODE_PAGE -t UTF-8 OLD > NEW)"
             )
         ]
     return (

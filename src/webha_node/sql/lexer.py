@@ -3,13 +3,17 @@
 import re
 from functools import cache
 
+# Each pattern skips text, and then captures the token that follows, if any. The repetitions are bounded because the
+# regex engine keeps a record of each. Possessive ones would not, but they match wrongly before Python 3.11.5
+# (gh-106052), and Debian 12 has 3.11.2.
 _CLOSING_PATTERNS = {
-    b"'": re.compile(rb"\\.|'", re.DOTALL),
-    b'"': re.compile(rb'\\.|"', re.DOTALL),
-    b"`": re.compile(rb"`"),
-    b"/*": re.compile(rb"\*/"),
+    b"'": re.compile(rb"(?:[^'\\]+|\\.?){0,999}(')?", re.DOTALL),
+    b'"': re.compile(rb'(?:[^"\\]+|\\.?){0,999}(")?', re.DOTALL),
+    b"`": re.compile(rb"[^`]*(`)?"),
+    b"/*": re.compile(rb"(?:[^*]+|\*(?!/)){0,999}(\*/)?"),
 }
-_UNUSUAL_IN_ROWS = re.compile(rb'[";#\\]|--|/\*')
+_SHORT_STRING_REGEX = rb"'[^'\\]*(?:\\.[^'\\]*){0,99}'"
+_SPACE_PATTERN = re.compile(rb"\s*")
 
 
 class StatementLexer:
@@ -19,44 +23,35 @@ class StatementLexer:
         self.delimiter = b";"
         self.open_token = b""  # the quote or comment that is open, if any
 
-    def find_statement_end(self, line: bytes) -> int | None:
-        """Return the offset after the first delimiter in ``line``, or None if the statement continues."""
-        if (is_complete := self._scan_plain_rows(line)) is not None:
-            return len(line) if is_complete else None
-        position = 0
-        while True:
-            pattern = (
-                _CLOSING_PATTERNS[self.open_token] if self.open_token else _compile_opening_pattern(self.delimiter)
-            )
-            if (match := pattern.search(line, position)) is None:
-                return None
-            position = match.end()
+    def find_statement_end(self, line: bytes, position: int = 0) -> int | None:
+        """Return the offset after the next delimiter and its white space, or None if the statement continues."""
+        while position < len(line):
+            pattern = _CLOSING_PATTERNS[self.open_token] if self.open_token else _compile_code_pattern(self.delimiter)
+            match = pattern.match(line, position)
+            assert match is not None  # noqa: S101  # all its parts are optional
+            position, token = match.end(), match[1]
+            if token is None:
+                continue
             if self.open_token:
-                self.open_token = self.open_token if match[0].startswith(b"\\") else b""
-            elif match[0] == self.delimiter:
-                return position
-            elif match[0] in _CLOSING_PATTERNS:
-                self.open_token = match[0]
+                self.open_token = b""
+            elif token == self.delimiter:
+                return skip_space(line, position)
+            elif token in _CLOSING_PATTERNS:
+                self.open_token = token
             else:
-                return None  # a comment up to the end of the line
+                break  # a comment up to the end of the line
+        return None
 
-    def _scan_plain_rows(self, line: bytes) -> bool | None:
-        """Return whether a line with only closed single-quoted strings ends its statement; None for any other line.
 
-        Almost every line of a large dump is like that, and this is many times faster than a scan by tokens.
-        """
-        if self.open_token or self.delimiter != b";":
-            return None
-        pieces = line.replace(b"\\\\", b"").replace(b"\\'", b"").split(b"'")
-        code = b"0".join(pieces[::2]).rstrip()
-        backticks = pieces[0].count(b"`")  # a quote may also be part of a quoted name
-        has_plain_names = backticks % 2 == 0 and backticks == code.count(b"`")
-        if len(pieces) % 2 == 0 or not has_plain_names or _UNUSUAL_IN_ROWS.search(code.removesuffix(b";")):
-            return None
-        return code.endswith(b";")
+def skip_space(line: bytes, position: int) -> int:
+    """Return the offset after the white space at ``position``."""
+    match = _SPACE_PATTERN.match(line, position)
+    return match.end() if match else position
 
 
 @cache
-def _compile_opening_pattern(delimiter: bytes) -> re.Pattern[bytes]:
+def _compile_code_pattern(delimiter: bytes) -> re.Pattern[bytes]:
     # The server runs the text of /*! and /*M! comments, so they count as code.
-    return re.compile(rb"%s|['\"`#]|--(?:\s|$)|/\*(?!M?!)" % re.escape(delimiter))
+    token = rb"%s|['\"`#]|--(?:\s|$)|/\*(?!M?!)" % re.escape(delimiter)
+    plain = rb"[^'\"`#/\-%s]+" % re.escape(delimiter[:1])
+    return re.compile(rb"(?:%s|%s|(?!%s).){0,999}(%s)?" % (plain, _SHORT_STRING_REGEX, token, token), re.DOTALL)

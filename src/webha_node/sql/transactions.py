@@ -7,8 +7,8 @@ each commit waits for the other nodes, so a commit for each row is slow.
 import re
 from collections.abc import Iterable, Iterator
 
-from webha_node.sql.dump import DATA_PATTERN, DELIMITER_PATTERN, split_line
-from webha_node.sql.lexer import StatementLexer
+from webha_node.sql.dump import DATA_PATTERN, DELIMITER_PATTERN
+from webha_node.sql.lexer import StatementLexer, skip_space
 
 TRANSACTION_BYTES = 2_000_000
 # Statements that start a multi-statement transaction. mariadb-dump 11.8 puts the first form around each table
@@ -16,7 +16,8 @@ TRANSACTION_BYTES = 2_000_000
 _TRANSACTION_START_PATTERN = re.compile(
     rb"(SET\s+(@OLD_AUTOCOMMIT\b|(@@|SESSION\s+)?AUTOCOMMIT\s*=)|START TRANSACTION\s*;)", re.IGNORECASE
 )
-_NO_STATEMENT_PATTERN = re.compile(rb"\s*((--|#|/\*M?!999999).*|/\*(?!M?!)((?!\*/).)*(\*/\s*)?)?", re.DOTALL)
+_NO_STATEMENT_PATTERN = re.compile(rb"\s*(?:\Z|--|#|/\*M?!999999|/\*(?!M?!)(?>.*?(?:\*/|\Z))\s*\Z)", re.DOTALL)
+_NO_ESCAPES_PATTERN = re.compile(rb"NO_BACKSLASH_ESCAPES", re.IGNORECASE)
 
 
 def strip_transaction_starts(lines: Iterable[bytes]) -> Iterator[bytes]:
@@ -45,7 +46,7 @@ def group_inserts(lines: Iterable[bytes]) -> Iterator[bytes]:
             yield b"SET unique_checks=1%sSTART TRANSACTION%s" % (lexer.delimiter, lexer.delimiter)
         if is_insert or uncommitted_bytes:
             uncommitted_bytes += len(piece)
-        elif b"NO_BACKSLASH_ESCAPES" in piece.upper():  # the lexer could take a string's contents for a statement
+        elif _NO_ESCAPES_PATTERN.search(piece):  # the lexer could take a string's contents for a statement
             is_readable = False
         yield piece
     if uncommitted_bytes:  # the dump may end inside a comment, or without a delimiter
@@ -59,18 +60,18 @@ def _split_statements(lines: Iterable[bytes], lexer: StatementLexer) -> Iterator
     """
     in_statement = False
     for line in lines:
-        rest = line
-        while rest:
-            if not in_statement and (match := DELIMITER_PATTERN.match(rest.lstrip())) and not lexer.open_token:
-                lexer.delimiter = match[1]
-                yield rest, False
-                break
+        start = 0
+        while start < len(line):
             is_between = not in_statement and not lexer.open_token
-            starts_transaction = is_between and _TRANSACTION_START_PATTERN.match(rest)
+            if is_between and (match := DELIMITER_PATTERN.match(line, skip_space(line, start))):
+                lexer.delimiter = match[1]
+                yield line[start:], False
+                break
             was_in_comment = lexer.open_token == b"/*" and not in_statement
-            end = lexer.find_statement_end(rest)
-            piece, rest = split_line(rest, end)
-            is_comment = was_in_comment or (not in_statement and _NO_STATEMENT_PATTERN.fullmatch(piece))
+            end = lexer.find_statement_end(line, start)
+            piece = line[start:end]
+            start += len(piece)
+            is_comment = was_in_comment or (not in_statement and _NO_STATEMENT_PATTERN.match(piece))
             in_statement = end is None and not is_comment
-            if not (starts_transaction and end is not None):
+            if not (is_between and end is not None and _TRANSACTION_START_PATTERN.match(piece)):
                 yield piece, is_between and not is_comment

@@ -29,7 +29,7 @@ from webha_node.system.hints import format_task_files
 LOCK_PATH = Path("/var/lib/webha/lock")
 JOURNAL_PATH = LOCK_PATH.with_name("journal")  # the runs that changed something
 MAX_LOCK_BYTES = 65536  # Only this much of the lock file is read.
-MUTEX_DIR_NAME, FORMER_MUTEX_SECONDS = "private", 2  # see _serialize_lock_access
+MUTEX_DIR_NAME = "private"  # see _serialize_lock_access
 
 
 class LockedError(Exception):
@@ -193,10 +193,8 @@ def _serialize_lock_access() -> Iterator[None]:
     """
     mutex_dir = LOCK_PATH.parent.with_name(MUTEX_DIR_NAME)
     mutex_dir.mkdir(mode=0o700, exist_ok=True)
-    with open_descriptor(mutex_dir) as mutex, open_descriptor(mutex_dir.parent) as former_mutex:
+    with open_descriptor(mutex_dir) as mutex:
         flock(mutex, LOCK_EX)
-        # 0.6.0 and earlier lock the parent. Any account can hold that, so the wait is limited.
-        commands.wait_until(lambda: _try_flock(former_mutex, LOCK_EX), FORMER_MUTEX_SECONDS, 0.05)
         yield
 
 

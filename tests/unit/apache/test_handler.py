@@ -39,15 +39,15 @@ def test_php_handler_and_page_cache_lifetime_keep_their_deployed_values_unless_s
 
 
 @pytest.mark.parametrize(
-    ("configured", "settings", "htaccess", "is_upgrade"),
-    [(None, {}, "access", True), (None, {"htaccess": "all"}, "all", True), ("access", {}, "access", False)],
+    ("configured", "settings", "htaccess"),
+    [("access", {"htaccess": "all"}, "all"), ("access", {}, "access")],
 )
 def test_existing_cluster_honours_only_access_rules_in_htaccess_files_unless_set_to_honour_all(
-    configured, settings, htaccess, is_upgrade
+    configured, settings, htaccess
 ):
     node = WebNode("fpm", 5, htaccess=configured)
     tier = choose_tier(node, UNDEPLOYED, node, **settings)
-    assert (tier.htaccess, tier.is_upgrade) == (htaccess, is_upgrade)
+    assert tier.htaccess == htaccess
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from webha.settings import folder
 from ..prepared import prepare
 from ..stubs import ROOT
 
-RELEASE_COMMITS = {"0.2.0": "c492117", "0.3.0": "d5a4a9f"}
+RELEASE_COMMITS = {"0.7.0": "52516109"}
 USER_FILES = ("inventory.py", "group_data/all.py", ".gitignore")
 
 
@@ -53,7 +53,7 @@ def test_webha_refresh_updates_a_project_folder_from_an_earlier_version_and_keep
         (project / name).parent.mkdir(exist_ok=True)
         (project / name).write_text("mine")
     before = read_files(project)
-    assert "tasks/recover.py" not in before
+    assert "docs/faulty-node.md" not in before
     assert run_refresh(project).exit_code == 0
     after = read_files(project)
     del after[folder.CHECKSUMS_FILE]

@@ -17,7 +17,6 @@ from webha.cluster.cib import (
     merge_desired_objects,
     remove_objects,
 )
-from webha.cluster.manifest import OBSOLETE_CIB_IDS
 
 from ..captured_facts import CONVERGED, parse_capture
 from .test_cib import EMPTY, VIP, canonicalize, element, find_element
@@ -186,19 +185,11 @@ def test_removing_a_pacemaker_clone_removes_its_primitive_and_its_constraints():
 
 def test_pacemaker_alerts_and_location_constraints_can_be_removed_by_id():
     text, removed = remove_objects(
-        build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), [*OBSOLETE_CIB_IDS, "HA_VIP-where-ready"]
+        build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), ["webha-node-lost", "HA_VIP-where-ready"]
     )
     assert sorted(removed) == ["alert webha-node-lost", "rsc_location HA_VIP-where-ready"]
     assert [item.get("id") for item in find_element(text, "alerts")] == ["own"]
     assert find_element(text, "constraints/rsc_location") is None
-
-
-def test_cib_merge_removes_the_pacemaker_alert_from_earlier_versions_and_keeps_an_administrators_alert():
-    text, changes = merge_desired_objects(
-        build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), DesiredCib(gone=OBSOLETE_CIB_IDS)
-    )
-    assert changes == ["alert webha-node-lost is no more"]
-    assert [item.get("id") for item in find_element(text, "alerts")] == ["own"]
 
 
 def test_removing_the_virtual_ip_resource_removes_its_location_preference():

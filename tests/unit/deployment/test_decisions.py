@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.deployment import review
-from webha.deployment.decisions import Comparison, describe_outdated_package, describe_risks
+from webha.deployment.decisions import Comparison, describe_outdated_cluster, describe_outdated_package, describe_risks
 from webha.deployment.record import format_files, parse_files
 from webha.deployment.scopes import MAIN_STEPS, list_requested_steps
 from webha.deployment.values import compute_digest
@@ -183,3 +183,19 @@ def test_commands_use_a_partly_applied_value_once_its_main_step_has_run(step, de
     assert (record.include_progress().values, record.pending) == (build_values(**deployed), {})
     assert run_steps(record, MAIN_STEPS, CI, SCOPES["nodes.py"]).include_progress().values == build_values(**deployed)
     assert run_steps(record, ["hosts", "packages", *MAIN_STEPS]).progress == {}
+
+
+@pytest.mark.parametrize(
+    ("recorded", "programs", "is_refused"),
+    [
+        ("", ["", "", ""], False),  # bare machines
+        ("", ["0.8.0.dev0", "", "0"], False),  # an interrupted first deploy, and a damaged file
+        ("0.7.0", ["0.7.0", "0.6.0", ""], False),
+        ("0.10.0", ["0.10.0"], False),
+        ("", ["0", "0", ""], True),  # 0.5.0 or earlier
+        ("0.6.0", ["0.6.0"], True),
+        ("0.6.0", ["0.7.0"], True),  # the deploy of 0.7.0 has not finished
+    ],
+)
+def test_cluster_older_than_0_7_0_is_refused_with_the_commit_to_install(recorded, programs, is_refused):
+    assert ("git checkout 52516109" in describe_outdated_cluster(recorded, programs)) == is_refused

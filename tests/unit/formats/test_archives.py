@@ -154,7 +154,7 @@ def test_symlink_leading_out_of_a_site_directory_is_refused_but_symlinked_upload
         (b"<!DOCTYPE html><title>404</title>", "is a web page"),
         (b"\xef\xbb\xbf\n<html>", "is a web page"),
         (b'{"message": "Not Found"}', "is a JSON response"),
-        (b"7z\xbc\xaf\x27\x1c" + bytes(600), r"is a 7z archive: unpack it \(7z x brought\)"),
+        (b"7z\xbc\xaf\x27\x1c" + bytes(600), r"is a 7z archive: unpack it \(7z x \S*brought\)"),
         (b"Rar!\x1a\x07\x01\x00" + bytes(600), "is a RAR archive"),
         (b"version https://git-lfs.github.com/spec/v1\noid sha256:1", "git lfs pull"),
         (b"!<arch>\ndebian-binary", "is a Debian package"),
@@ -162,7 +162,7 @@ def test_symlink_leading_out_of_a_site_directory_is_refused_but_symlinked_upload
         (bytes(2000), "is empty"),
         (
             gzip.compress(b"-- MySQL dump 10.13"),
-            "is a database dump: import it with tasks/import_site.py --data database=brought",
+            r"is a database dump: import it with tasks/import_site.py --data database=\S*brought",
         ),
         (b"something else" * 100, "is not an archive of a known format"),
     ],

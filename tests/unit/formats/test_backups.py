@@ -164,17 +164,15 @@ HEADER = (
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (TABLE % "Peña".encode().decode("cp850").encode(), "where 'ñ' was meant"),
-        (TABLE % "Привет".encode().decode("cp437").encode(), "where 'Привет' was meant"),
         (HEADER + DUMP + b"/*!50003 SET SESSION SQL_MODE=@OLD_SQL_MODE */;\n", "is incomplete"),
         (HEADER + DUMP + b"SET AUTOCOMMIT=@OLD_AUTOCOMMIT;\n", "is incomplete"),
         (DUMP + b"mysqldump: Error 2013: Lost connection\n", "ends with an error"),
-        (gzip.compress(gzip.compress(gzip.compress(gzip.compress(gzip.compress(DUMP))))), "more than 4 times"),
+        (gzip.compress(gzip.compress(gzip.compress(DUMP))), "unpack or decrypt it"),
         (TABLE % (b"a" * 100_000), "an SQL statement in the dump has more than"),
     ],
-    ids=range(7),
+    ids=range(5),
 )
-def test_garbled_truncated_or_oversized_database_dump_is_refused(tmp_path, monkeypatch, content, message):
+def test_truncated_or_oversized_database_dump_is_refused(tmp_path, monkeypatch, content, message):
     monkeypatch.setattr(dumps, "MAX_LINE_BYTES", 10_000)
     (tmp_path / "dump").write_bytes(content)
     with pytest.raises(ReleaseError, match=message):
@@ -198,9 +196,8 @@ def test_warnings_from_mysqldump_php_or_ssh_are_removed_from_anywhere_in_a_dump(
     assert converted.split() == (first + second).split()
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_database_dump_passed_as_the_uploads_archive_is_refused_with_a_hint_at_the_database_option(tmp_path, encoding):
-    (tmp_path / "dump").write_bytes("-- Pe├▒a\n".encode(encoding))
+def test_database_dump_passed_as_the_uploads_archive_is_refused_with_a_hint_at_the_database_option(tmp_path):
+    (tmp_path / "dump").write_bytes(b"-- MySQL dump\n")
     with pytest.raises(
         ReleaseError, match=r"is a database dump: import it with tasks/import_site\.py --data database="
     ):

@@ -15,7 +15,7 @@ from webha.site.transfer.uploads import read_uploads_archive
 from webha_node.site.apps import DRUPAL, PHP, WORDPRESS, App
 
 from ..site.archives import write_tar
-from .test_backups import DUMP, TABLE, WP, list_sent, nest
+from .test_backups import DUMP, WP, list_sent, nest
 
 CODE = (*WP[:-1], "wp-content/plugins/duplicator/installer/dup-installer/main.installer.php")
 HASH = "20260101_shop_0123456789abcdef0123_20260101120000"
@@ -141,7 +141,7 @@ def test_deflate64_zip_is_refused_as_unsupported_with_a_command_to_unpack_it(tmp
     content = bytearray(path.read_bytes())
     content[8] = content[content.index(b"PK\x01\x02") + 10] = 9  # the method, in both headers
     path.write_bytes(content)
-    with pytest.raises(ReleaseError, match=r"compressed with Deflate64.*7z x files\.zip"):
+    with pytest.raises(ReleaseError, match=r"compressed with Deflate64.*7z x \S*files\.zip"):
         read_uploads_archive(path)
 
 
@@ -194,22 +194,3 @@ def test_database_dump_from_a_wordpress_migration_plugin_is_refused_as_incomplet
     assert DUMP in convert(tmp_path_factory.mktemp("whole"), header + DUMP + footer)
     with pytest.raises(ReleaseError, match="is incomplete"):
         convert(tmp_path_factory.mktemp("cut"), header + DUMP)
-
-
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-@pytest.mark.parametrize(
-    ("text", "code_page"),
-    [("Привет", "cp866"), ("żółć", "cp852"), ("ığüş", "cp857"), ("Γειά", "cp737"), ("ąčę", "cp775"), ("שלום", "cp862")],
-)
-def test_non_ascii_dump_text_is_refused_only_if_a_windows_console_garbled_it(
-    tmp_path_factory, encoding, text, code_page
-):
-    intact, garbled = (TABLE.decode() % row for row in (text, text.encode().decode(code_page)))
-    assert text.encode() in convert(tmp_path_factory.mktemp("intact"), intact.encode(encoding))
-    with pytest.raises(ReleaseError, match="Windows PowerShell changed it"):
-        convert(tmp_path_factory.mktemp("garbled"), garbled.encode(encoding))
-
-
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_dump_with_a_russian_word_whose_cp866_bytes_are_valid_utf8_is_accepted(tmp_path, encoding):
-    assert "тип".encode() in convert(tmp_path, (TABLE.decode() % "тип").encode(encoding))

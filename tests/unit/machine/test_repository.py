@@ -66,8 +66,6 @@ def test_apt_repository_is_installed_with_its_key_and_apt_update_runs_only_after
     assert outcome.texts[-1] == "apt-get -q update"
     up_to_date = {PATHS[0]: build_file_state(File(PATHS[0], KEY)), PATHS[1]: build_file_state(MANAGED_SOURCE)}
     assert apply_repository(KEY, fingerprint, up_to_date).idle
-    without_header = up_to_date | {PATHS[1]: build_file_state(File(PATHS[1], SOURCE), ours=False)}
-    assert b64encode(MANAGED_SOURCE.raw).decode() in apply_repository(KEY, fingerprint, without_header).stdin
     foreign = up_to_date | {PATHS[1]: build_file_state(File(PATHS[1], "Types: deb\n"), ours=False)}
     assert "mariadb.sources exists, but was not written" in apply_repository(KEY, fingerprint, foreign).refused
     assert apply_repository(KEY, fingerprint, None).refused

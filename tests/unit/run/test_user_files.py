@@ -17,10 +17,10 @@ VALID_INVENTORY = 'nodes = [("@fake/one", {})]\ntitle = "Año"\n'
     [
         (VALID_INVENTORY.encode(), ""),
         (VALID_INVENTORY.replace("\n", "\r\n").encode(), ""),
-        (VALID_INVENTORY.encode("cp1252"), "line 2: its letter 'ñ' is not written in UTF-8"),
-        (VALID_INVENTORY.encode("utf-8-sig"), "line 1: it begins with a byte-order mark"),
-        (VALID_INVENTORY.encode() + 'x = "1"\n'.encode("utf-16-le"), "line 3: it is UTF-16 from there on"),
-        (VALID_INVENTORY.encode("utf-16"), "line 1: it is UTF-16 from there on"),
+        (VALID_INVENTORY.encode("cp1252"), "line 2: this is not UTF-8 text"),
+        (VALID_INVENTORY.encode("utf-8-sig"), ""),
+        (VALID_INVENTORY.encode() + 'x = "1"\n'.encode("utf-16-le"), "line 3: this is not UTF-8 text"),
+        (VALID_INVENTORY.encode("utf-16"), "line 1: this is not UTF-8 text"),
         (VALID_INVENTORY.encode() + "vip = “10.0.0.250”\n".encode(), "line 3: invalid character '“' (U+201C)"),
         (VALID_INVENTORY.encode() + b'vip = "10.0.0.250\n', "line 3: unterminated string literal"),
         (
@@ -36,12 +36,13 @@ def test_settings_file_with_an_encoding_or_syntax_error_is_reported_with_the_lin
 
 
 @pytest.mark.parametrize("file", ["inventory.py", "group_data/all.py", "group_data/nodes.py", "more/x.py"])
-def test_inventory_or_group_data_file_that_is_not_utf8_stops_the_run_without_a_traceback(tmp_path, file):
+def test_inventory_or_group_data_may_have_a_byte_order_mark_but_another_encoding_stops_the_run(tmp_path, file):
     (tmp_path / "group_data").mkdir()
     (tmp_path / "more").mkdir()
     shutil.copy(ROOT / "config.py", tmp_path)
     (tmp_path / "inventory.py").write_text(VALID_INVENTORY)
     arguments = ("--group-data", "more", "inventory.py", "debug-inventory")
+    (tmp_path / file).write_bytes(VALID_INVENTORY.encode("utf-8-sig"))
     assert run_pyinfra(tmp_path, *arguments).code == 0
     (tmp_path / file).write_bytes(VALID_INVENTORY.encode("cp1252"))
     run = run_pyinfra(tmp_path, *arguments)

@@ -22,7 +22,7 @@ from cryptography.hazmat.primitives.serialization import (
     pkcs12,
 )
 
-from webha.secrets import certificates, credentials, keys
+from webha.secrets import certificates, keys
 from webha.secrets.decisions import describe_missing_issuer
 
 NOW = datetime.now(UTC)
@@ -62,12 +62,10 @@ def load_bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> BundleLoader
         (PAIR + ROOT, ROOT + PAIR),  # all in one file
         ((LEAF + ROOT).replace("\n", "\r\n"), KEY.replace("\n", "\r\n")),
         ((LEAF + ROOT).encode("utf-8-sig"), KEY.encode("utf-8-sig")),
-        ((LEAF + ROOT).encode("utf-16"), KEY.encode("utf-16")),
         ((LEAF + ROOT).replace("\n", "\n    "), "\n    " + KEY.replace("\n", "\n    ")),  # out of a YAML file
         (pkcs7.serialize_certificates(CHAIN, Encoding.DER), KEY),
         (pkcs7.serialize_certificates(CHAIN, Encoding.PEM), KEY),
         (pkcs7.serialize_certificates(CHAIN, Encoding.PEM).replace(b"PKCS7", b"CERTIFICATE"), KEY),  # from Windows
-        (LEAF + ROOT, PRIVATE_KEY.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())),
         (LEAF + ROOT, "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n" + KEY),
         (LEAF + ROOT + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)), KEY),
     ],
@@ -85,19 +83,19 @@ def test_der_encoded_certificate_is_accepted(load_bundle: BundleLoader) -> None:
 @pytest.mark.parametrize(
     ("chain", "key", "message"),
     [
-        (REQUEST.public_bytes(Encoding.PEM), KEY, "chain is a certificate request, not a certificate"),
-        (REQUEST.public_bytes(Encoding.DER), KEY, "chain is a certificate request, not a certificate"),
-        (KEY, LEAF, "key has no private key, only a PEM block of type 'certificate'"),
-        (KEY, KEY, "chain is a private key, not a certificate"),
+        (REQUEST.public_bytes(Encoding.PEM), KEY, "chain has no certificate in PEM, DER or PKCS#7 format"),
+        (REQUEST.public_bytes(Encoding.DER), KEY, "chain has no certificate in PEM, DER or PKCS#7 format"),
+        (KEY, LEAF, "is not a private key in PEM format without a password"),
+        (KEY, KEY, "chain has no certificate in PEM, DER or PKCS#7 format"),
         (
             LEAF,
             PRIVATE_KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"x")),
-            "key has a password",
+            "is not a private key in PEM format without a password",
         ),
         (
             LEAF,
             "-----BEGIN PUBLIC KEY-----\nMA==\n-----END PUBLIC KEY-----\n",
-            "no private key, only a PEM block of type 'public key'",
+            "is not a private key in PEM format without a password",
         ),
         (
             LEAF + certificates.extract_ca_certificate(certificates.generate_ca("other", NOW)),
@@ -109,8 +107,9 @@ def test_der_encoded_certificate_is_accepted(load_bundle: BundleLoader) -> None:
             certificates.issue_certificate(ca_pair, [NAME], NOW),
             "the private key does not match the first certificate",
         ),
-        (PFX, KEY, r"chain is a PKCS#12 file"),
-        (LEAF, PFX, r"key is a PKCS#12 file"),
+        (LEAF.encode("utf-16"), KEY, "chain is in UTF-16: convert it with iconv"),
+        (PFX, KEY, "chain has no certificate in PEM, DER or PKCS#7 format"),
+        (LEAF, PFX, "is not a private key in PEM format without a password"),
     ],
 )
 def test_unusable_certificate_or_key_file_is_refused_with_a_description_of_its_content(
@@ -124,22 +123,20 @@ def test_unusable_certificate_or_key_file_is_refused_with_a_description_of_its_c
 def test_openssl_commands_suggested_in_errors_produce_usable_certificate_and_key_files(
     load_bundle: BundleLoader, tmp_path: Path
 ) -> None:
-    with pytest.raises(ValueError, match="openssl pkcs12") as error:
-        load_bundle(PFX, KEY)
-    commands = re.findall(r"openssl pkcs12 .*?\.pem", str(error.value))
-    assert len(commands) == 2
-    for command in commands:
-        arguments = shlex.split(command.replace("~", str(tmp_path)))
-        subprocess.run([*arguments, "-passin", "pass:secret"], cwd=tmp_path, check=True)
-    bundle = load_bundle((tmp_path / "fullchain.pem").read_bytes(), (tmp_path / "privkey.pem").read_bytes())
-    assert bundle == KEY + LEAF + ROOT
+    def convert(chain: bytes | str, key: bytes | str) -> bytes:
+        with pytest.raises(ValueError, match="openssl") as error:
+            load_bundle(chain, key)
+        command = shlex.split(re.findall(r"openssl .*\.pem", str(error.value))[0])
+        subprocess.run([*command, "-passin", "pass:secret"], cwd=tmp_path, check=True)
+        return (tmp_path / command[-1]).read_bytes()
 
-    encrypted_key = PRIVATE_KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"secret"))
-    with pytest.raises(ValueError, match="openssl pkey") as error:
-        load_bundle(LEAF, encrypted_key)
-    command = re.findall(r"openssl pkey .*?\.pem", str(error.value))[0].replace("~", str(tmp_path))
-    subprocess.run([*shlex.split(command), "-passin", "pass:secret"], cwd=tmp_path, check=True)
-    assert load_bundle(LEAF, (tmp_path / "privkey.pem").read_bytes()) == KEY + LEAF
+    chain = convert(PFX, KEY)
+    for key in (
+        PFX,
+        PRIVATE_KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"secret")),
+        PRIVATE_KEY.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption()),
+    ):
+        assert load_bundle(chain, convert(chain, key)) == KEY + LEAF + ROOT
 
 
 def test_certificate_file_without_the_issuers_certificate_causes_a_warning() -> None:
@@ -177,17 +174,6 @@ def test_certificate_with_transparency_timestamps_counts_as_issued_by_a_public_c
         0
     ].public  # type: ignore[arg-type]
     assert not certificates.parse_pem_certificates(LEAF)[0].public
-
-
-def test_secret_file_in_utf_16_is_refused_with_a_hint_about_powershell(tmp_path: Path) -> None:
-    (tmp_path / "backup_s3_id").write_bytes("key\r\n".encode("utf-16"))
-    with pytest.raises(ValueError, match=r"backup_s3_id is not written in UTF-8 \(PowerShell"):
-        credentials.get_or_create_secret("backup_s3_id", tmp_path)
-
-
-def test_zip_archive_given_as_the_certificate_is_refused_with_a_hint_to_unpack_it(load_bundle: BundleLoader) -> None:
-    with pytest.raises(ValueError, match="is an archive, not a PEM file: unpack it"):
-        load_bundle(b"PK\x03\x04" + LEAF.encode(), KEY)
 
 
 def test_the_sites_certificate_is_valid_for_at_most_825_days() -> None:

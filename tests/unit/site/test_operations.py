@@ -9,8 +9,6 @@ from unittest.mock import Mock
 import pytest
 
 from tests.unit.site.source.test_archive import write_release
-from webha import compat_operations
-from webha.machine.facts import Files
 from webha.patch.operations import store_updates
 from webha.run import context, remote, summary
 from webha.run.distribution import Distribution
@@ -250,39 +248,6 @@ def test_deploy_does_not_replace_installed_site_code_but_suggests_the_update_tas
 
 def test_site_code_that_disappears_during_a_deploy_gives_an_error_that_asks_for_a_rerun():
     assert "run this again" in activate_first_release(drupal(code="none"), None).refused
-
-
-def test_deprecated_drupal_release_operation_still_installs_the_initial_site_code(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-):
-    with pytest.warns(DeprecationWarning, match="webha.drupal"):
-        from webha.drupal.operations import release as former_release  # noqa: PLC0415 (importing it warns)
-    hosts = [SimpleNamespace(name=name) for name in NAMES]
-    monkeypatch.setattr(
-        compat_operations,
-        "context",
-        SimpleNamespace(
-            start_run=list,
-            get_cluster_hosts=lambda: hosts,
-            call_or_abort=lambda f, *a: f(*a),
-            get_settings=lambda: SimpleNamespace(active_address="10.0.0.250"),
-        ),
-    )
-    monkeypatch.setattr(compat_operations, "build_program_files", lambda _: [])
-    monkeypatch.setattr(site, "get_fact_from_hosts", lambda _fact, names, **_: dict.fromkeys(names, FLAT))
-    monkeypatch.setattr(remote, "get_operation_privileges", dict)
-    monkeypatch.setattr(compat_operations, "host", SimpleNamespace(noop=str))
-    release = Release(str(write_release(tmp_path / "drupal-11.2.10.tar.gz")), None)
-    kwargs = {"root": "/srv/www", "database": "drupal", "user": "drupal"}
-    facts = {SiteInstallation: drupal(code="none"), SiteReleases: FLAT, Files: {}}
-    outcome = execute_operation(former_release, release, facts=facts | DEBIAN_12, **kwargs)
-    assert json.loads(get_stdin(outcome.commands[-2]))["do"] == "place"
-    assert hasattr(outcome.commands[-1], "function")
-    assert execute_operation(former_release, release, facts={SiteInstallation: drupal()}, **kwargs).idle
-    assert (
-        execute_operation(former_release, None, facts={SiteInstallation: drupal()}, by_links=True, **kwargs).commands
-        == []
-    )
 
 
 def test_site_update_reports_the_nodes_that_it_reached(monkeypatch: pytest.MonkeyPatch):

@@ -3,8 +3,6 @@
 import pytest
 
 from webha.apache.folder_guards import describe_open_guards
-from webha.apache.handler import WebTier
-from webha.apache.upgrade_notes import describe_upgrade
 from webha.ground.problem import list_messages
 from webha.settings.schema import Settings
 from webha.site.served_files import ServedFiles, SiteFiles, describe_code_files, list_served_writable_folders
@@ -56,26 +54,6 @@ def test_scan_of_a_plain_php_site_warns_about_admin_scripts_like_adminer_but_not
         describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
     )
     assert "can run adminer-5.php at" in note
-
-
-def test_webha_upgrade_warns_that_page_caching_stops_and_that_htaccess_files_now_block_folders(files):
-    caching, closed, restricted = describe_upgrade(Settings(SETTINGS), WebTier("fpm", 5), files)
-    assert "set page_cache_public = True" in caching
-    assert "applied here: wp-content/uploads/for members? (" in closed
-    assert ".htaccess: wp-content/plugins/a (" in restricted
-
-
-@pytest.mark.parametrize(
-    ("settings", "seconds"),
-    [({"page_cache_public": True}, 5), ({"page_cache_public": False}, 5), ({"app": "php"}, 5), ({}, 0)],
-)
-def test_upgrade_does_not_warn_if_page_caching_is_unchanged_or_set_explicitly(settings, seconds):
-    assert describe_upgrade(Settings(settings), WebTier("fpm", seconds), ServedFiles()) == []
-
-
-def test_upgrade_warns_if_not_all_htaccess_files_could_be_read():
-    (note,) = describe_upgrade(Settings({}), WebTier("mod_php"), ServedFiles(is_complete=False))
-    assert "Not all .htaccess files could be read" in note
 
 
 def test_deny_rule_in_a_plugins_htaccess_is_reported_if_apache_ignores_it():

@@ -1,24 +1,22 @@
 """Validate a whole database dump on the control machine before any of it is sent to a node."""
 
 import atexit
-import gzip
 import io
-import lzma
 import os
 import re
 import shutil
 import tarfile
 import threading
 import zipfile
-import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
-from itertools import chain
 from pathlib import Path
 from shlex import quote
 from tempfile import NamedTemporaryFile
 from typing import IO
+
+from xopen import xopen
 
 from webha.formats import dump_types, normalized_tar
 from webha.formats.archive_listing import iter_with_progress, print_selection
@@ -42,19 +40,17 @@ from webha_node.sql.dump import (
 
 MAX_LINE_BYTES = MAX_PACKET_BYTES  # a longer line could not be loaded
 _INLINE_DATA = re.compile(rb"(;|\*/)\s*(INSERT|REPLACE)\s", re.IGNORECASE)  # after another statement or a comment
-_PIECE_BYTES = 16 << 20
+_PIECE_BYTES = 1 << 20
 _TAIL_BYTES = 8192
-_READ_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, UnicodeError)
 _conversion_lock = threading.Lock()
 
 
 def prepare_dump(path: Path, folder: Path) -> ImportFile:
-    """Convert a dump in any supported encoding and compression to gzipped SQL in ``folder``.
+    """Convert a dump in any supported compression to gzipped SQL in ``folder``.
 
     The dump is read once per run, for all nodes, and the result is deleted when the run ends. Raises ReleaseError, with
     a remedy, if the file is not a dump or is incomplete.
     """
-    remove_old_files(folder, f"dump-{'?' * 16}.sql.gz", days=0)  # versions up to 0.5.0 kept these
     for pattern in ("*import-*.sql.gz*", "extracted-*"):  # of runs that were killed
         remove_old_files(folder, pattern, days=1)
     with _conversion_lock:
@@ -78,7 +74,7 @@ def convert_dump(path: Path, folder: Path) -> ImportFile:
 
 def _is_site_archive(path: Path) -> bool:
     """Return True for a tar archive, and for a zip archive of a site in which the dump must be searched for."""
-    with suppress(zipfile.BadZipFile, *_READ_ERRORS, DumpError):
+    with suppress(zipfile.BadZipFile, OSError, UnicodeError):
         if read_magic_bytes(path) == ZIP_MAGIC:
             with zipfile.ZipFile(path) as archive:
                 names = archive.namelist()
@@ -131,15 +127,15 @@ def _convert_sql_file(file: Path, path: Path, folder: Path) -> ImportFile:
         with (
             open_decompressed(file) as source,
             write_atomically(output_path) as temporary_path,
-            gzip.open(temporary_path, "wb", compresslevel=1) as target,
-            io.BufferedWriter(target, 1 << 20) as writer,
+            xopen(temporary_path, "wb", compresslevel=1, threads=0, format="gz") as target,
         ):
-            writer.writelines(_record_tables(rewrite_dump(_iter_validated_lines(path, source)), tables))
-            writer.flush()
+            for line in _record_tables(rewrite_dump(_iter_validated_lines(path, source, tables)), tables):
+                for start in range(0, len(line), _PIECE_BYTES):  # the compressor holds its output for a whole write
+                    target.write(line[start : start + _PIECE_BYTES])
             size = target.tell()
     except DumpError as error:
         raise ReleaseError(f"{path} cannot be imported: {error}") from error
-    except _READ_ERRORS as error:
+    except (OSError, UnicodeError) as error:
         raise ReleaseError(f"{path} is damaged ({error}): dump the site's database again") from error
     return ImportFile(output_path, checksum, unpacked=size, tables=frozenset(tables))
 
@@ -152,56 +148,52 @@ def _record_tables(lines: Iterable[bytes], tables: set[str]) -> Iterator[bytes]:
             statement += line
             if match := TABLE_NAME_PATTERN.search(statement):
                 tables.add((match[1] or match[2] or match[3]).decode(errors="replace"))
-            if match or b"(" in line:
+            if match or b"(" in line or len(statement) > _TAIL_BYTES:
                 statement = b""
         yield line
 
 
-def _iter_validated_lines(path: Path, source: io.BufferedReader) -> Iterator[bytes]:
+def _iter_validated_lines(path: Path, source: io.BufferedReader, tables: set[str]) -> Iterator[bytes]:
     """Yield the dump's lines, starting at the first line of SQL, and validate them.
 
-    Raises ReleaseError or DumpError, at the latest after the last line.
+    Raises ReleaseError or DumpError, at the latest after the last line. By then, ``tables`` has the dump's tables.
     """
     head = source.read(READ_CHUNK_BYTES)
     start, problem = dump_types.find_sql_start(head)
     if problem:
         raise ReleaseError(f"{path} {problem}")
-    detector, tail, has_tables, has_rows, in_body = dump_types.CodePageDetector(), b"", False, False, False
-    first_lines = list(io.BytesIO(head[start:]))
-    if not first_lines[-1].endswith(b"\n"):
-        first_lines[-1] += next(_read_limited_lines(source), b"")
-    lines = iter_with_progress(chain(first_lines, _read_limited_lines(source)), len, path, "{mb} MB of SQL")
-    for line in lines:
-        detector.inspect_line(line)
+    tail, has_rows, in_body = b"", False, False
+    lines = _read_limited_lines(io.BytesIO(head[start:]), source)
+    for line in iter_with_progress(lines, len, path, "{mb} MB of SQL"):
         tail = line[-_TAIL_BYTES:] if len(line) >= _TAIL_BYTES else (tail + line)[-_TAIL_BYTES:]
-        has_tables = has_tables or CREATE_TABLE_PATTERN.match(line) is not None
         if (match := DELIMITER_PATTERN.match(line)) is not None:
             in_body = match[1] != b";"  # inside the body of a trigger or routine
         has_rows = has_rows or (not in_body and (DATA_PATTERN.match(line) or _INLINE_DATA.search(line)) is not None)
         yield line
-    problem = (
-        dump_types.describe_incomplete_dump(head, tail)
-        or detector.describe_encoding_problem(head)
-        or _describe_missing_content(has_tables, has_rows)
-    )
+    problem = dump_types.describe_incomplete_dump(head, tail) or _describe_missing_content(bool(tables), has_rows)
     if problem:
         raise ReleaseError(f"{path} {problem}")
 
 
-def _read_limited_lines(source: io.BufferedReader) -> Iterator[bytes]:
-    pieces: list[bytes] = []  # of one line; they are joined only when it is known to fit
-    while piece := source.readline(_PIECE_BYTES):
-        pieces.append(piece)
-        if (len(pieces) - 1) * _PIECE_BYTES + len(piece) > MAX_LINE_BYTES:
-            raise DumpError(
-                f"an SQL statement in the dump has more than {MAX_LINE_BYTES >> 20} MB: dump again with "
-                "--net-buffer-length=1M"
-            )
-        if piece.endswith(b"\n"):
-            line, pieces = b"".join(pieces), []
-            yield line
-    if pieces:
-        yield b"".join(pieces)
+def _read_limited_lines(*parts: IO[bytes]) -> Iterator[bytes]:
+    """Yield the lines of a file that is given in consecutive parts. A long line is in memory only once."""
+    line = io.BytesIO()
+    for part in parts:
+        while piece := part.readline(_PIECE_BYTES):
+            if not line.tell() and piece.endswith(b"\n"):
+                yield piece
+                continue
+            line.write(piece)
+            if line.tell() > MAX_LINE_BYTES:
+                raise DumpError(
+                    f"an SQL statement in the dump has more than {MAX_LINE_BYTES >> 20} MB: dump again with "
+                    "--net-buffer-length=1M"
+                )
+            if piece.endswith(b"\n"):
+                yield line.getvalue()
+                line = io.BytesIO()
+    if line.tell():
+        yield line.getvalue()
 
 
 def _describe_missing_content(has_tables: bool, has_rows: bool) -> str:

@@ -8,7 +8,7 @@ from pathlib import Path
 from webha.formats import normalized_tar
 from webha.formats.errors import ReleaseError
 from webha.formats.site_locator import SiteParts, format_names, locate_site_parts, require_single_candidate
-from webha.formats.unsupported_sites import OLD_DRUPAL_SIGN
+from webha.formats.unsupported_sites import OLD_DRUPAL_SIGN, has_only_wp_content
 from webha.ground.cache_dir import CACHE_DIR
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.settings.schema import Settings
@@ -84,7 +84,10 @@ class InputCheck:
         apps = [site.app for site in sorted(parts.sites, key=lambda site: site.root.count("/") + bool(site.root))]
         if self._app is None and source.is_dir() and set(apps) <= {PHP} and find_lone_content(source):
             apps = [WORDPRESS]
-        if any(name.endswith(OLD_DRUPAL_SIGN) for name in normalized_tar.read_archive_contents(source).iter_names()):
+        names = normalized_tar.read_archive_contents(source).names
+        if set(apps) <= {PHP} and has_only_wp_content(names):
+            apps = [WORDPRESS]
+        if any(name.endswith(OLD_DRUPAL_SIGN) for name in names):
             apps = [DRUPAL if app is PHP else app for app in apps]
         app = self._app = self._app or next(iter(apps), DRUPAL)
         self.notes += filter(None, [own_code.describe_unused_input(self._data.site)])

@@ -95,7 +95,10 @@ def test_database_error_during_a_collation_lookup_is_not_treated_as_an_unsupport
             b"  `my_row_id` bigint UNSIGNED NOT NULL DEFAULT 0 INVISIBLE,\n",
         ),
         (b"  ADD KEY `a` (`b`) INVISIBLE,\n", b"  ADD KEY `a` (`b`),\n"),
-        (b") TYPE=MyISAM COMMENT='TYPE=MyISAM';\n", b") ENGINE=InnoDB COMMENT='TYPE=MyISAM';\n"),
+        (
+            b"CREATE TABLE a (b INT) TYPE=MyISAM COMMENT='TYPE=MyISAM';\n",
+            b"CREATE TABLE a (b INT) ENGINE=InnoDB COMMENT='TYPE=MyISAM';\n",
+        ),
         (b"ENGINE = MyISAM\n", b"ENGINE=InnoDB\n"),
         (
             b"(PARTITION p0 VALUES LESS THAN (9) ENGINE = MyISAM) */;\n",
@@ -301,3 +304,16 @@ def test_dump_import_drops_all_lines_of_a_skipped_multi_line_statement():
     assert rewrite_lines(b"SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\n", b"b:1-7';\n", b"CREATE TABLE x;\n") == [
         b"CREATE TABLE x;\n"
     ]
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        b"CREATE PROCEDURE p() SELECT 'a\nENGINE=MyISAM COLLATE utf8mb4_0900_ai_ci DEFINER=a ROW_FORMAT=FIXED\n';\n",
+        b"CREATE PROCEDURE p() UPDATE t SET sequence = 1, type = memory;\n",
+        b"CREATE TABLE `a ENGINE=MyISAM` (b INT);\n",
+    ],
+)
+def test_text_that_only_looks_like_a_table_option_is_not_rewritten(statement):
+    lines = statement.splitlines(keepends=True)
+    assert list(rewrite_dump(lines, lambda _: b"other")) == lines

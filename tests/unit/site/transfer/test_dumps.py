@@ -4,19 +4,26 @@ import bz2
 import gzip
 import io
 import lzma
-import shutil
 import sqlite3
-import subprocess
 import tarfile
 import zipfile
 from pathlib import Path
 
 import pytest
+from xopen import xopen
 
 from tests.unit.site import sample_dumps
 from tests.unit.site.sample_dumps import mysqldump, strip_comments, table
 from webha.site.source.archive import ReleaseError, compute_file_checksum
 from webha.site.transfer import dumps
+
+
+def compress_zstd(raw: bytes) -> bytes:
+    buffer = io.BytesIO()
+    with xopen(buffer, "wb", format="zst", threads=0) as file:
+        file.write(raw)
+    return buffer.getvalue()
+
 
 MYSQL8 = Path(__file__).parents[1] / "mysql8.sql"
 PLAIN = mysqldump()
@@ -27,7 +34,7 @@ COMPRESSORS = {
     "gzip twice, as some browsers save it": lambda raw: gzip.compress(gzip.compress(raw)),
     "zip": lambda raw: build_zip(**{"mysite.sql": raw, "__MACOSX/._mysite.sql": b"x"}),
     "gzip in zip": lambda raw: build_zip(**{"mysite.sql.gz": gzip.compress(raw)}),
-    "zstd": lambda raw: subprocess.run(["zstd", "-qc"], input=raw, capture_output=True, check=True).stdout,
+    "zstd": compress_zstd,
 }
 ACCEPTED_DUMPS = {
     "mysqldump 5.7": PLAIN,
@@ -91,27 +98,29 @@ def test_sql_dumps_from_common_tools_are_accepted_with_their_rows(tmp_path, form
 
 @pytest.mark.parametrize("packing", COMPRESSORS)
 def test_sql_dump_is_accepted_in_any_supported_compression(tmp_path, packing):
-    if packing == "zstd" and shutil.which("zstd") is None:
-        pytest.skip("no zstd here")
     assert "'Peña año')" in prepare_and_read_dump(tmp_path, COMPRESSORS[packing](PLAIN.encode()), "named.otherwise")
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
-def test_sql_dump_in_utf_16_is_converted_with_its_accents_intact(tmp_path, encoding):
-    mark = "" if encoding != "utf-16-be" else "\ufeff"
-    assert "'Peña año')" in prepare_and_read_dump(tmp_path, (mark + PLAIN).encode(encoding))
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+def test_sql_dump_in_utf_16_is_refused_with_the_command_that_converts_it(tmp_path, encoding):
+    assert "iconv -f UTF-16 -t UTF-8" in get_refusal(tmp_path, ("\ufeff" + PLAIN).encode(encoding))
 
 
-@pytest.mark.parametrize("page", ["cp850", "cp437"])
-def test_sql_dump_garbled_by_powershell_is_refused_with_a_workaround(tmp_path, page):
-    error = get_refusal(tmp_path, ("\ufeff" + PLAIN.encode().decode(page)).encode("utf-16-le"))
-    assert (
-        "where 'ñ' was meant: Windows PowerShell changed its encoding. Dump again with --result-file=site.sql" in error
-    )
+@pytest.mark.parametrize("text", ["Иван".encode("cp1251"), "Íñigo ├▒".encode()])
+def test_bytes_of_the_rows_reach_mariadb_unchanged(tmp_path, text):
+    (tmp_path / "d.sql").write_bytes(PLAIN.encode().replace("Peña año".encode(), text))
+    assert text in gzip.decompress(dumps.prepare_dump(tmp_path / "d.sql", tmp_path / "cache").path.read_bytes())
 
 
-def test_sql_dump_resaved_as_windows_1252_is_refused_with_an_iconv_hint(tmp_path):
-    assert "iconv -f windows-1252 -t utf-8" in get_refusal(tmp_path, PLAIN.encode("cp1252"))
+@pytest.mark.parametrize("name", ["d.sql.gz", "d.sql.zst"])
+def test_dump_that_a_browser_has_unpacked_is_accepted_under_its_former_name(tmp_path, name):
+    assert "'Peña año')" in prepare_and_read_dump(tmp_path, PLAIN.encode(), name)
+
+
+@pytest.mark.parametrize("packing", ["gzip", "bzip2", "xz", "zstd", "zip"])
+def test_dump_with_damaged_compression_is_refused_without_a_traceback(tmp_path, packing):
+    packed = COMPRESSORS[packing](PLAIN.encode())
+    assert "is damaged" in get_refusal(tmp_path, packed[:60] + b"\xff" * 40 + packed[100:])
 
 
 def test_sql_dump_declared_as_latin1_or_with_binary_values_is_accepted(tmp_path):
@@ -139,21 +148,15 @@ def test_compact_sql_dump_that_ends_within_a_statement_is_refused(tmp_path):
 
 
 REFUSED_FILES = {
-    "a dump of PostgreSQL": b"PGDMP\x01\x0e\0",
-    "a backup of SQL Server": b"TAPE\0\0\x03\0",
-    "a database of Access": b"\0\x01\0\0Standard ACE DB\0",
-    "a dump of Oracle": b"\x03\x03iEXPORT:V11.02.00\n",
-    "a dump of MongoDB": b"\x6d\xe2\x99\x81",
-    "a program": b"#!/bin/sh\nmysqldump shop\n",
+    "is from PostgreSQL": b"PGDMP\x01\x0e\0",
+    "is from PostgreSQL, not": b"--\n-- PostgreSQL database dump\n--\n\nSET statement_timeout = 0;\n",
+    "is from SQLite": b"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE a(b);\n",
+    "is a script or XML": b"#!/bin/sh\nmysqldump shop\n",
+    "is a script or XML, not": b'<?xml version="1.0"?>\n<mysqldump xmlns:xsi="x">\n',
     "a web page": b"<!DOCTYPE html>\n<html><body>Please log in</body></html>\n",
-    "a PHP script": b"<?php\n$connection = Database::getConnection();\n",
-    "CSV": b'"nid","title"\n"1","-- a"\n',
     "has no tables: dump them": b"TRUNCATE TABLE `node`;\nINSERT INTO `node` VALUES (1);\n",
-    "JSON": b'[\n{"type":"header","comment":"Export to JSON plugin for PHPMyAdmin"},\n',
-    "XML": b'<?xml version="1.0"?>\n<mysqldump xmlns:xsi="x">\n',
-    "a file of a server's data directory": bytes(8) + b"\xff" * 8 + bytes(6) + b"\xb2\x87\0\x08" + bytes(99),
-    "packed with 7-Zip": b"7z\xbc\xaf\x27\x1c\0\4",
-    "encrypted": b"-----BEGIN PGP MESSAGE-----\n",
+    "unpack or decrypt it": b"7z\xbc\xaf\x27\x1c\0\4",
+    "is not an SQL dump of MariaDB or MySQL": b"-----BEGIN PGP MESSAGE-----\n",
     "a pointer of Git LFS": b"version https://git-lfs.github.com/spec/v1\noid sha256:0\n",
     "made by mysqlpump": b"-- Dump created by MySQL pump utility, version: 8.0.30, Linux (x86_64)\n",
     "is empty": b"\n",
@@ -179,48 +182,6 @@ REFUSED_FILES = {
 @pytest.mark.parametrize("message", REFUSED_FILES)
 def test_file_that_is_not_a_usable_sql_dump_is_refused_with_its_detected_type_or_defect(tmp_path, message):
     assert message in get_refusal(tmp_path, REFUSED_FILES[message])
-
-
-# Modelled on the output of each server's own tools, Adminer, DBeaver, Navicat and others.
-SCRIPTS = {
-    "PostgreSQL": (
-        "--\n-- PostgreSQL database dump\n--\n\nSET statement_timeout = 0;\n",
-        "SET statement_timeout = 0;\nCREATE TABLE node (nid integer);\n",
-        "create table public.node\n(\n    nid serial primary key\n);\nalter table public.node owner to drupal;\n",
-        '-- Adminer 4.8.1 PostgreSQL 15.3 dump\n\nDROP TABLE IF EXISTS "node";\n',
-        (
-            "/*\n Navicat Premium Data Transfer\n\n Source Server Type    : PostgreSQL\n*/\n\n"
-            'DROP TABLE IF EXISTS "public"."node";\n'
-        ),
-    ),
-    "SQLite": (
-        "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE a(b);\n",
-        'BEGIN TRANSACTION;\nCREATE TABLE "node" (\n\t"nid"\tINTEGER\n);\n',
-        "--\n-- File generated with SQLiteStudio\n--\nPRAGMA foreign_keys = off;\n",
-    ),
-    "SQL Server": (
-        "USE [shop]\r\nGO\r\n/****** Object:  Database [shop] ******/\r\n",
-        "CREATE TABLE [shop].[node](\n\t[nid] [int] NOT NULL\n);\n",
-        "-- shop.dbo.node definition\n\nCREATE TABLE shop.dbo.node (\n\tnid int IDENTITY(1,1) NOT NULL\n);\n",
-    ),
-    "Oracle": (
-        '--  DDL for Table NODE\n\n  CREATE TABLE "SHOP"."NODE" \n   (\t"NID" NUMBER(10,0)\n   );\n',
-        "REM INSERTING into SHOP.NODE\nSET DEFINE OFF;\nInsert into SHOP.NODE (NID) values (1);\n",
-        "prompt Creating NODE...\ncreate table NODE\n(\n  nid NUMBER not null\n)\n;\n",
-    ),
-    "DB2": ('-- This CLP file was created using DB2LOOK Version "11.5" \n\nCONNECT TO SHOP;\n',),
-    "Firebird": ("SET SQL DIALECT 3; \n\nCREATE GENERATOR GEN_NODE;\n",),
-    "H2 or HSQLDB": ('-- H2 2.2.224; \n;\nCREATE CACHED TABLE "PUBLIC"."NODE"(\n    "NID" INTEGER\n);\n',),
-    "ClickHouse": ("CREATE TABLE default.node\n(\n    `nid` UInt32\n)\nENGINE = MergeTree\nORDER BY nid;\n",),
-}
-
-
-@pytest.mark.parametrize(("server", "text"), [(server, text) for server, texts in SCRIPTS.items() for text in texts])
-def test_sql_script_for_another_database_product_is_refused_with_migration_advice(tmp_path, server, text):
-    error = get_refusal(tmp_path, text.encode())
-    assert (
-        f"is a script for {server}, not for MariaDB or MySQL: copy that database into a MariaDB or MySQL first" in error
-    )
 
 
 @pytest.mark.parametrize("before", [table(), "CREATE TABLE node (nid INT, title TEXT);\n"])
@@ -251,15 +212,10 @@ def test_folder_given_as_a_database_dump_is_refused_with_advice_for_its_contents
 def test_sqlite_database_or_tar_without_an_sql_file_is_refused_as_a_dump(tmp_path):
     with sqlite3.connect(tmp_path / "site.sqlite") as database:
         database.execute("CREATE TABLE node (nid INT)")
-    assert "a database of SQLite" in get_refusal(tmp_path, tmp_path / "site.sqlite")
+    assert "is from SQLite" in get_refusal(tmp_path, tmp_path / "site.sqlite")
     with tarfile.open(tmp_path / "site.tar.gz", "w:gz") as archive:
         archive.add(MYSQL8, "mysite.txt")
     assert "an archive without a .sql file" in get_refusal(tmp_path, tmp_path / "site.tar.gz")
-
-
-def test_zstd_dump_without_zstd_installed_gives_an_install_hint(tmp_path, monkeypatch):
-    monkeypatch.setattr(shutil, "which", lambda _: None)
-    assert "apt-get install zstd" in get_refusal(tmp_path, b"\x28\xb5\x2f\xfdx")
 
 
 def test_missing_dump_file_is_reported(tmp_path):
