@@ -24,10 +24,10 @@ control_group = "control"
 # --- Failover -----------------------------------------------------------------------------------------------------
 
 # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
-# timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-# after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
-# pause long enough to cause a needless failover. See docs/failover.md.
-failover = "document"
+# timers), a node counts as lost after 8.0 s. With "balanced", a node counts as lost after 5.1 s. With "fast", a
+# node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can pause long enough to cause a
+# needless failover. See docs/failover.md.
+failover = "balanced"
 
 # True: the nodes shut out one whose disk, brick, database or CPU hangs or is very slow, until it is healthy again.
 # False: they only send an alert. See docs/faulty-node.md.
@@ -159,8 +159,7 @@ balancer_grace_seconds = 10
 # --- Machine requirements -----------------------------------------------------------------------------------------
 # A deploy refuses machines that do not meet the following requirements.
 
-# The amount of memory that each node must have, in MB. None: 1200 for a new cluster, or 900 for an existing
-# cluster.
+# The amount of memory that each node must have, in MB. None: 1200.
 minimum_ram_mb = None
 
 # The minimum free disk space, in MB.
@@ -269,12 +268,12 @@ galera_binlog_days = 3
 # The number of threads that apply the writes of other nodes.
 wsrep_slave_threads = 4
 
-# The size of MariaDB's cache for table data, such as "512M". With "auto", the size is calculated from the node's
-# memory. None: a new database uses "auto", and an existing database keeps its current value.
+# The size of MariaDB's cache for table data, such as "512M". None or "auto": calculate the size from the node's
+# memory.
 innodb_buffer_pool_size = None
 
-# The maximum number of connections to MariaDB (max_connections). With "auto", MariaDB allows enough connections for
-# the node's PHP workers. None: a new database uses "auto", and an existing database keeps its current limit.
+# The maximum number of connections to MariaDB (max_connections). None or "auto": allow enough connections for the
+# node's PHP workers.
 galera_max_connections = None
 
 # Additional Galera options, which take precedence over those of the failover profile. For example, gcache.size sets
@@ -285,8 +284,8 @@ wsrep_provider_options = {}
 # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
 # The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
-# Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler. Your own list
-# replaces the default one. To add a PHP extension, use php_extensions.
+# Drupal needs. The deploy adds the package for PHP-FPM. Your own list replaces the default one. To add a PHP
+# extension, use php_extensions.
 apache_packages = [
     "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
     "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -312,22 +311,16 @@ php_repository_fingerprint = None
 # The Apache modules to enable, in addition to Debian's defaults and those for PHP.
 apache_modules = ["rewrite", "headers", "expires", "status"]
 
-# The way Apache runs PHP. With "fpm", Apache uses PHP-FPM, the event MPM and HTTP/2. With "mod_php", Apache uses
-# its own PHP module, as in the how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current
-# handler.
-php_handler = None
-
 # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
 # and CPU cores.
 php_workers = None
 
-# The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
-# the number from the node's CPU cores.
+# The number of Apache threads, rounded up to a multiple of 256. None: calculate the number from the node's CPU
+# cores.
 apache_threads = None
 
-# The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache. The
-# cache requires PHP-FPM (see php_handler). None: a new cluster uses 5, and an existing cluster keeps its current
-# value.
+# The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache.
+# None: 5 seconds.
 page_cache_seconds = None
 
 # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
@@ -343,7 +336,7 @@ object_cache = False
 object_cache_mb = None
 
 # True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
-# visitors. Requires galera_tls and PHP-FPM (see php_handler).
+# visitors. Requires galera_tls.
 render_on_all_nodes = False
 
 # The port on which the passive nodes receive page requests from the active node. Used only if render_on_all_nodes
@@ -351,17 +344,11 @@ render_on_all_nodes = False
 render_port = 8083
 
 # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
-# down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
-client_limits = False
+# down.
+client_limits = True
 
 # The addresses and networks to which client_limits does not apply.
 client_limits_exempt = []
-
-# This setting determines which rules in the site's .htaccess files take effect. "all": apply access rules,
-# redirects, headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders,
-# and ignore the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if
-# site_code is "volume", and "all" otherwise.
-htaccess = None
 
 # The site's host name.
 server_name = "www.gonzalonazareno.com"
@@ -426,7 +413,7 @@ site_mail = True
 site_mail_user = None
 
 # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
-# drupal_admin_mail.
+# site_admin_mail.
 site_mail_from = None
 
 # A file on the control machine with your own Apache directives for the site. Use it, for example, to add redirects,
@@ -578,7 +565,7 @@ gluster_mount_options = "defaults,_netdev"
 # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
 # The mount point of the shared volume.
-drupal_root = "/var/www/html/drupal"
+site_mount_point = "/var/www/html/drupal"
 
 # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
 # that runs on the node's PHP.
@@ -586,7 +573,7 @@ drupal_archive = _environ.get("WEBHA_DRUPAL_ARCHIVE")
 
 # The checksum of the release that you select with drupal_archive or drupal_version. The format is "sha512:…" or
 # "sha256:…". Required if drupal_archive is a URL.
-drupal_checksum = None
+site_checksum = None
 
 # A specific Drupal release (such as "11.4.7") to install instead of the newest.
 drupal_version = None
@@ -639,9 +626,8 @@ site_update_dump = True
 site_check_paths = []
 
 # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
-# updates, and the nodes send an alert if an installed version is insecure. `webha init` sets update_checks to True.
-# See docs/updates.md.
-update_checks = False
+# updates, and the nodes send an alert if an installed version is insecure. See docs/updates.md.
+update_checks = True
 
 # The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
 # updates that the active node has downloaded.
@@ -656,11 +642,6 @@ wp_cli_phar = "https://github.com/wp-cli/wp-cli/releases/download/v2.12.0/wp-cli
 
 # The checksum of the file in wp_cli_phar, as "sha256:…" or "sha512:…".
 wp_cli_checksum = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
-
-# The location of the site's code. With "local", the code is on each node's disk. With "volume", the code is on the
-# shared volume, as in the how-to. None: a new site uses "local", and an existing site keeps its current location.
-# After changing this setting, run `webha update` to move the code.
-site_code = None
 
 # Additional folders that the site may write to, each with its type. Example: {"wp-content/exports": "private"}. A
 # folder of type "public" is served to visitors and backed up. A folder of type "private" is backed up but not
@@ -679,7 +660,7 @@ site_keep = 2
 
 # False: the deploy does not run the application's installer. You can then import an existing site. Without
 # site_source, you can also install it in the browser, which asks for site_admin and the administrator's password.
-drupal_install = True
+site_install = True
 
 # Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
 # and Basic page from Drupal's own recipes. If that fails, Drupal's log has the reason.
@@ -689,27 +670,27 @@ drupal_profile = "standard"
 site_language = None
 
 # The site's title.
-drupal_site_name = "Servidor Web HA"
+site_title = "Servidor Web HA"
 
 # The administrator's user name. The password is in secrets/drupal_admin_password.
-drupal_admin = "admin"
+site_admin = "admin"
 
 # The mail address of the administrator and of the site.
-drupal_admin_mail = "admin@example.org"
+site_admin_mail = "admin@example.org"
 
 # The name of the site's database.
-drupal_db = "drupal"
+site_database_name = "drupal"
 
 # The site's database user, at localhost.
-drupal_db_user = "drupal"
+site_database_user = "drupal"
 
 # Additional host names that Drupal accepts, as regular expressions. Drupal always accepts server_name,
 # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
-drupal_trusted_hosts = []
+site_trusted_hosts = []
 
-# The number of minutes between two cron runs. Cron runs on the active node. None: a new WordPress site uses 1, any
-# other new site uses 15, and an existing site keeps its current value.
-drupal_cron_minutes = None
+# The number of minutes between two cron runs. Cron runs on the active node. None: 1 for WordPress, and 15 for any
+# other site.
+site_cron_minutes = None
 
 # True: the site runs no cron, sends no mail and cannot connect to other servers, until you remove this setting. A
 # site is also quiet after its first import, until `webha live`. See docs/moving-in.md.

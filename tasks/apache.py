@@ -8,9 +8,8 @@ from pyinfra.context import host
 
 from webha.apache import files, manifest, virtual_hosts
 from webha.apache import operations as apache
-from webha.apache.tier import read_web_tier
+from webha.apache.tier import read_removals
 from webha.deployment import run as deployment
-from webha.galera.facts import GALERA_CONF_PATH
 from webha.layers.lists import get_packages_by_layer
 from webha.machine import operations as machine
 from webha.machine.logs import log_directories
@@ -18,7 +17,7 @@ from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
 from webha.run import context, summary
 from webha.site import preflight, upload_links, writable_folders
-from webha.steps import https, object_cache, php, php_handler, php_version, proxy
+from webha.steps import https, object_cache, php, php_version, proxy
 
 if context.is_cluster_node():
     nodes = deployment.start_step("apache")
@@ -29,19 +28,16 @@ if context.is_cluster_node():
     for settings in context.iterate_sites():
         preflight.require_same_application(settings)
 
-    tier = read_web_tier(data)
+    removals = read_removals(data)
     if context.is_first_node():
         upload_links.announce_foreign_links(data)
-    sizes = read_sizes(data, GALERA_CONF_PATH)
-    summary.report_sizes(host.name, f"{tier.handler}, {describe_sizes(sizes, is_fpm=tier.is_fpm)}")
+    sizes = read_sizes(data)
+    summary.report_sizes(host.name, describe_sizes(sizes))
 
-    proxy.stop_unwanted_sharing(data, tier)
+    proxy.stop_unwanted_sharing(data, removals)
 
     # §2.2.1: install Apache and PHP. Pacemaker starts Apache later, in tasks/vip.py.
-    machine.packages(
-        name="Apache: packages",
-        names=get_packages_by_layer(data, tier.get_handler_to_install(host.name))["apache"],
-    )
+    machine.packages(name="Apache: packages", names=get_packages_by_layer(data)["apache"])
 
     php_version.install_php_packages("Apache", data)
 
@@ -51,7 +47,7 @@ if context.is_cluster_node():
     custom_chain = https.read_custom_chain(data, certificate)
 
     # Everything that the virtual hosts refer to must exist before they do.
-    php.start_php(data, tier, sizes, debian)
+    php.start_php(data, removals, sizes, debian)
     proxy.run_proxy(data, nodes, sizes)
     https.install_credentials(data, certificate)
 
@@ -65,13 +61,7 @@ if context.is_cluster_node():
             root=site.root,
         )
 
-    configuration = virtual_hosts.build_sites_arguments(
-        data, nodes, tier, sizes, debian=debian, custom_chain=custom_chain
-    )
-
-    if tier.to_switch:
-        php_handler.switch_nodes(data, nodes, tier, configuration)
-
+    configuration = virtual_hosts.build_sites_arguments(data, nodes, sizes, custom_chain)
     apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
     # §2.3.4, and the second error of §3: systemd and Pacemaker must not both manage Apache. Afterwards the systemd unit
@@ -80,7 +70,7 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
-    proxy.remove_unused_proxy(tier)
+    proxy.remove_unused_proxy(removals)
     object_cache.run_servers(data, sizes, debian)
 
     if data.has_site_accounts:
@@ -96,4 +86,4 @@ if context.is_cluster_node():
     )
 
     https.configure_acme(data, nodes)
-    php.remove_unused_files(data, tier, debian)
+    php.remove_unused_files(data)

@@ -9,7 +9,7 @@ See docs/several-sites.md.
 """
 
 from webha.apache.site_services import remove_site_accounts
-from webha.apache.tier import read_web_tier
+from webha.apache.tier import read_removals
 from webha.backup import local_points
 from webha.deployment import run as deployment
 from webha.run import context
@@ -19,7 +19,7 @@ if context.is_cluster_node():
     deployment.start_command()
     data = context.get_settings()
     site = context.call_or_abort(
-        copy_decisions.select_site_to_erase, data, context.get_site_option(), read_web_tier(data).removed_sites
+        copy_decisions.select_site_to_erase, data, context.get_site_option(), read_removals(data).sites
     )
 
     if data.before and context.is_first_node() and copies.has_data(site):

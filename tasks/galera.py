@@ -11,7 +11,7 @@ from webha.deployment import run as deployment
 from webha.galera import decisions, encryption, engines
 from webha.galera import operations as galera
 from webha.galera.configuration import build_galera_file, build_service_files
-from webha.galera.facts import GALERA_CONF_PATH, TLS_CA_PATH, TLS_KEY_PAIR_PATH, Galera
+from webha.galera.facts import TLS_CA_PATH, TLS_KEY_PAIR_PATH, Galera
 from webha.galera.key_files import build_galera_key_files
 from webha.galera.manifest import GALERA_OVERRIDE_PATH, TRANSFER_ACCOUNT
 from webha.galera.validation import MARIADB
@@ -74,7 +74,7 @@ if context.is_cluster_node() and not context.lacks_nodes():
         encryption.reject_tls_options, context.get_failover_timers().wsrep_provider_options
     )
 
-    sizes = read_sizes(data, GALERA_CONF_PATH)
+    sizes = read_sizes(data)
 
     transitional_configuration, configuration = (
         build_galera_file(mode, local_node, nodes, data, sizes=sizes, provider_options=provider_options)

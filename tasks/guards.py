@@ -7,7 +7,7 @@ from webha.apache.facts import WebConfiguration
 from webha.cluster.facts import Cluster
 from webha.deployment import run as deployment
 from webha.firewall.state import find_ambiguous_networks
-from webha.galera.facts import GALERA_CONF_PATH, Galera
+from webha.galera.facts import Galera
 from webha.gluster.facts import Gluster
 from webha.gluster.reserve import NeededReserve
 from webha.layers.lists import list_ports
@@ -36,7 +36,7 @@ if context.is_cluster_node():
             Cluster(): {},
             Galera(): {},
             WebConfiguration(): {},
-            NodeResources(): {"configuration": GALERA_CONF_PATH},
+            NodeResources(): {},
             Gluster(): {"brick": data.gluster_brick, "root": data.volume_mount},
             NeededReserve(): {"brick": data.gluster_brick},
             ForeignLinks(): build_link_arguments(data),

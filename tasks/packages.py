@@ -3,9 +3,6 @@
 This saves running apt and dpkg once for each step. It runs apt-get update unless the package lists are recent.
 """
 
-from pyinfra.context import host
-
-from webha.apache.tier import read_web_tier
 from webha.deployment import run as deployment
 from webha.layers.lists import list_deploy_packages
 from webha.machine import operations as machine
@@ -24,8 +21,6 @@ if context.is_cluster_node():
             **packages.build_mariadb_repository_arguments(data, context.get_debian_codename()),
         )
 
-    handler = read_web_tier(data).get_handler_to_install(host.name)
-
-    machine.packages(name="Packages: all steps' packages", names=list_deploy_packages(data, handler))
+    machine.packages(name="Packages: all steps' packages", names=list_deploy_packages(data))
 
     install_php_packages("Packages", data)

@@ -28,7 +28,6 @@ from webha.patch.selection import Selection
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import preflight, update_commands
-from webha.site.source.requested import resolve_release
 from webha.steps import site_update
 
 tolerate_absent_nodes()
@@ -47,11 +46,10 @@ if context.is_cluster_node():
 
         for data in host.loop(sites):  # type: ignore[no-untyped-call]
             step = data.site.name_step("Patch")
-            release = plan.release if data is live else resolve_release(plan.release.release, local=True)
             commands = replace(update_commands.read_update_commands(data), dumps_database=True)
 
             site_update.unpack_and_activate(
-                step, data, names, release, commands, title="release active and pages checked"
+                step, data, names, plan.release, commands, title="release active and pages checked"
             )
 
             if data is live:

@@ -52,7 +52,7 @@ if "cloud" in plan.layers:
 if context.is_cluster_node():
     nodes = deployment.start_command()
     data = context.get_settings()
-    packages_by_layer = lists.get_packages_by_layer(data)
+    packages_by_layer = lists.get_removable_packages(data)
     packages_by_layer["galera"] += (GALERA_SCRIPTS_PACKAGE,)  # a deploy installs it if MariaDB needs it
 
     survey.run_preflight_check(

@@ -10,10 +10,9 @@ See docs/upgrade-debian.md.
 """
 
 from webha.apache import php
-from webha.apache.tier import read_web_tier, require_debian_php
+from webha.apache.tier import require_debian_php
 from webha.backup import operations as backup
 from webha.deployment import run as deployment
-from webha.galera.facts import GALERA_CONF_PATH
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.machine import operations as machine
 from webha.machine.releases import is_new_upgrade
@@ -45,7 +44,7 @@ if context.is_cluster_node():
         location = data.site
         require_debian_php(data)
 
-        sizes = read_sizes(data, GALERA_CONF_PATH)
+        sizes = read_sizes(data)
 
         next_debian.repair_python(name="Upgrade: Python runs on the nodes")
 
@@ -75,9 +74,7 @@ if context.is_cluster_node():
 
             machine.managed_files(
                 name=f"Upgrade: PHP settings for Debian {target_version}",
-                files=context.call_or_abort(
-                    php.render_versioned_php_files, data, target_version, read_web_tier(data), sizes
-                ),
+                files=context.call_or_abort(php.render_versioned_php_files, data, target_version, sizes),
             )
 
             next_debian.upgrade_debian_release(

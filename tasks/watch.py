@@ -4,7 +4,7 @@ See docs/alerts.md.
 """
 
 from webha.alerts import channels as alerts
-from webha.alerts.manifest import INSPECTION_SCRIPT, WATCH_UNIT
+from webha.alerts.manifest import WATCH_UNIT
 from webha.deployment import run as deployment
 from webha.machine import operations as machine
 from webha.programs.daemons import build_daemon_unit
@@ -36,8 +36,6 @@ if context.is_cluster_node():
             ),
         ],
     )
-
-    machine.remove_managed_files(name="Watch: former inspection script removed", paths=[INSPECTION_SCRIPT])
 
     machine.daemon(name="Watch: service", unit=WATCH_UNIT, program="watch")
 

@@ -14,7 +14,7 @@ from io import StringIO
 from pathlib import Path
 from textwrap import dedent
 
-from webha.settings.names import get_preferred_name
+from webha.settings.topics import COMMON_SETTINGS, INTERNAL_SETTINGS, LISTED_SETTINGS
 
 ROOT = Path(__file__).parents[1]
 SETTINGS_MODULES = [ROOT / f"src/webha/settings/{name}.py" for name in ("machines", "services", "site")]
@@ -155,20 +155,34 @@ def render_table(settings: Sequence[Setting]) -> str:
         default = "below" if "\n" in setting.default else f"`{setting.default}`"
         if is_too_long(setting):
             default = f"see `webha settings {setting.key}`"
-        names = " or ".join(f"`{name}`" for name in dict.fromkeys((get_preferred_name(setting.key), setting.key)))
-        rows.append(f"| {names} | {default} | {convert_comment_to_markdown(setting.meaning)} |")
+        rows.append(f"| `{setting.key}` | {default} | {convert_comment_to_markdown(setting.meaning)} |")
     return "\n".join(["| key | default | meaning |", "|---|---|---|", *rows]) + "\n"
+
+
+def render_section(heading: str, settings: Sequence[Setting], text: str = "") -> Iterator[str]:
+    """Yield a section's heading, its introduction, its table, and the defaults that do not fit into the table."""
+    yield f"{heading}\n"
+    if text:
+        yield f"{convert_comment_to_markdown(text)}.\n"
+    yield render_table(settings)
+    for setting in settings:
+        if "\n" in setting.default and not is_too_long(setting):
+            yield f"```python\n{setting.key} = {setting.default}\n```\n"
 
 
 def render_reference_page(source: str) -> str:
     """Return the generated part of docs/data.md, which ends before ``HANDWRITTEN_MARKER``."""
-    parts = [_PAGE_INTRO]
-    for section in parse_sections(source):
-        parts.append(f"## {section.title[0].upper()}{section.title[1:]}\n")
-        parts += [f"{convert_comment_to_markdown(section.text)}.\n"] if section.text else []
-        parts.append(render_table(section.data))
-        multi_line = [setting for setting in section.data if "\n" in setting.default and not is_too_long(setting)]
-        parts += [f"```python\n{setting.key} = {setting.default}\n```\n" for setting in multi_line]
+    sections = list(parse_sections(source))
+    by_key = {setting.key: setting for section in sections for setting in section.data}
+    parts = [_PAGE_INTRO, "## Common settings\n"]
+    for task, keys in COMMON_SETTINGS.items():
+        parts += render_section(f"### {task}", [by_key[key] for key in keys])
+    parts.append("## Other settings\n")
+    for section in sections:
+        if others := [setting for setting in section.data if setting.key not in LISTED_SETTINGS]:
+            parts += render_section(f"### {section.title[0].upper()}{section.title[1:]}", others, section.text)
+    internals = [by_key[key] for key in INTERNAL_SETTINGS]
+    parts += render_section("## Internals", internals, "These defaults suit nearly every cluster")
     return "\n".join(parts)
 
 

@@ -1,6 +1,5 @@
 """Measure candidates in turn, so that background load affects them equally, and compare their medians."""
 
-import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -56,10 +55,7 @@ def measure_slowdown() -> float:
 
 
 def prepare_checkout(path: Path) -> Path:
-    """Return the path of another checkout, and create its virtual environment if needed. Raises LabError.
-
-    If that checkout deploys the package's defaults in the lab, this one does too for the rest of the benchmark.
-    """
+    """Return the path of another checkout, and create its virtual environment if needed. Raises LabError."""
     checkout_dir = path.resolve()
     missing = [name for name in ("deploy.py", "inventory.py", "script/setup") if not (checkout_dir / name).is_file()]
     if missing:
@@ -72,9 +68,6 @@ def prepare_checkout(path: Path) -> Path:
         )
         if result.returncode != 0:
             raise LabError(f"{checkout_dir}/script/setup --no-lab failed with exit code {result.returncode}")
-    if not (checkout_dir / "group_data/nodes.py").exists():
-        print(f"bench: {path} has no lab settings, so both checkouts use the package's defaults", file=sys.stderr)
-        os.environ["WEBHA_LAB_SETTINGS"] = "defaults"
     return checkout_dir
 
 

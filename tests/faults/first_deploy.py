@@ -26,7 +26,6 @@ from tests.faults.comparison import (
 from tests.faults.report import describe_machine, print_result
 from tests.lab.nodes import DOCROOT, VIP, lab, on, page, wait_until
 from webha.layers.lists import list_deploy_packages
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
 from webha.settings.schema import Settings
 
 BY_HAND = "by hand"
@@ -43,7 +42,7 @@ def get_release_archive() -> Path:
 
 def list_packages() -> list[str]:
     """Return the Debian packages that a deploy installs."""
-    return sorted(list_deploy_packages(Settings(NEW_CLUSTER_SETTINGS)))
+    return sorted(list_deploy_packages(Settings({})))
 
 
 def cache_packages() -> None:
@@ -94,13 +93,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench first-deploy")
     parser.add_argument("--against", type=Path, metavar="CHECKOUT", help="another checkout of this project, too")
     parser.add_argument("--times", type=int, default=3, help="runs of each")
-    parser.add_argument("--code", choices=("volume", "local"), help="site_code of this checkout; default: its own")
     parser.add_argument("--suite", choices=SUITES, help="default: what is up")
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()
     archive = get_release_archive()
-    data = ("--data", f"site_code={arguments.code}") if arguments.code else ()
-    runs: dict[str, Callable[[], float]] = {HERE: lambda: time_pyinfra_run("deploy.py", "-y", *data)[0]}
+    runs: dict[str, Callable[[], float]] = {HERE: lambda: time_pyinfra_run("deploy.py", "-y")[0]}
     if arguments.against:
         other = prepare_checkout(arguments.against)
         runs[str(other)] = lambda: time_pyinfra_run("deploy.py", "-y", checkout=other)[0]

@@ -1,7 +1,8 @@
 """The CPU time of idle nodes: ``script/bench idle --against CHECKOUT``.
 
-The other checkout deploys three bare nodes. Then the two checkouts deploy to that cluster by turns, and after each
-deploy the nodes are left alone. Prints one JSON object: percent of one core, the mean of the three nodes.
+The other checkout deploys three bare nodes, and this one upgrades them. Both clusters are saved, because an older
+version refuses the newer cluster. They are then booted by turns and left alone.
+Prints one JSON object: percent of one core, the mean of the three nodes.
 """
 
 import argparse
@@ -26,9 +27,9 @@ from tests.faults.comparison import (
 )
 from tests.faults.report import describe_machine, print_result
 from tests.faults.rerun import converge
-from tests.lab.nodes import lab, wait_for_healthy_cluster
+from tests.lab.nodes import lab, wait_after_boot
 
-SETTLE_SECONDS = 20
+SETTLE_SECONDS = 60  # a node checks its brick and its code after a boot
 
 
 def read_cpu_seconds() -> list[float]:
@@ -37,9 +38,9 @@ def read_cpu_seconds() -> list[float]:
     return [int(dict(line.split() for line in text.splitlines())["usage_usec"]) / 1e6 for text in texts]
 
 
-def measure_idle_percent(checkout_dir: Path, seconds: int) -> float:
-    converge(checkout_dir)
-    wait_for_healthy_cluster()
+def measure_idle_percent(save: str, seconds: int) -> float:
+    lab("load", save, timeout=900)
+    wait_after_boot(240)
     time.sleep(SETTLE_SECONDS)
     before = read_cpu_seconds()
     time.sleep(seconds)
@@ -64,9 +65,13 @@ def main() -> None:
     lab("reset", timeout=900)
     converge(other)
     shutil.copytree(other / "secrets", SECRETS_DIR)
+    lab("save", "idle-other", timeout=900)
+    wait_after_boot(240)
+    converge(ROOT)
+    lab("save", "idle-here", timeout=900)
     contenders = {
-        name: partial(measure_idle_percent, checkout_dir, arguments.seconds)
-        for name, checkout_dir in ((str(other), other), (HERE, ROOT))
+        name: partial(measure_idle_percent, save, arguments.seconds)
+        for name, save in ((str(other), "idle-other"), (HERE, "idle-here"))
     }
     percents = measure_in_turn(contenders, arguments.times, "% of a core")
     print_result(

@@ -1,6 +1,6 @@
 """Time the unpacking of a Drupal release on the deployed lab: ``script/bench release-copy``.
 
-It alternates between the volume, the nodes' own disks (until all nodes have the release, and until the first has it and
+It alternates between the nodes' own disks (until all nodes have the release, and until the first has it and
 has copied it to the volume), plain ``tar`` on one node as the lower bound, and ``tar`` on all nodes at once, because
 they share the CPUs. The site keeps its current release. Prints one JSON object: seconds, medians, and the ratio to tar.
 """
@@ -78,7 +78,6 @@ def main() -> None:
     """Measure on the lab that is up and deployed."""
     parser = argparse.ArgumentParser(prog="script/bench release-copy")
     parser.add_argument("--times", type=int, default=3, help="of each")
-    parser.add_argument("--code", choices=("volume", "local"), help="default: both")
     parser.add_argument("--json", type=Path, help="keep the result there")
     arguments = parser.parse_args()
     archive = get_release_archive()
@@ -87,17 +86,16 @@ def main() -> None:
     for node in NODES:
         with archive.open("rb") as file:
             subprocess.run(access.build_ssh_command(node, f"cat > {ARCHIVE}"), stdin=file, check=True)
-    names = {"volume": NAME} if arguments.code != "local" else {}
-    names |= {"each node's own disk": f"{NAME}{LOCAL_SUFFIX}"} if arguments.code != "volume" else {}
-    runs = {kind: partial(time_placement, name, archive.name) for kind, name in names.items()}
-    if arguments.code != "volume":
-        runs["the first node's disk"] = partial(time_placement, f"{NAME}{LOCAL_SUFFIX}", archive.name, spread=False)
+    name = f"{NAME}{LOCAL_SUFFIX}"
+    runs = {
+        "each node's own disk": partial(time_placement, name, archive.name),
+        "the first node's disk": partial(time_placement, name, archive.name, spread=False),
+    }
     try:
         by_tar = {BY_TAR: partial(time_tar, FIRST), "tar on all nodes": partial(time_tar, FIRST, *OTHERS)}
         measurements = measure_in_turn(runs | by_tar, arguments.times)
     finally:
-        for name in names.values():
-            remove_release(name)
+        remove_release(name)
         everywhere(f"rm -f {ARCHIVE}*")
     print_result(
         {

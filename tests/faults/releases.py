@@ -1,4 +1,4 @@
-"""Measure how a Drupal update affects visitors, with the code on the volume and on local disks.
+"""Measure how a Drupal update affects visitors.
 
 ``script/bench releases`` needs the deployed lab (script/demo). It reinstalls the site with the older release, writes
 200 articles with an image each, and measures the page rate. Then it updates and rolls back while readers browse and an
@@ -94,11 +94,11 @@ def get_running_release() -> str:
     return releases.pop().splitlines()[-1]
 
 
-def install_old_release(code: str, old: Path) -> dict[str, Any]:
+def install_old_release(old: Path) -> dict[str, Any]:
     """Reinstall the site with the older release and its content, and measure the page rate."""
     result: dict[str, Any] = {}
     converge("tasks/reset.py", *CONFIRM, "--data", "layer=vip,backup,drupal", "--data", "before=False")
-    time_task(result, "install_s", "tasks/drupal.py", "--data", f"site_code={code}", "--data", f"drupal_archive={old}")
+    time_task(result, "install_s", "tasks/drupal.py", "--data", f"drupal_archive={old}")
     converge("tasks/vip.py", "--data", "failover=fast")
     wait_for_healthy_cluster(300)
     active_node = find_vip_node()
@@ -110,7 +110,7 @@ def install_old_release(code: str, old: Path) -> dict[str, Any]:
         output = _run_as_visitor("--pages", *way)
         rates[role] = round(float(output), 1)
     result["pages_per_s"] = rates
-    print(f"releases: {code}: {rates} pages a second", file=sys.stderr, flush=True)
+    print(f"releases: {rates} pages a second", file=sys.stderr, flush=True)
     return result
 
 
@@ -139,13 +139,11 @@ def _run_as_visitor(*arguments: str) -> str:
     return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
-def update_and_roll_back(code: str, new: Path) -> dict[str, Any]:
+def update_and_roll_back(new: Path) -> dict[str, Any]:
     """Update and roll back while readers and a writer are active."""
     result: dict[str, Any] = {"update": {}, "rollback": {}}
     with run_traffic(result["update"]):
-        time_task(
-            result["update"], "run_s", "tasks/site.py", "--data", f"site_code={code}", "--data", f"drupal_archive={new}"
-        )
+        time_task(result["update"], "run_s", "tasks/site.py", "--data", f"drupal_archive={new}")
     assert page().count("<title>") == 1
     with run_traffic(result["rollback"]):
         time_task(result["rollback"], "run_s", "tasks/rollback.py", *CONFIRM)
@@ -153,12 +151,12 @@ def update_and_roll_back(code: str, new: Path) -> dict[str, Any]:
     return result
 
 
-def run_failing_update(code: str, new: Path) -> dict[str, Any]:
+def run_failing_update(new: Path) -> dict[str, Any]:
     """Run an update whose last step fails while readers and a writer are active."""
     result: dict[str, Any] = {}
     before = get_running_release(), _query_rows()
     with build_failing_release(new) as archive, run_traffic(result):
-        arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={archive}")
+        arguments = ("tasks/site.py", "-y", "--data", f"drupal_archive={archive}")
         run = pyinfra(*arguments, timeout=3000)
         result |= {"exit": run.code, "said": " ".join(re.findall(r"the site is unchanged.*", run.text)[:1])}
     return result | {"as_before": (get_running_release(), _query_rows()) == before}
@@ -174,10 +172,10 @@ def _query_rows() -> str:
     )
 
 
-def cut_power_during_update(code: str, new: Path) -> list[dict[str, Any]]:
+def cut_power_during_update(new: Path) -> list[dict[str, Any]]:
     """Cut the updating node's power in each phase, and record how the next run ends."""
     results = []
-    arguments = ("tasks/site.py", "-y", "--data", f"site_code={code}", "--data", f"drupal_archive={new}")
+    arguments = ("tasks/site.py", "-y", "--data", f"drupal_archive={new}")
     for phase in PHASES:
         use_own_disks()
         active_node = find_vip_node()
@@ -222,7 +220,6 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench releases")
     parser.add_argument("--old", type=Path, help="an archive of the older release")
     parser.add_argument("--new", type=Path, help="an archive of the newer one")
-    parser.add_argument("--code", choices=("volume", "local"), action="append", help="default: both")
     parser.add_argument("--failing", action="store_true", help="an update that fails, too")
     parser.add_argument("--cuts", action="store_true", help="power cuts at each phase of an update, too")
     parser.add_argument("--failover", type=int, default=0, help="power cuts of the node that serves, too")
@@ -241,7 +238,7 @@ def main() -> None:
         return
     if not (arguments.old and arguments.new):
         parser.error("--old and --new: two archives of a real Drupal")
-    steps: list[tuple[str, Callable[[str, Path], Any], Path]]
+    steps: list[tuple[str, Callable[[Path], Any], Path]]
     result: dict[str, Any] = {
         "machine": describe_machine(),
         "articles": ARTICLES,
@@ -250,19 +247,17 @@ def main() -> None:
     }
     visitor.connect_guest()
     try:
-        for code in arguments.code or ("local", "volume"):
-            result[code] = {}
-            steps = [("made", install_old_release, arguments.old), ("changed", update_and_roll_back, arguments.new)]
-            if arguments.failing:
-                steps.append(("failing", run_failing_update, arguments.new))
-            if arguments.cuts:
-                steps.append(("cuts", cut_power_during_update, arguments.new))
-            if arguments.failover:
-                steps.append(("failover", lambda *_: measure_failovers(arguments.failover), arguments.new))
-            for name, step, archive in steps:
-                result[code][name] = step(code, archive)
-                if arguments.json:
-                    arguments.json.write_text(json.dumps(result))
+        steps = [("made", install_old_release, arguments.old), ("changed", update_and_roll_back, arguments.new)]
+        if arguments.failing:
+            steps.append(("failing", run_failing_update, arguments.new))
+        if arguments.cuts:
+            steps.append(("cuts", cut_power_during_update, arguments.new))
+        if arguments.failover:
+            steps.append(("failover", lambda *_: measure_failovers(arguments.failover), arguments.new))
+        for name, step, archive in steps:
+            result[name] = step(archive)
+            if arguments.json:
+                arguments.json.write_text(json.dumps(result))
     finally:
         visitor.remove_guest()
     print_result(result, arguments.json)

@@ -1,9 +1,8 @@
 """Upgrade a cluster from an older checkout to this one: ``script/bench upgraded --against CHECKOUT``.
 
-The older checkout deploys with the code on the volume, and saves a restore point. While a client runs, this checkout
-then runs the deploy, tasks/site.py (which moves the code to the nodes' disks) and tasks/rollback.py. The old point is
-restored in both code locations. Prints one JSON object: each run's seconds and failed requests, the files that the
-deploy moved, and the page rate at each stage.
+The older checkout deploys, and saves a restore point. This checkout then deploys while a client runs, and restores the
+old point. Prints one JSON object: each run's seconds and failed requests, the files that the deploy moved, and the page
+rate before and after.
 """
 
 import argparse
@@ -31,7 +30,6 @@ from tests.faults.static import build_ab_runner, get_session_cookie
 from tests.lab.nodes import ADDRESSES, DOCROOT, find_active_node, lab, on, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM
 
-LOCAL = ("--data", "site_code=local")
 MARK = f"{DOCROOT}/sites/default/files/upgraded.txt"
 # Lists the brick's files with their inodes, so a renamed or rewritten file changes its line. Uploads and backups are
 # excluded.
@@ -62,11 +60,6 @@ def measure_page_rates(times: int) -> dict[str, Any]:
     return {"slowness": measure_slowdown(), **{name: median(values[1:]) for name, values in measurements.items()}}
 
 
-def find_code_location() -> str:
-    """Return where the running code is stored."""
-    return "volume" if on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT) else "disks"
-
-
 def run_with_client(site: Site, *arguments: str) -> dict[str, Any]:
     """Run a task of this checkout while a client reads and writes, and return the client's figures."""
     with site.client() as requests:
@@ -75,21 +68,19 @@ def run_with_client(site: Site, *arguments: str) -> dict[str, Any]:
     figures = measure.summarize_requests(requests, requests[0].begin, requests[-1].begin)
     return {
         "seconds": seconds,
-        "code_on": find_code_location(),
         **{key: figures[key] for key in ("requests", "errors", "gap_s")},
     }
 
 
 def restore_old_point(point: str) -> dict[str, Any]:
     """Damage an upload and a table, and restore the older checkout's point. Raise LabError unless both are restored."""
-    before = find_code_location()
     on("nodoha", f"echo spoilt > {MARK}; mariadb drupal -e 'DELETE FROM upgraded'")
     seconds, _ = time_pyinfra_run("tasks/restore.py", "-y", *TARGET_OPTIONS, *CONFIRM, "--data", f"point={point}")
     wait_for_healthy_cluster()
     output = on("nodoha2", f"cat {MARK}; mariadb -NB drupal -e 'SELECT id FROM upgraded'")
     if output.split() != ["before", "1"]:
         raise LabError(f"after the restore an upload and a table are {output.split()}, not as in the point")
-    return {"seconds": seconds, "code_was_on": before, "code_on": find_code_location()}
+    return {"seconds": seconds}
 
 
 def measure_older_checkout(other: Path, times: int) -> dict[str, Any]:
@@ -132,13 +123,8 @@ def main() -> None:
     stages: dict[str, Callable[[], dict[str, Any]]] = {
         "older": lambda: measure_older_checkout(other, arguments.times),
         "deploy": lambda: deploy_this_checkout(site),
-        "pages_per_s_from_the_volume": lambda: measure_page_rates(arguments.times),
-        "restore_on_the_volume": lambda: restore_old_point(result["older"]["point"]),
-        "update_to_the_disks": lambda: run_with_client(site, "tasks/site.py", *LOCAL),
-        "pages_per_s_from_the_disks": lambda: measure_page_rates(arguments.times),
-        "rollback": lambda: run_with_client(site, "tasks/rollback.py"),
-        "update_again": lambda: run_with_client(site, "tasks/site.py", *LOCAL),
-        "restore_on_the_disks": lambda: restore_old_point(result["older"]["point"]),
+        "pages_per_s": lambda: measure_page_rates(arguments.times),
+        "restore": lambda: restore_old_point(result["older"]["point"]),
     }
     visitor.connect_guest()
     try:

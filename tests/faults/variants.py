@@ -23,7 +23,7 @@ from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.fault_actions import NotDoneError, wait
 from tests.faults.fault_series import has_passed, run_faults
 from tests.lab.nodes import find_health_problem
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
+from webha.settings.schema import Settings
 
 _DEFAULT = [name for name in VARIANTS if name not in (PLAIN, PACKAGED)]
 _RESET = ("tasks/reset.py", "-y", "--data", "confirm=hacloud", "--data", "before=False")
@@ -105,9 +105,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="script/bench variants")
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"default: {', '.join(_DEFAULT)}")
     parser.add_argument("--suite", choices=SUITES, default=SUITES[0])
-    parser.add_argument(
-        "--failover", choices=("document", "balanced", "fast"), default=NEW_CLUSTER_SETTINGS["failover"]
-    )
+    parser.add_argument("--failover", choices=("document", "balanced", "fast"), default=Settings.failover)
     arguments = parser.parse_args()
     if unknown := sorted(set(arguments.names) - set(VARIANTS)):
         parser.error(f"no variant {', '.join(unknown)}; there are {', '.join(VARIANTS)}")

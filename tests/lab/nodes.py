@@ -332,7 +332,5 @@ def use_own_disks(file_system: str | None = None) -> None:
 
 def disable_update_checks(folder: Path) -> None:
     """Keep the cluster of a new project folder from contacting drupal.org and wordpress.org."""
-    settings = folder / "group_data/all.py"
-    text = settings.read_text()
-    assert "update_checks = True" in text
-    settings.write_text(text.replace("update_checks = True", "update_checks = False"))
+    with (folder / "group_data/all.py").open("a") as settings:
+        settings.write("update_checks = False\n")

@@ -8,7 +8,7 @@ import pytest
 from tests.attack import web
 from tests.attack.catalogue import ATTACKS
 from tests.attack.stranger import connect_intruder
-from tests.lab.nodes import NO_CLIENT_LIMITS, converge
+from tests.lab.nodes import converge
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.usefixtures("stranger")]
 
@@ -46,11 +46,3 @@ def test_custom_apache_rule_granting_all_access_exposes_no_protected_files(tmp_p
         assert find_web_leaks() == {}
     finally:
         converge("tasks/apache.py")
-
-
-def test_switching_to_mod_php_exposes_no_protected_files() -> None:
-    try:
-        converge("tasks/apache.py", "--data", "php_handler=mod_php", *NO_CLIENT_LIMITS)
-        assert find_web_leaks() == {}
-    finally:
-        converge("tasks/apache.py", "--data", "php_handler=fpm", "--data", "page_cache_seconds=5")

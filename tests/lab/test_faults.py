@@ -11,7 +11,7 @@ from tests.faults.catalogue import FAULTS, SHORT
 from tests.faults.fault_run import repair, run_fault
 from tests.faults.site import Site
 from tests.lab.nodes import Run, converge, everywhere, find_health_problem
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
+from webha.settings.schema import Settings
 
 # Three nodes, the client and the tests share two busy cores, but the targets are for dedicated machines. These margins
 # keep the tests from failing for lack of CPU time. docs/tested-failures.md has the measured numbers.
@@ -50,7 +50,7 @@ def assert_survives_fault(name: str, site: Site, failover: str) -> dict[str, Any
 @pytest.mark.core
 @pytest.mark.any_release
 def test_site_is_served_again_before_the_powered_off_active_node_returns(site: Site) -> None:
-    result = assert_survives_fault(POWER_CUT, site, NEW_CLUSTER_SETTINGS["failover"])
+    result = assert_survives_fault(POWER_CUT, site, Settings.failover)
     assert result["gap_s"] < result["mended_after_s"]
 
 

@@ -1,7 +1,6 @@
 """The first deploy on bare nodes: step by step on one Debian release, and in one run on the other.
 
-The steps deploy the package's defaults, and that cluster then gets the settings of ``webha init``. The single run has
-those settings from the start. The other tests start from the resulting cluster.
+The other tests start from the resulting cluster.
 """
 
 from pathlib import Path
@@ -23,13 +22,10 @@ from tests.lab.nodes import (
 from tests.lab.standin import write
 from tests.lab.states import DEPLOYED, Machines
 from webha.machine.facts import POLICY_RC_FILE
-from webha.proxy import manifest as proxy
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
 from webha.settings.schema import Settings
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.core]
-DEFAULTS_ENVIRONMENT = {"WEBHA_LAB_SETTINGS": "defaults"}  # see group_data/nodes.py
 PACEMAKER_LOG_COMMAND = "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID pacemaker)"
 
 
@@ -38,14 +34,14 @@ def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
 ) -> None:
     machines.install_pacemaker_on_one_node()
     if machines.suite == "trixie" and is_cpu_starved() and pytestconfig.getoption("--part"):  # set by tests/run.py
-        converge("deploy.py", **DEFAULTS_ENVIRONMENT)
+        converge("deploy.py")
     elif machines.suite == "trixie":
         drupal = STEPS.index("drupal")
         for step in STEPS[:drupal]:
-            converge(f"tasks/{step}.py", **DEFAULTS_ENVIRONMENT)
+            converge(f"tasks/{step}.py")
         assert_full_disk_leaves_no_partial_release(write(tmp_path / "release.tar"))
         for step in STEPS[drupal:]:
-            converge(f"tasks/{step}.py", **DEFAULTS_ENVIRONMENT)
+            converge(f"tasks/{step}.py")
     else:
         output = run_interactively("deploy.py")
         assert "Galera: packages" in output.partition("Detected changes")[2].partition("Beginning operation run")[0]
@@ -58,21 +54,12 @@ def test_first_deploy_turns_three_bare_machines_into_a_healthy_cluster(
     for kind in ("cli", "fpm"):  # PHP was installed after its extensions
         assert on("nodoha2", f"cd /etc/php/*/{kind}/conf.d; ls *-gd.ini *-pdo_mysql.ini *-dom.ini | wc -l") == "3"
     if machines.suite == "trixie":
-        assert_cluster_has_package_defaults()
-        converge("deploy.py")
-        wait_for_healthy_cluster()
-    assert detect_failover_profile() == NEW_CLUSTER_SETTINGS["failover"]
+        rerun = converge("deploy.py")
+        assert rerun.converged, rerun.changed
+    assert detect_failover_profile() == Settings.failover
     machines.state = DEPLOYED
     if not is_cpu_starved():  # a starved machine runs only the core tests, which need no save
         machines.save_cluster()
-
-
-def assert_cluster_has_package_defaults() -> None:
-    """The cluster has the how-to's timers and no HAProxy, and a full deploy finds nothing to change."""
-    assert detect_failover_profile() == Settings.failover
-    assert set(everywhere(f"ls -d /usr/sbin/haproxy {proxy.CONFIG_PATH} 2>/dev/null || :").values()) == {""}
-    rerun = converge("deploy.py", **DEFAULTS_ENVIRONMENT)
-    assert rerun.converged, rerun.changed
 
 
 def assert_full_disk_leaves_no_partial_release(release: Path) -> None:
@@ -82,7 +69,7 @@ def assert_full_disk_leaves_no_partial_release(release: Path) -> None:
         f"mkdir -p {LOCAL_RELEASES_DIR} && mount -t tmpfs -o size=64m,nr_inodes=100 tmpfs {LOCAL_RELEASES_DIR}",
     )
     try:
-        output = expect_refusal("tasks/drupal.py", "--data", f"drupal_archive={release}", **DEFAULTS_ENVIRONMENT)
+        output = expect_refusal("tasks/drupal.py", "--data", f"drupal_archive={release}")
         # A timer may create the web root's link and its brick root there at any moment.
         timer_files = "[.]lock|[.]brick-roots|[.]?www(-brick)?"
         leftovers = on("nodoha", f"ls -A {LOCAL_RELEASES_DIR} | grep -vxE '{timer_files}' || true")

@@ -25,7 +25,7 @@ def unmanaged_settings() -> Iterator[str]:
     assert converge("tasks/drupal.py").converged
 
 
-@pytest.mark.parametrize("data", [(), ("--data", "drupal_install=False")], ids=["install", "no install"])
+@pytest.mark.parametrize("data", [(), ("--data", "site_install=False")], ids=["install", "no install"])
 def test_deploy_keeps_a_user_written_drupal_settings_php(unmanaged_settings: str, data: tuple[str, ...]) -> None:
     run = converge("tasks/drupal.py", *data)
     assert on("nodoha", f"cat {SETTINGS}") == unmanaged_settings

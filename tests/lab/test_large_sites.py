@@ -163,7 +163,7 @@ def test_site_of_5_gb_and_100000_files_is_imported_with_bounded_memory(tmp_path:
     source = project(tmp_path / "project.tar", "5.0.0")
     erase_site()
     for step in ("apache", "drupal", "vip"):
-        converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "drupal_install=False")
+        converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "site_install=False")
     files, database = (
         write_uploads_archive(tmp_path / "files.tar", 100_000, 40_000),
         write_dump(tmp_path / "site.sql.gz", 1000),

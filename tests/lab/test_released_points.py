@@ -17,9 +17,10 @@ import pytest
 from lab.layout import SHARE_DIR
 from lab.saves import SECRETS_DIR
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
-from tests.lab.nodes import VIP, boot_packaged_nodes, converge, everywhere, lab, wait_for_healthy_cluster
+from tests.lab.nodes import DOCROOT, VIP, boot_packaged_nodes, converge, everywhere, lab, wait_for_healthy_cluster
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
+from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 FOLDER = os.environ.get("WEBHA_RELEASED_POINTS")
 RELEASES = sorted(path.parent for path in Path(FOLDER).glob("*/restore-points.tar")) if FOLDER else []
@@ -63,3 +64,8 @@ def test_restore_point_of_an_earlier_release_is_restored_on_bare_nodes(release: 
         numbers = re.match(r"the numbers (\d+) to (\d+)", value)
         text = "\n".join(map(str, range(int(numbers[1]), int(numbers[2]) + 1))) if numbers else value
         assert read_values(name) == {text}, name
+    # Old points have their code on the volume. An update moves it to the nodes' disks.
+    converge("tasks/site.py", *TARGET_OPTIONS, *sites, "--data", "site=main", "--data", "downgrade=True")
+    for path in everywhere(f"readlink -f {DOCROOT}/index.php").values():
+        assert path.startswith(str(LOCAL_RELEASES_DIR))
+    wait_for_healthy_cluster()

@@ -27,9 +27,9 @@ FOLDER = PurePosixPath("/root/webha-parsers")
 EXCLUDED_SETTINGS = {
     *("minimum_ram_mb", "minimum_disk_mb", "maximum_clock_skew", "nodes_group", "control_group"),
     *("failover", "failovers", "https", "https_certificate", "https_key", "vip", "vip_netmask", "domain"),
-    *("drupal_archive", "drupal_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
-    *("site_keep", "site_source", "site_ref", "site_build", "site_code", "site_mail_relay", "site_mail_user"),
-    *("mariadb_repository", "mariadb_repository_key", "apache_rules", "php_handler"),
+    *("drupal_archive", "site_checksum", "drupal_releases", "drupal_version", "drupal_insecure", "drupal_feed"),
+    *("site_keep", "site_source", "site_ref", "site_build", "site_mail_relay", "site_mail_user"),
+    *("mariadb_repository", "mariadb_repository_key", "apache_rules"),
     *("site_folder", "wordpress_archive"),
 }
 # prepare() has its own values for these, with which it does not ask drupal.org.
@@ -42,7 +42,7 @@ PARSED_FILES = {
     *("cron.php", "health.php", "install.php", "settings.php", "settings.webha.php"),
     *("daemon.service", "webha-cron.service", "webha-docroot.service", "webha-firewall.service"),
     "webha-handover.service",
-    *("webha-cron.timer", "webha-docroot.timer", get_mount_unit_name(DEFAULTS["drupal_root"])),
+    *("webha-cron.timer", "webha-docroot.timer", get_mount_unit_name(DEFAULTS["site_mount_point"])),
 }
 
 
@@ -64,7 +64,8 @@ def generate_settings() -> list[dict[str, Any]]:
         data["proxy_protocol"] &= bool(data["trusted_proxies"])
         data["proxy_protocol_checks"] &= data["proxy_protocol"]
         data["render_on_all_nodes"] &= data["galera_tls"]
-        data["drupal_root"] = "/srv" + data["drupal_root"]  # it also refuses a folder that has files, such as /var
+        # It also refuses a folder that has files, such as /var.
+        data["site_mount_point"] = "/srv" + data["site_mount_point"]
         if len({data[key] for key in APACHE_PORTS}) < len(APACHE_PORTS):
             data |= {key: DEFAULTS[key] for key in APACHE_PORTS}
         data["php_settings"] = {  # a malformed size is refused too, so its text moves to a name that PHP does not check
@@ -84,7 +85,7 @@ def render_files(data: dict[str, Any]) -> dict[str, str]:
     for name, template, _, text in prepare("deploy.py", **overrides).rendered:
         if name == NODES[0].name:
             texts[PurePosixPath(template).name.removesuffix(".j2")] = text
-    texts[get_mount_unit_name(data["drupal_root"])] = texts.pop("docroot.mount")
+    texts[get_mount_unit_name(data["site_mount_point"])] = texts.pop("docroot.mount")
     texts.pop("webha-proxy.service", None)  # it contains no setting, and systemd rejects it on a node without HAProxy
     if unit := texts.get("block-outbound.service"):  # systemd wants its program, which only a quiet site's node has
         texts["block-outbound.service"] = re.sub(r"(?m)^ExecStart=[\w/-]+$", "ExecStart=/bin/true", unit)
@@ -141,7 +142,7 @@ def test_php_and_mariadb_read_setting_values_exactly_as_configured(parser_result
         for key, value in data["php_settings"].items():
             if isinstance(value, str) and not value.isupper():
                 assert values["php.ini"][key] == value, case
-        assert set(data["drupal_trusted_hosts"]) <= set(values["trusted_hosts"]), case
+        assert set(data["site_trusted_hosts"]) <= set(values["trusted_hosts"]), case
         assert values["galera"][0] == data["galera_cluster_name"], case
         options = dict(pair.partition("=")[::2] for pair in values["galera"][1].split(";"))
         assert {key: str(value) for key, value in data["wsrep_provider_options"].items()}.items() <= options.items(), (
@@ -160,8 +161,8 @@ def test_shell_metacharacters_in_setting_values_are_never_executed() -> None:
         "cluster_properties": DEFAULTS["cluster_properties"] | {"webha-test": PAYLOAD},
         "gluster_options": DEFAULTS["gluster_options"] | {"user.webha-test": PAYLOAD},
         "php_settings": DEFAULTS["php_settings"] | {"webha.test": PAYLOAD.replace("'", "")},
-        "drupal_trusted_hosts": [f"^{PAYLOAD.replace('|', '').rstrip(chr(92))}$"],
-        "drupal_site_name": PAYLOAD,
+        "site_trusted_hosts": [f"^{PAYLOAD.replace('|', '').rstrip(chr(92))}$"],
+        "site_title": PAYLOAD,
     }
     assert find_invalid_value_problems(DEFAULTS | hostile) == []
     options = [word for key, value in hostile.items() for word in ("--data", f"{key}={json.dumps(value)}")]

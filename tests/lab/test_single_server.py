@@ -141,7 +141,7 @@ class TestWordPress:
     def test_wordpress_cron_defaults_to_every_minute_and_a_deploy_keeps_an_existing_interval(self) -> None:
         interval = "sed -n 's/^OnUnitInactiveSec=//p' /etc/systemd/system/webha-cron.timer"
         assert on("nodoha", interval) == "1min"
-        converge("tasks/drupal.py", *WORDPRESS, "--data", "drupal_cron_minutes=15")
+        converge("tasks/drupal.py", *WORDPRESS, "--data", "site_cron_minutes=15")
         assert converge("tasks/drupal.py", *WORDPRESS).converged
 
     def test_wordpress_autoptimize_plugin_is_configured_to_write_static_files(self) -> None:

@@ -128,12 +128,8 @@ def test_site_returns_503_only_while_a_database_restore_is_running() -> None:
     )  # no process has this PID
 
 
-def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_path: Path) -> None:
-    """One symlink switches in either direction. A node that loses its local copy fetches it from the volume again."""
-    release = build_release_options(tmp_path, "6.0.0", read_schema_version())
-    converge("tasks/site.py", *release, "--data", "site_code=volume")
-    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
-    local = (*release, "--data", "site_code=local")
+def test_node_that_loses_its_copy_of_the_code_fetches_it_from_the_volume(tmp_path: Path) -> None:
+    local = build_release_options(tmp_path, "6.0.0", read_schema_version())
     with Client() as client:
         converge("tasks/site.py", *local)
     assert client.failed <= client.sent // 50, (client.failed, client.sent)
@@ -154,7 +150,7 @@ def test_site_code_can_move_from_the_shared_volume_to_local_disks_and_back(tmp_p
     with Client() as client:
         converge("tasks/rollback.py")
     assert client.failed <= client.sent // 50, (client.failed, client.sent)
-    assert on("nodoha2", f"readlink -f {DOCROOT}/index.php").startswith(DOCROOT)
+    assert "/6.0.0-" not in on("nodoha2", f"readlink -f {DOCROOT}/index.php")
 
 
 def test_rerunning_the_drupal_deploy_step_after_a_site_update_changes_nothing() -> None:

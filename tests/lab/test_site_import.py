@@ -51,7 +51,7 @@ def fetch(path: str) -> str:
 def _deployed_project(source: Path) -> None:
     erase_site()
     for step in ("apache", "drupal", "vip"):
-        converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "drupal_install=False")
+        converge(f"tasks/{step}.py", "--data", f"site_source={source}", "--data", "site_install=False")
 
 
 def build_import_arguments(uploads_archive: Path) -> tuple[str, ...]:

@@ -120,7 +120,8 @@ def test_status_of_a_healthy_cluster_reports_every_component_as_healthy(
         "backup",
     ]
     assert all(layer["healthy"] and not layer["problems"] for layer in report["layers"].values())
-    layers, rest = screen.splitlines()[: len(report["layers"])], screen.splitlines()[len(report["layers"]) :]
+    lines = [line for line in screen.splitlines() if "whether there are updates" not in line]  # the lab has no internet
+    layers, rest = lines[: len(report["layers"])], lines[len(report["layers"]) :]
     assert [line.split()[1] for line in layers] == ["healthy"] * len(layers)
     if report["slow_checks_age"]:
         assert rest.pop(0).startswith("checked")
@@ -189,7 +190,7 @@ def test_status_reports_a_powered_off_node_as_unreachable_for_every_component(ru
 def test_running_deploy_and_status_in_one_pyinfra_command_is_refused_and_changes_nothing() -> None:
     count_entries = "wc -l < /var/lib/webha/journal"
     before = everywhere(count_entries)
-    output = expect_refusal("deploy.py", "tasks/status.py", "--data", "drupal_cron_minutes=17")
+    output = expect_refusal("deploy.py", "tasks/status.py", "--data", "site_cron_minutes=17")
     assert "so it cannot come before deploy.py" in output
     assert everywhere(count_entries) == before
 

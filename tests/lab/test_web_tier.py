@@ -17,9 +17,7 @@ from tests.lab.client import Client
 from tests.lab.nodes import (
     ADDRESSES,
     DOCROOT,
-    NO_CLIENT_LIMITS,
     VIP,
-    converge,
     everywhere,
     find_active_node,
     lab,
@@ -123,14 +121,3 @@ def test_hung_php_fpm_is_restarted_automatically() -> None:
     finally:
         on(active, "pkill -CONT php-fpm || :")
     wait_for_healthy_cluster()
-
-
-def test_switching_between_mod_php_and_fpm_fails_no_request_and_later_deploys_keep_the_choice() -> None:
-    wait_for_healthy_cluster()
-    for handler, mpm, options in (("mod_php", "prefork", ()), ("fpm", "event", ("--data", "page_cache_seconds=5"))):
-        limits = NO_CLIENT_LIMITS if handler == "mod_php" else ()  # they need PHP-FPM
-        with Client() as client:
-            converge("tasks/apache.py", "--data", f"php_handler={handler}", *options, *limits)
-        assert client.failed == 0
-        assert set(everywhere(MPM).values()) == {mpm}
-        assert converge("tasks/apache.py", *limits).converged

@@ -31,7 +31,7 @@ from tests.lab.nodes import (
 )
 
 pytestmark = [pytest.mark.needs("cluster"), pytest.mark.spoils, pytest.mark.any_release]
-APP = ("--data", "app=wordpress", "--data", "site_code=local")
+APP = ("--data", "app=wordpress")
 SHARED = f"{DOCROOT}/.webha-site"
 
 
@@ -259,7 +259,7 @@ def test_wordpress_is_imported_from_a_hosting_providers_account_backup(tmp_path:
     backup = shutil.make_archive(str(account), "gztar", tmp_path, account.name)
 
     erase_site()
-    _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "drupal_install=False")
+    _, deploy, _ = run_site_steps("--data", f"site_source={backup}", "--data", "site_install=False")
     assert f"{account.name}/homedir/mail" in deploy.text.partition("not used for that: ")[2]
     converge("tasks/import_site.py", *APP, "--data", f"database={backup}", "--data", f"files={backup}")
     wait_for_healthy_cluster()

@@ -42,7 +42,7 @@ class LabSequence(Sequence):
         """Change a setting of PHP, of the site's settings file, or of the nodes' programs."""
         changes = (
             {"php_settings": {"max_input_vars": 2000 + number}},
-            {"drupal_trusted_hosts": [f"^alias{number}[.]example[.]org$"]},
+            {"site_trusted_hosts": [f"^alias{number}[.]example[.]org$"]},
             {"backup_limit": 100_000 + number},
         )
         lab_folder.change_settings(**changes[number % len(changes)])

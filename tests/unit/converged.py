@@ -38,7 +38,6 @@ from webha.backup.manifest import ENVIRONMENT_PATH
 from webha.hosts.decisions import END_MARKER
 from webha.lock.commands import REPLY_ACQUIRED, REPLY_RELEASED
 from webha.machine.operations import File, build_write_if_absent_command
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
 from webha.settings.schema import Settings
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.backup.record import DEPLOYMENT_DIR
@@ -118,7 +117,7 @@ def _load_bare_captures() -> dict[tuple[str, ...], str]:
 
 def _update_apache_capture(output: str) -> str:
     """Give the captured Apache, which ran mod_php without TLS, the modules and configuration of a new cluster."""
-    modules = list_required_modules((), 13, encrypted=True, fpm=True, cached=True)
+    modules = list_required_modules((), encrypted=True, cached=True)
     enabled = "".join(f"{name}.load\n" for name in modules)
     output = re.sub(r"(?m)^(mpm_prefork|php[\d.]+)\.(conf|load)\n", "", output)
     output = output.replace("ServerMPM: prefork", "ServerMPM: event")
@@ -128,7 +127,7 @@ def _update_apache_capture(output: str) -> str:
 
 def _update_gluster_capture(output: str) -> str:
     """Give the captured volume the timeouts of a new cluster."""
-    profile = Settings.failovers[NEW_CLUSTER_SETTINGS["failover"]]
+    profile = Settings.failovers[Settings.failover]
     for option, value in (profile["gluster_options"] | Settings.gluster_options).items():
         output = re.sub(rf"(<name>{option}</name>\s*<value>)[^<]*", rf"\g<1>{value}", output)
     return output
@@ -243,13 +242,18 @@ class Cluster:
     def _private_files(self, name: str, command: str) -> str:
         lines = []
         for path in shlex.split(re.search(r"set -- (.*)", command)[1]):
-            on_volume = (NAMES[0], re.sub(f"^{Settings.gluster_brick}", Settings.drupal_root, path))
+            on_volume = (NAMES[0], re.sub(f"^{Settings.gluster_brick}", Settings.site_mount_point, path))
             if file := self.files.get((name, path) if on_volume[1] == path else on_volume):
                 lines.append(f"{path} {b64encode(file.raw).decode()}")
         environment = self.files.get((name, ENVIRONMENT_PATH))
         target = re.search("RESTIC_REPOSITORY=(.*)", environment.content)[1] if environment else ""
         return frame_answers(
-            {"program version": self.version, "backup target": target, "private files": "\n".join(lines)}
+            {
+                "program version": self.version,
+                "removed modes": "",
+                "backup target": target,
+                "private files": "\n".join(lines),
+            }
         )
 
     def _packages(self, name: str, command: str) -> str:

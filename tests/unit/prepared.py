@@ -31,15 +31,11 @@ import webha.secrets.keys
 import webha.secrets.rotation
 from webha.ground.manifest import NODE_VALUES_FILE
 from webha.machine.operations import File
-from webha.settings.folder import NEW_CLUSTER_SETTINGS
-from webha.settings.schema import Settings
 
 from .captured_facts import BARE, read_capture
 from .fast_pyinfra import speed_up_pyinfra
 from .stubs import ROOT, echo_marker
 
-# The nodes have the settings that `webha init` writes. These overrides undo that.
-PACKAGE_DEFAULTS = {key: getattr(Settings, key) for key in NEW_CLUSTER_SETTINGS}
 SECRETS = {
     "WEBHA_DRUPAL_DB_PASSWORD": "db secret it's",
     "WEBHA_DRUPAL_HASH_SALT": "salt secret",
@@ -59,13 +55,11 @@ def frame_answers(answers: dict[str, str | tuple[str, int]]) -> str:
     )
 
 
-RESOURCES = {"total memory": "2014208", "cores": "2", "database sizes": ""}
+RESOURCES = {"total memory": "2014208", "cores": "2"}
 SEPARATE_DISKS = {"brick and database disks": "9000000 4096 900 800\n5000000 4096 500 400"}
 NO_WEB_TIER = {
     "deployed": ("", 1),
-    "choices": "",
     "apache runs": ("", 1),
-    "switching": ("", 1),
     "stale fpm": "",
     "sites": "",
     "caches": "",
@@ -74,7 +68,6 @@ NO_WEB_TIER = {
 }
 DEPLOYED_WEB_TIER = NO_WEB_TIER | {
     "deployed": "",
-    "choices": "php_handler fpm\npage_cache_seconds 5\nhtaccess all",
     "apache runs": "",
     "proxy": "installed",
 }
@@ -83,11 +76,10 @@ FURTHER_SITES = {
     "blog": {"app": "wordpress", "server_name": "blog.example.org", "server_aliases": ["b.example.org"]},
     "test": {"staging_of": "main", "server_name": "test.example.org", "staging_allow": ["api.example.org", "::1"]},
 }
-# The answers of SiteFiles, CronMinutes and similar facts for a site that has nothing of the kind.
+# The answers of SiteFiles and similar facts for a site that has nothing of the kind.
 PLAIN_SITE = (
     {"scripts": "", "code": "", "writable": ""},
     {"links": ""},
-    {"cron": ""},
     {"first": ""},
     {"foreign links": ""},
     {"mode": '{"instance": "3f9c0a1b77de", "live_since": 1}'},
@@ -96,7 +88,10 @@ PLAIN_SITE = (
     {"repositories": "/var/www/html/drupal/.webha-backup/repository/config"},
 )
 # The answers of a node that has no record of its deployment, and no secrets.
-NO_RECORD = ({"program version": "", "backup target": "", "private files": ""}, {"private files": ""})
+NO_RECORD = (
+    {"program version": "", "removed modes": "", "backup target": "", "private files": ""},
+    {"private files": ""},
+)
 RUNS = "@@webha-begin lock\n\n@@webha-end lock 3\n@@webha-begin journal\n\n@@webha-end journal 0\n"
 
 
@@ -123,8 +118,6 @@ class MarkerEchoingConnector(FakeConnector):
 def _inventory(root: Path, overrides: dict[str, Any], machine: str, runs: str, control: bool) -> Inventory:
     nodes = runpy.run_path(str(root / "inventory.py"))["nodes"]
     defaults = {k: v for k, v in runpy.run_path(str(root / "group_data/all.py")).items() if k[0] != "_"}
-    if (root / "group_data").resolve() == (ROOT / "group_data").resolve():  # any other folder has its own settings
-        defaults |= NEW_CLUSTER_SETTINGS
     defaults["drupal_feed"] = None  # no test asks drupal.org
     defaults["drupal_archive"] = None  # or uses this machine's WEBHA_DRUPAL_ARCHIVE
     defaults["drupal_releases"] = dict.fromkeys(

@@ -13,6 +13,7 @@ from tests.data_reference import (
     parse_sections,
     render_group_data,
     render_reference_page,
+    render_section,
 )
 
 SAMPLE = '''\
@@ -72,7 +73,7 @@ def test_setting_description_joins_the_comment_above_and_the_trailing_comment():
 
 
 def test_settings_reference_shows_a_multi_line_default_below_the_table():
-    page = render_reference_page(SAMPLE)
+    page = "\n".join(part for section in parse_sections(SAMPLE) for part in render_section("#", section.data))
     assert "| `d` | below | Above d.; behind d |" in page
     assert '```python\nd = {  # behind d\n    # inside\n    "e": 1,\n}\n```' in page
 

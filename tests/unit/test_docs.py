@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.differential.documented import RULES
-from webha.settings.names import ALIASES
+from webha.settings.retired import RETIRED_SETTINGS
 from webha.settings.schema import TASK_OPTION_NAMES, Settings
 from webha_node.monitor.alerts.events import ALERT_DELAY_SECONDS, DEFAULT_DELAY_SECONDS
 
@@ -114,14 +114,9 @@ def test_every_setting_assigned_in_the_docs_exists(page):
     templates = "\n".join(path.read_text() for path in ROOT.glob("templates/**/*.j2"))
     options = set(re.findall(r"--data (\w+)=", text)) - {*TASK_OPTION_NAMES, "KEY"}
     assigned = re.findall(r"^(?:echo ')?([a-z]+(?:_[a-z]+)+) = ", text, re.MULTILINE)
-    assert (
-        sorted(
-            name
-            for name in {*options, *assigned}
-            if not hasattr(Settings, ALIASES.get(name, name)) and name not in templates
-        )
-        == []
-    )
+    retired = set(RETIRED_SETTINGS) if page.name in ("CHANGELOG.md", "upgrade-webha.md") else set()
+    names = {*options, *assigned} - retired
+    assert sorted(name for name in names if not hasattr(Settings, name) and name not in templates) == []
 
 
 def list_source_strings() -> Iterator[str]:

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from .prepared import PACKAGE_DEFAULTS, get_cached_plan, prepare
+from .prepared import get_cached_plan, prepare
 from .stubs import ROOT
 
 EXAMPLES = ROOT / "examples"
@@ -42,7 +42,7 @@ def test_galera_example_plans_the_same_operations_as_the_galera_task() -> None:
 
 def test_full_stack_example_is_the_standard_deploy_plus_one_custom_operation() -> None:
     plan = prepare("deploy.py", root=EXAMPLES / "whole-stack")
-    standard_plan = get_cached_plan("deploy.py", **PACKAGE_DEFAULTS)
+    standard_plan = get_cached_plan("deploy.py")
     custom_index = plan.operations.index("Somewhere for our own reports")
     assert plan.operations[custom_index + 1].startswith("Fencing: ")
     assert plan.operations[:custom_index] + plan.operations[custom_index + 1 :] == standard_plan.operations

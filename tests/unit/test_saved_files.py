@@ -113,9 +113,11 @@ def test_mail_address_that_a_header_would_split_is_refused(address: str, is_vali
 
 def test_import_names_a_missing_file_before_it_contacts_a_node(tmp_path: Path) -> None:
     assert CliRunner().invoke(cli, ["init", str(tmp_path)]).exit_code == 0
-    (tmp_path / "inventory.py").write_text(
-        f"nodes = {[(f'@fake/n{n}', {'address': f'10.0.0.{n}'}) for n in (1, 2, 3)]}\n"
-    )
+    hosts = [
+        (f"n{number}", {"ssh_hostname": f"127.0.0.{number}", "ssh_port": 1, "address": f"10.0.0.{number}"})
+        for number in (1, 2, 3)
+    ]
+    (tmp_path / "inventory.py").write_text(f"nodes = {hosts}\n")
     run = run_pyinfra(tmp_path, "inventory.py", "tasks/import_site.py", "--data", "files=no such.zip")
     assert "no such.zip: no such file or folder on this machine" in run.err
     assert "Connected" not in run.err

@@ -12,7 +12,7 @@ from webha.fencing.sbd import render_sbd_config
 from webha.ground.render import render
 from webha_node.site.apps import APPS
 
-from .prepared import FURTHER_SITES, PACKAGE_DEFAULTS, SECRETS, get_cached_plan, prepare
+from .prepared import FURTHER_SITES, SECRETS, get_cached_plan, prepare
 from .stubs import NAMES, ROOT
 
 TEMPLATES = sorted(str(path.relative_to(ROOT / "templates")) for path in (ROOT / "templates").rglob("*.j2"))
@@ -30,7 +30,7 @@ PER_NODE_TEMPLATES = (
 def rendered():
     """Return the rendered texts by template and node, for the default settings and for each optional feature."""
     texts = {}
-    for node, template, _, text in get_cached_plan("deploy.py", **PACKAGE_DEFAULTS).rendered:
+    for node, template, _, text in get_cached_plan("deploy.py", failover="document").rendered:
         texts.setdefault(template, {}).setdefault(node, []).append(text)
     for task, prefix, settings in (
         ("backups", "backup/", {"backup_target": "/srv/backup"}),
@@ -144,7 +144,7 @@ def test_corosync_conf_lists_every_node(rendered):
 
 
 def test_token_coefficient_setting_is_written_to_corosync_conf():
-    text = prepare("tasks/cluster.py", **PACKAGE_DEFAULTS, corosync_token_coefficient=0).rendered[0][3]
+    text = prepare("tasks/cluster.py", failover="document", corosync_token_coefficient=0).rendered[0][3]
     assert parse_dotted_keys(text)["totem.token_coefficient"] == "0"
 
 

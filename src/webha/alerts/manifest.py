@@ -8,7 +8,6 @@ from webha_node.monitor.watch import failovers
 from webha_node.system import readiness
 
 WATCH_UNIT = "webha-watch.service"
-INSPECTION_SCRIPT = "/etc/webha/inspection.sh"  # of version 0.6.0
 
 WATCH_PART = Component(
     "watch",
@@ -26,7 +25,7 @@ WATCH_PART = Component(
 )
 INSPECTION_PART = Component(
     "inspection",
-    files=(INSPECTION_SCRIPT, str(inspection.PLAN_PATH), str(inspection.RESULTS_DIR)),
+    files=(str(inspection.PLAN_PATH), str(inspection.RESULTS_DIR)),
     companions=(inspection.INSPECTION_UNIT,),
     stop=f"systemctl stop {inspection.INSPECTION_UNIT} 2>/dev/null || :",
 )

@@ -22,10 +22,6 @@ def send_test_alert(nodes: Iterable[str]) -> Commands:
     Run this on one node only. It fails with the servers' responses if a message is not accepted.
 
     + nodes: names of the nodes that send a message
-
-    Example::
-
-        send_test_alert(nodes=["web1", "web2", "web3"])
     """
     names, all_nodes = tuple(nodes), NodeRunner(SEND_TIMEOUT_SECONDS)
 

@@ -20,10 +20,6 @@ def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, N
     giving up a name that the current certificate covers.
 
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        renew_certificate(nodes=["web1", "web2", "web3"])
     """
     names, runner = to_tuple(nodes), NodeRunner()
 

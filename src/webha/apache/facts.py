@@ -3,7 +3,6 @@
 from typing import ClassVar
 
 from webha.apache import state
-from webha.apache.handler import MOD_PHP, WebNode
 from webha.ground import probe
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.manifest import UNIT_DIR
@@ -19,7 +18,6 @@ SHOW_APACHE_UNIT_COMMAND = f"systemctl show -p Type,ActiveState,SubState,UnitFil
 RELOAD_MARKER = "/run/webha/apache.reloaded"  # contains the server's PID; its mtime is the last graceful reload
 
 SERVER_CONF = "webha-server"
-SWITCH_MARKER = "/var/lib/webha/php-switch"
 UNREADABLE_CONFIGURATION = "cannot read Apache's configuration: check 'ls -lR /etc/apache2' on this node"
 # PHP-FPM rewrites its PID file on each reload.
 _STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
@@ -40,25 +38,16 @@ _PHP_VERSIONS_SCRIPT = f"""for site in $(ls {CONFIG_DIR} 2>/dev/null); do
 done"""
 
 
-class WebConfiguration(Probe[WebNode]):
-    """The PHP handler and the page cache lifetime that a node is configured for.
+class WebConfiguration(Probe[state.WebNode]):
+    """The sites and the PHP services that a node is configured for."""
 
-    Example::
-
-        host.get_fact(WebConfiguration)
-        # WebNode(handler="fpm", cache_seconds=5, is_running=True, is_switching=False, stale_fpm=())
-    """
-
-    statuses: ClassVar = {"deployed": (1,), "apache runs": (1,), "switching": (1,)}
+    statuses: ClassVar = {"deployed": (1,), "apache runs": (1,)}
 
     def command(self) -> str:
-        conf = f"/etc/apache2/conf-available/{SERVER_CONF}.conf"
         return probe.build_script(
             {
                 "deployed": "[ -e /etc/apache2/sites-available/webha-health.conf ]",
-                "choices": f"[ ! -e {conf} ] || sed -nE 's/^# (\\w+) = /\\1 /p' {conf}",
                 "apache runs": APACHE_RUNNING_CONDITION,
-                "switching": f"[ -e {SWITCH_MARKER} ]",
                 "stale fpm": _STALE_FPM_SCRIPT,
                 "sites": _LIST_SITES_SCRIPT,
                 "caches": f"ls {UNIT_DIR} 2>/dev/null | sed -n 's/^{add_label(object_cache.UNIT, _NAME_GROUP)}$/\\1/p'",
@@ -67,17 +56,12 @@ class WebConfiguration(Probe[WebNode]):
             }
         )
 
-    def answer(self, answers: probe.Answers) -> WebNode:
-        choices = dict(line.split(" ", 1) for line in answers["choices"].lines)
+    def answer(self, answers: probe.Answers) -> state.WebNode:
         versions = [line.split(":") for line in answers["php"].lines] if "php" in answers else []
-        return WebNode(
-            # Releases up to 0.3.0 did not record a handler.
-            handler=choices.get("php_handler", MOD_PHP if answers["deployed"].ok else None),
-            cache_seconds=int(choices.get("page_cache_seconds", 0)),
+        return state.WebNode(
+            is_deployed=answers["deployed"].ok,
             is_running=answers["apache runs"].ok,
-            is_switching=answers["switching"].ok,
             stale_fpm=tuple(answers["stale fpm"].lines),
-            htaccess=choices.get("htaccess"),
             sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
             cached_sites=tuple(answers["caches"].lines) if "caches" in answers else (),
             has_php_proxy="proxy" in answers and bool(answers["proxy"].lines),
@@ -90,11 +74,6 @@ class Webroot(Probe[str]):
     """The target of the DocumentRoot symlink, or an empty string if the symlink does not exist.
 
     + root: the folder of a further site; by default the first site is meant
-
-    Example::
-
-        host.get_fact(Webroot)
-        # "/var/www/html/drupal"
     """
 
     def command(self, root: str = "") -> str:

@@ -47,7 +47,7 @@ def render_installer_passwords(data: Settings) -> list[File]:
 
 def render_failover_files(data: Settings) -> list[File]:
     """Return the resource agent, the health pages, and the drop-in with which systemd leaves Apache to Pacemaker."""
-    site_socket = build_site_php(data, is_fpm=True).fpm_socket if data.has_site_accounts else None
+    site_socket = build_site_php(data).fpm_socket if data.has_site_accounts else None
     return [
         File(RESOURCE_AGENT_PATH, render.render("apache/agent.sh.j2"), mode="755"),
         File(
@@ -63,10 +63,9 @@ def render_failover_files(data: Settings) -> list[File]:
     ]
 
 
-def list_unused_files(data: Settings, debian: int, *, is_fpm: bool) -> tuple[str, ...]:
-    """Return the paths that belong to the other PHP handler or to features that are off."""
+def list_unused_files(data: Settings) -> tuple[str, ...]:
+    """Return the paths that belong to features that are off."""
     return (
-        *((manifest.get_php_ini_path(debian),) if is_fpm else manifest.list_fpm_files(debian)),
         *(
             (manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH, manifest.DELIVERY_PATH)
             if data.has_site_accounts

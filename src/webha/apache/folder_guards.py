@@ -10,7 +10,6 @@ import re
 from collections.abc import Mapping
 
 from webha_node.site import htaccess
-from webha_node.site.apps import App
 
 _GAP, _INDENT, _REST_OF_LINE = r"[^\S\n]+", r"[^\S\n]*", r"[^\n]*\n?"
 _CONDITION, _RULE = rf"{_INDENT}RewriteCond{_GAP}", rf"{_INDENT}RewriteRule{_GAP}"
@@ -52,17 +51,6 @@ def describe_closed_folders(files: Mapping[str, bytes]) -> str:
     """Name the writable folders that are closed, given the content of each folder's .htaccess."""
     folders = [folder for folder, content in files.items() if closes_folder(content)]
     return _format_list("closed to visitors, because their .htaccess has a guard that cannot be applied here", folders)
-
-
-def describe_open_guards(files: Mapping[str, bytes], app: App) -> str:
-    """Name the extensions' folders whose guard has no effect with ``htaccess = "access"``."""
-    folders = [folder for folder, content in _select_app_folders(files, app).items() if closes_folder(content)]
-    return _format_list('open to visitors despite their .htaccess, until you set htaccess = "all" and deploy', folders)
-
-
-def _select_app_folders(files: Mapping[str, bytes], app: App) -> dict[str, bytes]:
-    """Return the files in the application's own directories, which hold its extensions."""
-    return {folder: content for folder, content in files.items() if folder.partition("/")[0] in app.top_level_dirs}
 
 
 def describe_restricted_folders(files: Mapping[str, bytes]) -> str:

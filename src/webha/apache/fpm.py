@@ -2,11 +2,11 @@
 
 from pyinfra.context import host
 
-from webha.apache.facts import SWITCH_MARKER, UNREADABLE_CONFIGURATION, WebConfiguration
-from webha.apache.manifest import get_fpm_pools_path, get_fpm_unit
+from webha.apache.facts import WebConfiguration
+from webha.apache.manifest import get_fpm_unit
 from webha.ground import shell
 from webha.ground.php_versions import PHP_VERSIONS
-from webha.machine.facts import Directories, Files
+from webha.machine.facts import Directories
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
@@ -27,10 +27,6 @@ def reload_fpm(debian: int) -> Commands:
     """Reload PHP-FPM if its configuration has changed, and wait until the new one is loaded.
 
     + debian: major version of the node's Debian release
-
-    Example::
-
-        reload_fpm(debian=13)
     """
     version, unit = PHP_VERSIONS[debian], get_fpm_unit(debian)
     if (
@@ -55,45 +51,6 @@ def reload_fpm(debian: int) -> Commands:
 
 
 @operation()
-def stop_fpm(debian: int) -> Commands:
-    """Stop and disable PHP-FPM if it has this project's pools. An unmanaged PHP-FPM is left alone.
-
-    + debian: major version of the node's Debian release
-
-    Example::
-
-        stop_fpm(debian=13)
-    """
-    path = get_fpm_pools_path(debian)
-    if read_or_refuse(Files, f"cannot read the state of {path}: check 'ls -l {path}' on this node", paths=(path,))[
-        path
-    ].exists:
-        yield shell.build_command("systemctl", "-q", "disable", "--now", get_fpm_unit(debian))
-    else:
-        host.noop("PHP-FPM is not in use")
-
-
-@operation()
-def handler_switch_marker(*, present: bool) -> Commands:
-    """Manage the marker file which records that this node is switching its PHP handler.
-
-    The marker lets the next run finish an interrupted switch.
-
-    + present: true when the switch begins, false when it has finished
-
-    Example::
-
-        handler_switch_marker(present=True)
-    """
-    if read_or_refuse(WebConfiguration, UNREADABLE_CONFIGURATION).is_switching == present:
-        host.noop("the switch is recorded" if present else "no switch is recorded")
-    elif present:
-        yield shell.build_script('mkdir -p "${1%/*}"; touch "$1"; sync "$1" "${1%/*}"', SWITCH_MARKER)
-    else:
-        yield shell.build_command("rm", "-f", SWITCH_MARKER)
-
-
-@operation()
 def create_state_folders(root: str, owner: str = "www-data") -> Commands:
     """Create the directories for PHP sessions, temporary files and waiting mail on the volume.
 
@@ -101,10 +58,6 @@ def create_state_folders(root: str, owner: str = "www-data") -> Commands:
 
     + root: the site's folder on the volume
     + owner: the user and group that the site runs as
-
-    Example::
-
-        create_state_folders(root="/var/www/html/drupal")
     """
     site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in state_folders.SITE_OWNED_DIRS)

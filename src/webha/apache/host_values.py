@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import ClassVar
 
 from webha.apache import folder_guards, limits, manifest
-from webha.apache.handler import WebTier
 from webha.apache.networks import format_networks, list_direct_networks
 from webha.apache.owner_rules import add_auth_merging, find_mount_rule, translate_cache_exclusions
 from webha.ground.inventory import Node, get_cluster_subnet
@@ -71,7 +70,6 @@ class Folders:
     writable_folders: Sequence[str]
     writable_pattern: str
     mount_reason: str  # the part of apache_rules that keeps Apache from reading uploads in the brick root, or ""
-    applies_htaccess: bool
 
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
     suspect_pattern: ClassVar = folder_guards.SUSPECT_PATTERN
@@ -137,7 +135,7 @@ def build_virtual_host(data: Settings, nodes: Sequence[Node], rules: str) -> Vir
     )
 
 
-def build_folders(data: Settings, tier: WebTier, rules: str) -> Folders:
+def build_folders(data: Settings, rules: str) -> Folders:
     """Return the site's folders. ``rules`` is the text of apache_rules."""
     webroot = get_document_root(data.site.root)
     writable_folders = list_writable_folders(data)
@@ -150,7 +148,6 @@ def build_folders(data: Settings, tier: WebTier, rules: str) -> Folders:
         writable_folders=writable_folders,
         writable_pattern=build_folder_pattern(writable_folders),
         mount_reason=f"apache_rules has the rule {rule}" if rule else "",
-        applies_htaccess=tier.htaccess == "all",
     )
 
 

@@ -12,9 +12,8 @@ LONG_HEADERS = (
 HEADER_JOINT = "~webha~"
 _BYTES_PER_UNIT = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 _PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if php.ini sets nothing (main/main.c)
-# The maximum time that a request waits for a worker. Under mod_php a health check can wait just as long, and the
-# readiness check allows it 8 s.
-FPM_WAIT_SECONDS, MOD_PHP_WAIT_SECONDS = 5, 3
+# The maximum time that a request waits for a worker.
+FPM_WAIT_SECONDS = 5
 MAX_REQUEST_SECONDS = 86400
 # The paths to which passwords are posted: WordPress's, WooCommerce's and Drupal's.
 LOGIN_PATTERN = r"/(wp-login\.php|xmlrpc\.php|my-account/?$|user/login)"

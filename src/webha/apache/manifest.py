@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from webha.apache import php_packages
-from webha.apache.facts import RELOAD_MARKER, SERVER_CONF, SWITCH_MARKER
+from webha.apache.facts import RELOAD_MARKER, SERVER_CONF
 from webha.apache.state import APACHE_UNIT, RESOURCE_AGENT_PATH
 from webha.ground.manifest import PROGRAM_DIR, Component, get_drop_in_path
 from webha.ground.php_versions import PHP_VERSIONS
@@ -41,17 +41,15 @@ TMPFILES_DIRS = {
     PHP_RUNTIME_DIR: "0700 www-data www-data",
 }
 
-PHP_HANDLER_PACKAGES = {"fpm": "php-fpm", "mod_php": "libapache2-mod-php"}
-
 
 def get_site_file(path: str, account: Account) -> str:
     """Return where a site keeps a file that is at ``path`` if there is only one site."""
     return f"{account.config_dir}/{path.rpartition('/')[2]}" if account.label else path
 
 
-def get_php_ini_path(debian: int, *, fpm: bool = False) -> str:
-    """Return the path of the settings for mod_php or PHP-FPM on this Debian release."""
-    return f"/etc/php/{PHP_VERSIONS[debian]}/{'fpm' if fpm else 'apache2'}/conf.d/90-webha.ini"
+def get_php_ini_path(debian: int) -> str:
+    """Return the path of the managed settings for PHP-FPM on this Debian release."""
+    return f"/etc/php/{PHP_VERSIONS[debian]}/fpm/conf.d/90-webha.ini"
 
 
 def get_fpm_unit(debian: int) -> str:
@@ -62,11 +60,6 @@ def get_fpm_unit(debian: int) -> str:
 def get_fpm_pools_path(debian: int) -> str:
     """Return the path of the file with the site's and the health check's pools."""
     return f"/etc/php/{PHP_VERSIONS[debian]}/fpm/pool.d/webha.conf"
-
-
-def list_fpm_files(debian: int) -> tuple[str, ...]:
-    """Return the files that only PHP-FPM needs."""
-    return get_php_ini_path(debian, fpm=True), get_fpm_pools_path(debian), get_drop_in_path(get_fpm_unit(debian))
 
 
 def get_cli_ini_path(debian: int) -> str:
@@ -85,7 +78,8 @@ def build_apache_manifest(debian: int) -> Component:
             f"/etc/apache2/conf-available/{PROTECTION_CONF}.conf",
             f"/etc/apache2/conf-enabled/{SERVER_CONF}.conf",
             f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
-            *list_fpm_files(debian),
+            get_fpm_pools_path(debian),
+            get_drop_in_path(get_fpm_unit(debian)),
             *php_packages.REPOSITORY_FILES,
             str(APACHE_BIN_DIR),
             PREPEND_SCRIPT_PATH,
@@ -96,7 +90,6 @@ def build_apache_manifest(debian: int) -> Component:
             MAIL_PASSWORD_PATH,
             str(OVERLOAD_MARKER),
             PHP_RUNTIME_DIR,
-            SWITCH_MARKER,
             SITE_CERTIFICATE_PATH,
             STATUS_HTPASSWD_PATH,
             get_php_ini_path(debian),
@@ -127,12 +120,12 @@ def build_apache_manifest(debian: int) -> Component:
 
 
 def list_packages(data: Settings) -> tuple[str, ...]:
-    """Return the Debian packages of this layer, with those of both PHP handlers."""
+    """Return the Debian packages of this layer."""
     acme_packages = ("dehydrated", "python3") if data.https == "acme" else ()
     has_wordpress = any(site.app.family == "wordpress" for site in data.sites)
     app_packages = ("php-imagick",) * has_wordpress  # Site Health asks for it
     app_packages += ("nftables", "msmtp")  # for a quiet site, and for mail
-    return tuple(dict.fromkeys((*data.apache_packages, *PHP_HANDLER_PACKAGES.values(), *app_packages, *acme_packages)))
+    return tuple(dict.fromkeys((*data.apache_packages, "php-fpm", *app_packages, *acme_packages)))
 
 
 def list_ports(data: Settings) -> Iterator[Port]:

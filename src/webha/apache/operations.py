@@ -32,10 +32,6 @@ def webroot(docroot: str) -> Commands:
     An existing symlink is left unchanged, because release changes update it (:mod:`webha_node.site.webroot`).
 
     + docroot: the directory on the volume that a new symlink points to
-
-    Example::
-
-        webroot(docroot="/var/www/html/drupal")
     """
     link = get_document_root(docroot)
     target = read_or_refuse(Webroot, f"cannot read {link}: check it with 'ls -ld' on this node", root=docroot)
@@ -51,8 +47,6 @@ def sites(
     protections: Mapping[str, str],
     modules: Iterable[str],
     health_port: int,
-    *,
-    check_only: bool = False,
 ) -> Commands:
     """Manage and enable Apache's virtual hosts, server-wide configuration files and modules.
 
@@ -64,7 +58,6 @@ def sites(
     + protections: the text of each file in conf-available, by name
     + modules: names of the modules to enable
     + health_port: port of the health check's virtual host on the loopback interface
-    + check_only: whether to validate the configuration without applying it
 
     Example::
 
@@ -103,10 +96,9 @@ def sites(
         )
         to_enable, to_disable = " ".join(sorted(desired)), " ".join(sorted(conflicting))
         yield build_validation_command(build_sites_validator(to_enable, to_disable, health_port), lines.encode())
-        if not check_only:
-            yield shell.build_script(
-                f'{APPLY_SHELL_FUNCTION}\napply /etc/apache2 "$1" "$2"', to_enable, to_disable, stdin=lines
-            )
+        yield shell.build_script(
+            f'{APPLY_SHELL_FUNCTION}\napply /etc/apache2 "$1" "$2"', to_enable, to_disable, stdin=lines
+        )
     else:
         host.noop("virtual hosts and modules are as set")
 
@@ -202,10 +194,6 @@ def assert_ready_for_pacemaker(health_port: int) -> Commands:
     This operation never changes anything.
 
     + health_port: port of the health check's virtual host on the loopback interface
-
-    Example::
-
-        assert_ready_for_pacemaker(health_port=8081)
     """
     server = host.get_fact(Apache, health_port=health_port)
     if server is None or not server.installed or "webha-health" not in server.sites:

@@ -5,7 +5,6 @@ from dataclasses import replace
 from typing import Any
 
 from webha.apache import limits, manifest, page_cache, quiet
-from webha.apache.handler import WebTier
 from webha.apache.site_php import build_site_php
 from webha.ground import render
 from webha.ground.manifest import get_drop_in_path
@@ -26,13 +25,13 @@ from webha_node.web.account import APACHE_ACCOUNT, Account
 _WEB_ONLY_SETTINGS = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")
 
 
-def render_php_settings(data: Settings, debian: int, *, is_fpm: bool = False) -> tuple[File, File]:
+def render_php_settings(data: Settings, debian: int) -> tuple[File, File]:
     """Return the node's php.ini additions for web requests and for the command line.
 
     They hold the site's settings, unless each site has an account and such files of its own.
     """
     web, cli = _render_ini_texts({} if data.has_site_accounts else _collect_ini_values(data))
-    return File(manifest.get_php_ini_path(debian, fpm=is_fpm), web), File(manifest.get_cli_ini_path(debian), cli)
+    return File(manifest.get_php_ini_path(debian), web), File(manifest.get_cli_ini_path(debian), cli)
 
 
 def render_site_php_settings(data: Settings) -> tuple[File, File]:
@@ -69,19 +68,17 @@ def _render_ini_texts(values: Mapping[str, Any]) -> tuple[str, str]:
     )
 
 
-def render_prepend_script(data: Settings, tier: WebTier, sizes: Sizes) -> File:
+def render_prepend_script(data: Settings, sizes: Sizes) -> File:
     """Return the script that limits the wait for a PHP worker and labels 503 responses."""
-    php = build_site_php(data, is_fpm=tier.is_fpm)
+    php = build_site_php(data)
     text = render.render(
         "apache/prepend.php.j2",
         php=php,
         overload_marker=str(get_overload_marker(php.account.label)),
-        queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32)
-        if tier.is_fpm
-        else 0,
+        queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32),
         workers=sizes.php_workers,
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
-        cache_seconds=tier.cache_seconds,
+        cache_seconds=data.page_cache_lifetime,
         marker=page_cache.MARKER_HEADER,
         header_rule_pattern=page_cache.HEADER_RULE_PATTERN,
         stall_socket=str(stall_probe.SOCKET_PATH),
@@ -101,7 +98,7 @@ def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:
     """Return the pools of the master for ``account``. With site accounts, Debian's master runs no site."""
     return render.render(
         "apache/fpm-pools.conf.j2",
-        php=replace(build_site_php(data, is_fpm=True), account=account),
+        php=replace(build_site_php(data), account=account),
         has_site=account == data.site.account,
         sizes=sizes,
         has_check_pages=bool(data.shared_sites),
@@ -115,8 +112,6 @@ def render_fpm_files(data: Settings, debian: int, sizes: Sizes) -> tuple[File, F
     return File(manifest.get_fpm_pools_path(debian), pools), File(get_drop_in_path(manifest.get_fpm_unit(debian)), unit)
 
 
-def render_versioned_php_files(data: Settings, debian: int, tier: WebTier, sizes: Sizes) -> tuple[File, ...]:
+def render_versioned_php_files(data: Settings, debian: int, sizes: Sizes) -> tuple[File, ...]:
     """Return the files whose paths contain the PHP version, for an upgrade to this Debian release."""
-    return *render_php_settings(data, debian, is_fpm=tier.is_fpm), *(
-        render_fpm_files(data, debian, sizes) if tier.is_fpm else ()
-    )
+    return *render_php_settings(data, debian), *render_fpm_files(data, debian, sizes)

@@ -82,10 +82,6 @@ def php_packages(
     + required: the packages, by what follows the version in their names
     + optional: packages to install together with the required ones, if apt has them
     + is_default: true for Debian's version, whose packages without a version number follow an upgrade of Debian
-
-    Example::
-
-        php_packages(version="8.5", required=["cli", "fpm", "soap"], optional=["apcu"])
     """
     prefix = "php" if is_default else f"php{version}"
     suffix_by_name = {f"{prefix}-{suffix}": suffix for suffix in to_tuple(required)}

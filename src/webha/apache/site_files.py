@@ -5,7 +5,6 @@ from dataclasses import asdict
 from posixpath import dirname
 
 from webha.apache import manifest, php, quiet, staging
-from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -31,12 +30,12 @@ _SESSION_CLEANUP = f"{UNIT_DIR}/phpsessionclean.service.d/webha.conf"
 _GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 
 
-def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]:
+def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
     """Return a site's PHP-FPM with its settings, and its mail command. Raises ValueError."""
     limits = choose_site_limits(data, sizes)
     site, sizes = data.site, sizes.for_site(data.site_name)
     label, folder, tmpfiles = site.name, site.account.config_dir, add_label(_TMPFILES, site.name)
-    site_php = build_site_php(data, is_fpm=True)
+    site_php = build_site_php(data)
     unit = render.render(
         "apache/site-fpm.service.j2",
         label=label,
@@ -63,7 +62,7 @@ def render_site_files(data: Settings, tier: WebTier, sizes: Sizes) -> list[File]
     launcher = render.render("apache/site-fpm.sh.j2", account=site.account, versions=PHP_VERSIONS)
     return [
         *php.render_site_php_settings(data),
-        php.render_prepend_script(data, tier, sizes),
+        php.render_prepend_script(data, sizes),
         *(staging.render_staging_files(site) if site.staging_of else render_mail_files(read_mail_settings(data), data)),
         *quiet.render_quiet_files(site),
         File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),

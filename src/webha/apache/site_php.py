@@ -16,17 +16,16 @@ from webha_node.web.account import Account
 class SitePhp:
     """A site's PHP: its account, unit, sockets and limits.
 
-    PHP runs inside Apache (mod_php), in Debian's PHP-FPM, or in a PHP-FPM of the site's own account. HAProxy can stand
-    between Apache and either PHP-FPM.
+    PHP runs in Debian's PHP-FPM, or in one of the site's own account. HAProxy can stand between Apache and either.
     """
 
     account: Account
-    is_fpm: bool
     proxy_socket: str | None  # None without HAProxy
     connections: int  # mod_proxy's limit for each Apache process
     body_limit: int  # in bytes; 0 means no limit
     request_timeout: int  # in seconds
 
+    wait_seconds: ClassVar = limits.FPM_WAIT_SECONDS
     long_headers: ClassVar = limits.LONG_HEADERS
     header_joint: ClassVar = limits.HEADER_JOINT
 
@@ -44,10 +43,8 @@ class SitePhp:
         return add_label(fpm.HEALTH_SOCKET, self.account.label)
 
     @property
-    def health_page_socket(self) -> str | None:
-        """The socket to which Apache sends the node's health checks, or None with mod_php."""
-        if not self.is_fpm:
-            return None
+    def health_page_socket(self) -> str:
+        """The socket to which Apache sends the node's health checks."""
         return proxy.HEALTH_SOCKET if self.proxy_socket else fpm.HEALTH_SOCKET
 
     @property
@@ -68,17 +65,11 @@ class SitePhp:
         """The path of the script that runs before each request."""
         return manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, self.account)
 
-    @property
-    def wait_seconds(self) -> int:
-        """The longest time that a request waits for a worker."""
-        return limits.FPM_WAIT_SECONDS if self.is_fpm else limits.MOD_PHP_WAIT_SECONDS
 
-
-def build_site_php(data: Settings, *, is_fpm: bool) -> SitePhp:
+def build_site_php(data: Settings) -> SitePhp:
     """Return the PHP of the site that ``data`` describes."""
     return SitePhp(
         account=data.site.account,
-        is_fpm=is_fpm,
         proxy_socket=proxy.get_socket_path(data.site_name) if data.has_php_proxy else None,
         # With client_limits, HAProxy limits a live site's waiting requests.
         connections=THREADS_PER_PROCESS

@@ -50,13 +50,7 @@ class SiteServiceState(JsonSerializable):
 
 
 class SiteServices(Probe[SiteServiceState]):
-    """The node's Unix accounts and the state of the sites' PHP-FPM masters, as a :class:`SiteServiceState`.
-
-    Example::
-
-        host.get_fact(SiteServices)
-        # SiteServiceState(users={"root": 0, ...}, site_accounts=("main", "shop"), due={"shop": "reload"}, ...)
-    """
+    """The node's Unix accounts and the state of the sites' PHP-FPM masters, as a :class:`SiteServiceState`."""
 
     def command(self) -> str:
         return probe.build_script(
@@ -115,10 +109,6 @@ def site_accounts(uids: Mapping[str, int]) -> Commands:
     """Ensure that each site has a Unix user and group, without a login. Refuses an ID that is taken.
 
     + uids: the ID for each site's name
-
-    Example::
-
-        site_accounts(uids={"main": 57412, "shop": 52546})
     """
     state = read_or_refuse(SiteServices, _UNREADABLE)
     if problems := find_account_problems(state, uids):
@@ -140,10 +130,6 @@ def remove_site_accounts(sites: Iterable[str] | None = None) -> Commands:
     """Remove Unix accounts that this project made for sites. Their files stay.
 
     + sites: the names of the sites; None for all
-
-    Example::
-
-        remove_site_accounts(sites=["shop"])
     """
     existing = read_or_refuse(SiteServices, _UNREADABLE).site_accounts
     users = [Account(site).user for site in existing if sites is None or site in sites]
@@ -155,12 +141,7 @@ def remove_site_accounts(sites: Iterable[str] | None = None) -> Commands:
 
 @operation()
 def site_masters() -> Commands:
-    """Ensure that each site's PHP-FPM is enabled, and runs its configuration. An invalid one is not loaded.
-
-    Example::
-
-        site_masters()
-    """
+    """Ensure that each site's PHP-FPM is enabled, and runs its configuration. An invalid one is not loaded."""
     due = read_or_refuse(SiteServices, _UNREADABLE).due
     if not due:
         host.noop("every site's PHP-FPM runs the configuration on disk")
@@ -171,12 +152,7 @@ def site_masters() -> Commands:
 
 @operation()
 def leave_web_group() -> Commands:
-    """Take the first site's user out of Apache's group, which it joined for the handover of its files.
-
-    Example::
-
-        leave_web_group()
-    """
+    """Take the first site's user out of Apache's group, which it joined for the handover of its files."""
     if not read_or_refuse(SiteServices, _UNREADABLE).is_first_site_in_web_group:
         host.noop("the first site has only its own group")
         return
@@ -194,10 +170,6 @@ def local_release(root: str) -> Commands:
     Its readiness waits only for the first site's code.
 
     + root: the site's folder on the volume
-
-    Example::
-
-        local_release(root="/var/www/html/drupal/.webha-further/shop")
     """
     if host.get_fact(Webroot, root=root) != root:
         host.noop("the code is on this node's disk")

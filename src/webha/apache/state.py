@@ -1,8 +1,8 @@
 """Apache's state on a node, and the modules and settings that it needs."""
 
 import re
-from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from webha.ground.conversions import JsonSerializable
@@ -10,13 +10,27 @@ from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.user_text import read_user_text
 
 APACHE_UNIT = "apache2.service"
-PREFORK_MPM, THREADED_MPMS = "mpm_prefork", frozenset({"mpm_event", "mpm_worker"})  # mod_php needs the prefork MPM
 _FPM_MODULES = ("mpm_event", "proxy", "proxy_fcgi", "http2")
+_MOD_PHP_DIRECTIVE = re.compile(r"^[ \t]*(php_(?:admin_)?(?:value|flag))\b", re.IGNORECASE | re.MULTILINE)
 _CACHE_MODULES = ("cache", "cache_socache", "socache_shmcb", "buffer", "filter")
 
 _ACCESS_MODULES = ("alias", "setenvif", "env")  # enabled by default in Debian
 
 RESOURCE_AGENT_PATH = "/usr/lib/ocf/resource.d/webha/apache"  # this project's resource agent, ocf:webha:apache
+
+
+@dataclass(frozen=True)
+class WebNode(JsonSerializable):
+    """The sites and the PHP services that one node is configured for."""
+
+    is_deployed: bool = False  # the Apache step has written its virtual hosts
+    is_running: bool = False  # Apache is running
+    stale_fpm: tuple[str, ...] = ()  # PHP versions whose FPM configuration is newer than its last start or reload
+    sites: tuple[str, ...] = ()  # the sites that have their own account and configuration
+    cached_sites: tuple[str, ...] = ()  # the sites that have an object cache
+    has_php_proxy: bool = False
+    chosen_php: Mapping[str, str] = field(default_factory=dict)  # by site, the version that its PHP-FPM starts with
+    running_php: Mapping[str, str] = field(default_factory=dict)  # by site, the version of its running PHP-FPM
 
 
 @dataclass(frozen=True)
@@ -76,27 +90,18 @@ def parse_running_mpm(status: str) -> str | None:
 
 
 def list_required_modules(
-    requested: Iterable[str],
-    debian: int,
-    *,
-    encrypted: bool = False,
-    fpm: bool = False,
-    cached: bool = False,
-    proxied: bool = False,
+    requested: Iterable[str], *, encrypted: bool = False, cached: bool = False, proxied: bool = False
 ) -> tuple[str, ...]:
-    """Return the ``requested`` modules plus those that the access rules, PHP and enabled features need."""
-    php = _FPM_MODULES if fpm else (PREFORK_MPM, f"php{PHP_VERSIONS[debian]}")
+    """Return the ``requested`` modules plus those that the access rules, PHP-FPM and enabled features need."""
     features = ("ssl",) * encrypted + _CACHE_MODULES * cached + ("remoteip",) * proxied
-    return tuple(dict.fromkeys((*requested, *_ACCESS_MODULES, *php, *features)))
+    return tuple(dict.fromkeys((*requested, *_ACCESS_MODULES, *_FPM_MODULES, *features)))
 
 
 def find_conflicting_modules(desired: Collection[str]) -> frozenset[str]:
-    """Return the modules that cannot be enabled beside the ``desired`` MPM."""
-    if PREFORK_MPM in desired:
-        return THREADED_MPMS.difference(desired)
-    if "mpm_event" in desired:
-        return frozenset({PREFORK_MPM, "mpm_worker", *(f"php{version}" for version in PHP_VERSIONS.values())})
-    return frozenset()
+    """Return the modules that cannot be enabled beside the event MPM, if that is among the ``desired`` ones."""
+    if "mpm_event" not in desired:
+        return frozenset()
+    return frozenset({"mpm_prefork", "mpm_worker", *(f"php{version}" for version in PHP_VERSIONS.values())})
 
 
 def parse_start_time(status: str, now: float) -> float | None:
@@ -112,13 +117,19 @@ def parse_start_time(status: str, now: float) -> float | None:
 def read_owner_rules(path: str | None) -> str:
     """Read the owner's rules for the site's virtual hosts from a file on the control machine.
 
-    Returns an empty string if ``path`` is None. Raises ValueError if the file cannot be read.
+    Returns an empty string if ``path`` is None. Raises ValueError if the file cannot be read, or needs mod_php.
     """
     if path is None:
         return ""
     try:
-        return read_user_text(Path(path).expanduser()).rstrip()
+        rules = read_user_text(Path(path).expanduser()).rstrip()
     except OSError as error:
         raise ValueError(
             f"{path} (apache_rules): cannot be read on this machine ({error}): correct the path"
         ) from error
+    if match := _MOD_PHP_DIRECTIVE.search(rules):
+        line = rules.count("\n", 0, match.start()) + 1
+        raise ValueError(
+            f"{path}, line {line} (apache_rules): {match[1]} does not work with PHP-FPM. Move the value to php_settings"
+        )
+    return rules

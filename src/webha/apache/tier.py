@@ -1,23 +1,52 @@
-"""Determine the cluster's PHP handler and page cache settings while a task is prepared."""
+"""Compare the settings with the sites and the PHP services that the nodes have, while a task is prepared."""
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
 
 from webha.apache.facts import WebConfiguration
-from webha.apache.handler import WebTier, choose_web_tier
 from webha.apache.site_services import SiteServices
-from webha.apache.state import read_owner_rules
+from webha.apache.state import WebNode
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.problem import DEPLOY_HINT
 from webha.run import context, survey
 from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
+from webha_node.system.hints import TaskHint
 
 
-def read_web_tier(data: Settings) -> WebTier:
-    """Return the desired PHP handler and page cache settings.
+@dataclass(frozen=True)
+class Removals:
+    """What is set up on a node, but is no longer in the settings."""
 
-    Stops the run before any change if the settings conflict.
-    """
-    rules = context.call_or_abort(read_owner_rules, data.apache_rules)
-    return context.call_or_abort(choose_web_tier, survey.query_all_nodes(WebConfiguration()), data, rules)
+    sites: tuple[str, ...] = ()
+    unsaved_sites: tuple[str, ...] = ()  # those on most nodes; the others were saved while a node was down
+    has_proxy: bool = False
+
+
+def find_removals(nodes: Mapping[str, WebNode | None], data: Settings) -> Removals:
+    """Return what a deploy takes off the nodes. Raises ValueError if that is unknown or impossible."""
+    if unknown := [name for name, node in nodes.items() if node is None]:
+        raise ValueError(f"cannot read Apache's configuration on {', '.join(unknown)}; run {TaskHint('status')}")
+    known = [node for node in nodes.values() if node is not None]
+    node_counts = Counter(site for node in known for site in node.sites)
+    if node_counts and not data.has_site_accounts:
+        raise ValueError(
+            f"further_sites is None, but the sites on this cluster ({', '.join(sorted(node_counts))}) have accounts "
+            "of their own: put the setting back, or set further_sites = {} to serve only the first site"
+        )
+    sites = tuple(sorted(node_counts.keys() - data.by_site.keys()))
+    deployed_count = sum(node.is_deployed for node in known)
+    return Removals(
+        sites=sites,
+        unsaved_sites=tuple(site for site in sites if 2 * node_counts[site] >= deployed_count),
+        has_proxy=not data.has_php_proxy and any(node.has_php_proxy for node in known),
+    )
+
+
+def read_removals(data: Settings) -> Removals:
+    """Query all nodes for :func:`find_removals`, and stop the run before any change if it fails."""
+    return context.call_or_abort(find_removals, survey.query_all_nodes(WebConfiguration()), data)
 
 
 def list_deployed_caches() -> list[str]:
@@ -42,7 +71,7 @@ def require_site_services(data: Settings) -> None:
     problems = []
     site, advice = data.site_name, f"run {DEPLOY_HINT}, which includes the step apache"
     for name, node in survey.query_all_nodes(WebConfiguration()).items():
-        if node is None or node.handler is None:  # without Apache, the node serves nothing that could break
+        if node is None or not node.is_deployed:  # without Apache, the node serves nothing that could break
             continue
         if data.has_site_accounts and site not in node.sites:
             problems.append(f"{name}: the site {site} has no account and PHP-FPM yet: {advice}")
@@ -59,7 +88,7 @@ def require_deployed_php(data: Settings) -> None:
         return
     default = PHP_VERSIONS[context.get_debian_release()]
     for name, node in survey.query_all_nodes(WebConfiguration()).items():
-        deployed = node.chosen_php.get(data.site_name, default) if node and node.handler else data.php_version
+        deployed = node.chosen_php.get(data.site_name, default) if node and node.is_deployed else data.php_version
         if deployed != data.php_version:
             refuse_run(
                 f"{name}: the site {data.site_name} has PHP {deployed}, but its php_version is {data.php_version}: "

@@ -6,7 +6,6 @@ from typing import Any
 
 from webha.apache import host_values, manifest, page_cache, state
 from webha.apache.facts import SERVER_CONF
-from webha.apache.handler import WebTier
 from webha.apache.networks import format_networks
 from webha.apache.site_php import build_site_php
 from webha.ground import render
@@ -22,13 +21,7 @@ from webha_node.site.webroot import get_document_root
 
 
 def build_sites_arguments(
-    data: Settings,
-    nodes: Sequence[Node],
-    tier: WebTier,
-    sizes: Sizes,
-    *,
-    debian: int,
-    custom_chain: Sequence[certificates.Certificate],
+    data: Settings, nodes: Sequence[Node], sizes: Sizes, custom_chain: Sequence[certificates.Certificate]
 ) -> dict[str, Any]:
     """Return the arguments of :func:`webha.apache.operations.sites`.
 
@@ -38,17 +31,15 @@ def build_sites_arguments(
     contents: dict[str, str] = {}
     protections: dict[str, str] = {}
     for settings in data.by_site.values():
-        contents |= _render_virtual_hosts(settings, nodes, tier, custom_chain)
-        protections |= render_server_configuration(settings, tier, sizes)
+        contents |= _render_virtual_hosts(settings, nodes, custom_chain)
+        protections |= render_server_configuration(settings, sizes)
     return {
         "contents": contents,
         "protections": protections,
         "modules": state.list_required_modules(
             data.apache_modules,
-            debian,
             encrypted=data.https != "off",
-            fpm=tier.is_fpm,
-            cached=tier.cache_seconds > 0,
+            cached=data.page_cache_lifetime > 0,
             proxied=bool(data.trusted_proxies),
         ),
         "health_port": data.health_port,
@@ -56,19 +47,19 @@ def build_sites_arguments(
 
 
 def _render_virtual_hosts(
-    data: Settings, nodes: Sequence[Node], tier: WebTier, custom_chain: Sequence[certificates.Certificate]
+    data: Settings, nodes: Sequence[Node], custom_chain: Sequence[certificates.Certificate]
 ) -> dict[str, str]:
     """Return a site's virtual hosts by name. The first site's include those of the health check."""
     rules = call_or_abort(state.read_owner_rules, data.apache_rules)
-    php = build_site_php(data, is_fpm=tier.is_fpm)
+    php = build_site_php(data)
     site = render.render(
         "apache/webha.conf.j2",
         site=host_values.build_virtual_host(data, nodes, rules),
-        folders=host_values.build_folders(data, tier, rules),
+        folders=host_values.build_folders(data, rules),
         https=call_or_abort(host_values.build_https, data, custom_chain),
         routing=host_values.build_routing(data, nodes, get_current_node(nodes).address),
         php=php,
-        cache=page_cache.build_page_cache(data, tier.cache_seconds, rules),
+        cache=page_cache.build_page_cache(data, data.page_cache_lifetime, rules),
     )
     if data.site.further_name:
         return {data.site.get_path("webha"): site}
@@ -85,13 +76,12 @@ def _render_virtual_hosts(
     return {"webha": site, "webha-health": health}
 
 
-def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> dict[str, str]:
+def render_server_configuration(data: Settings, sizes: Sizes) -> dict[str, str]:
     """Return the server-wide configuration files by name. A further site has only its protection."""
     server = render.render(
         "apache/webha-server.conf.j2",
-        tier=tier,
         sizes=sizes,
-        php=build_site_php(data, is_fpm=tier.is_fpm),
+        php=build_site_php(data),
         threads_per_process=THREADS_PER_PROCESS,
     )
     webroot = str(get_document_root(data.site.root))
@@ -104,7 +94,6 @@ def render_server_configuration(data: Settings, tier: WebTier, sizes: Sizes) -> 
         },
         app=data.site.app.family,
         core=data.site.app.core_dir,
-        applies_htaccess=tier.htaccess == "all",
         code_directives=htaccess.CODE_DIRECTIVES,
         unread_folders=dict.fromkeys((*htaccess.UNREAD_DIRS, ".webha-*", data.site.app.shared)),
         writable_folders=host_values.list_writable_folders(data),

@@ -30,11 +30,6 @@ class RestorePoints(Probe[BackupState]):
 
     + root: the docroot, where the volume is mounted
     + target: the location of the repository (``backup_target``)
-
-    Example::
-
-        host.get_fact(RestorePoints, root="/var/www/html/drupal", target="/mnt/backup/webha")
-        # BackupState(last=LastBackup(point="4f2a9c1b", ...), failed=None, target="repository", full=12, ...)
     """
 
     statuses: ClassVar = {"writable": (1,), "installed": (1,)}
@@ -126,11 +121,6 @@ class RepositoryListing(Probe[Listing]):
     Returns a :class:`webha.backup.listing.Listing` and needs root. It is empty if the repository cannot be opened.
 
     + until: a time in the node's time zone, to convert into seconds since the epoch
-
-    Example::
-
-        host.get_fact(RepositoryListing)
-        # Listing(target="/mnt/backup/webha", points=(RestorePoint(id="4f2a9c1b", ...),), until=None)
     """
 
     statuses: ClassVar = {"snapshots": ANY_EXIT_STATUS, "until": (1,)}

@@ -40,11 +40,6 @@ class LocalRepository(Probe[tuple[str, ...]]):
     """Those of these paths that exist: the repository's folder, its config, and the configs that a reset has kept.
 
     + folder: the repository's folder on the volume
-
-    Example::
-
-        host.get_fact(LocalRepository, folder="/var/www/html/drupal/.webha-backup/repository")
-        # ("/var/backups/webha/20270105T093000Z/config",)
     """
 
     def command(self, folder: str) -> str:
@@ -62,10 +57,6 @@ def local_repository_folder(folder: str, password: str, nodes: Iterable[str]) ->
     + folder: the repository's folder
     + password: the repository's password; a kept repository that has another one stays where it is
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        local_repository_folder(folder=settings.repository, password=password, nodes=["web1", "web2", "web3"])
     """
     paths = read_or_refuse(LocalRepository, f"cannot read the volume: run {TaskHint('status')}", folder=folder)
     kept = sorted((path.removesuffix("/config") for path in paths if path.startswith(KEPT_DIR)), reverse=True)
@@ -99,10 +90,6 @@ def first_restore_point(target: str, nodes: Iterable[str], where: Site, *, is_lo
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
     + is_local: whether the repository is on the volume
-
-    Example::
-
-        first_restore_point(target="/mnt/backup", nodes=["web1", "web2", "web3"], where=settings.site, is_local=False)
     """
     state = host.get_fact(RestorePoints, root=where.root, target=target)
     site = host.get_fact(SiteInstallation, **where.storage)
@@ -132,10 +119,6 @@ def save_before_reset(sites: Sequence[Site], nodes: Sequence[str], erased_reposi
     + sites: the sites whose data a reset is about to erase
     + nodes: names of all nodes in the cluster
     + erased_repository: the repository's folder if the reset erases that too; each node then keeps a copy
-
-    Example::
-
-        save_before_reset(sites=settings.sites, nodes=["web1", "web2", "web3"], erased_repository=None)
     """
     all_nodes, copy = NodeRunner(_TIMEOUT_SECONDS), f"{KEPT_DIR}/{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
 
@@ -168,10 +151,6 @@ def save_removed_site(site: Site, nodes: Iterable[str], *, drops_mail: bool = Fa
     + site: the site
     + nodes: names of all nodes in the cluster
     + drops_mail: go on although the site has unsent mail, which no restore point holds
-
-    Example::
-
-        save_removed_site(site=settings.locate_further_site("shop"), nodes=["web1", "web2", "web3"])
     """
 
     def save_site() -> None:

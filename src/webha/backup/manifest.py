@@ -11,7 +11,6 @@ from webha_node.backup.repository import ENVIRONMENT_FILE as _ENVIRONMENT
 from webha_node.backup.staging import (
     BACKUP_WORK_DIR,
     CHECKSUM_CACHE_FILE,
-    FORMER_CHECKSUM_CACHE_FILE,
     STAGING_DIR,
     STAGING_LOCK_FILE,
 )
@@ -53,10 +52,7 @@ def build_site_part(name: str) -> Component:
     services = (add_label(BACKUP_SERVICE, name), add_label(DRILL_SERVICE, name))
     return Component(
         f"backup timers of the site {name}",
-        files=tuple(
-            str(add_label(path, name))
-            for path in (STAGING_DIR, STAGING_LOCK_FILE, CHECKSUM_CACHE_FILE, FORMER_CHECKSUM_CACHE_FILE)
-        ),
+        files=tuple(str(add_label(path, name)) for path in (STAGING_DIR, STAGING_LOCK_FILE, CHECKSUM_CACHE_FILE)),
         units=(add_label(BACKUP_TIMER, name), add_label(DRILL_TIMER, name)),
         companions=services,
         stop=f"systemctl stop {' '.join(services)} 2>/dev/null || :",

@@ -62,10 +62,6 @@ def disable_backups(parts: Iterable[Component], why: str) -> Commands:
 
     + parts: the parts of the backup manifest to remove
     + why: the message to show if there is nothing to remove
-
-    Example::
-
-        disable_backups(parts=manifest.PARTS, why="backups are turned off")
     """
     installed_parts = []
     for part in parts:
@@ -97,15 +93,6 @@ def restic_repository(target: str, nodes: Iterable[str], where: Site, password: 
     + where: the site's docroot, virtual IP, database and database user
     + password: where the user can find the repository's password (not the password itself); shown once
     + second: an additional password that must also open the repository, or empty for none
-
-    Example::
-
-        restic_repository(
-            target="/mnt/backup/webha",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-            password="secrets/backup_password",
-        )
     """
     states = get_fact_from_hosts(RestorePoints, nodes, root=where.root, target=target)
     verdict = decisions.decide_repository_init(states, target, _get_site_fact(where))
@@ -164,14 +151,6 @@ def create_backup(
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
     + further_databases: the databases that have restore points of their own
-
-    Example::
-
-        create_backup(
-            target="/mnt/backup/webha",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-        )
     """
     names = list(nodes)
     if target is None:
@@ -221,18 +200,6 @@ def restore_backup(
     + before: whether to save an existing site as a restore point first
     + cluster: the cluster's name, shown in the request for confirmation
     + binlog: whether the nodes keep binary logs, which are then saved before a restore with ``until``
-
-    Example::
-
-        restore_backup(
-            wish={"point": "latest", "part": "database"},
-            target="/mnt/backup/webha",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-            confirmed=True,
-            before=True,
-            cluster="hacloud",
-        )
     """
     if target is None:
         raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
@@ -301,10 +268,6 @@ def require_restore_points(sites: Iterable[Site], until: str = "") -> Commands:
 
     + sites: the sites to restore
     + until: the time that the restore points must precede, if any
-
-    Example::
-
-        require_restore_points(sites=[Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal")])
     """
     for site in sites:
         yield build_program_call(protocol.CheckRestorePoint(until), site.root)
@@ -318,13 +281,6 @@ def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
 
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
-
-    Example::
-
-        clear_site_caches(
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     active_node = _find_active_node(volumes)
@@ -341,14 +297,6 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     + target: the location of the repository (``backup_target``); the operation fails if it is None
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
-
-    Example::
-
-        run_restore_drill(
-            target="/mnt/backup/webha",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-        )
     """
     if target is None:
         raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)

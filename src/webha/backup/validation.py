@@ -47,15 +47,6 @@ def validate_target(target: str, credentials: Sequence[File], nodes: Iterable[st
     + credentials: restic's environment file, and the files that it names
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
-
-    Example::
-
-        validate_target(
-            target="/mnt/backup/webha",
-            credentials=files.build_credential_files("/mnt/backup/webha", None),
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-        )
     """
     names = list(nodes)
     if not _has_other_credentials(names, credentials):

@@ -8,8 +8,9 @@ import click
 
 from webha.cli import check, console, project, pull, tasks
 from webha.settings.descriptions import read_descriptions
-from webha.settings.names import get_preferred_name
+from webha.settings.retired import RETIRED_SETTINGS, describe_retired_setting
 from webha.settings.schema import VALIDATORS, Settings
+from webha.settings.topics import COMMON_SETTINGS, INTERNAL_SETTINGS, LISTED_SETTINGS
 from webha_node.system import task_commands
 from webha_node.system.hints import HintStyle, use_style
 
@@ -55,23 +56,32 @@ def settings(word: str) -> None:
     To change a setting, write it into group_data/all.py and run 'webha deploy'.
     """
     if not word:
-        click.echo(textwrap.fill(", ".join(map(get_preferred_name, VALIDATORS)), 100))
+        _list_settings()
         return
-    keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in f"{key} {get_preferred_name(key)}"]
+    if word in RETIRED_SETTINGS:
+        raise click.BadParameter(describe_retired_setting(word))
+    keys = [key for key in VALIDATORS if word.lower().replace("-", "_") in key]
     if not keys and word.lower().startswith("staging"):
         keys = ["further_sites"]
     if not keys:
-        similar = get_close_matches(word.lower(), [*map(get_preferred_name, VALIDATORS)])
+        similar = get_close_matches(word.lower(), VALIDATORS)
         suggestion = f" (did you mean {' or '.join(similar)}?)" if similar else ""
         raise click.BadParameter(f"no setting has {word!r} in its name{suggestion}; 'webha settings' lists them all")
     for key in keys:
         default = getattr(Settings, key)
-        click.echo(f"{get_preferred_name(key)} (default: {pformat(default, width=100, sort_dicts=False)})")
-        description = read_descriptions()[key]
-        if get_preferred_name(key) != key:
-            description += f" Its other name is {key}."
-        click.echo(textwrap.fill(description, 100, initial_indent="    ", subsequent_indent="    "))
+        click.echo(f"{key} (default: {pformat(default, width=100, sort_dicts=False)})")
+        click.echo(_format_paragraph(read_descriptions()[key]))
     click.echo("\nThis command shows only defaults. Your own values are in group_data/all.py.")
+
+
+def _list_settings() -> None:
+    others = [key for key in VALIDATORS if key not in LISTED_SETTINGS]
+    for title, keys in {**COMMON_SETTINGS, "Other settings": others, "Internals": INTERNAL_SETTINGS}.items():
+        click.echo(f"{title}:\n{_format_paragraph(', '.join(keys))}")
+
+
+def _format_paragraph(text: str) -> str:
+    return textwrap.fill(text, 100, initial_indent="    ", subsequent_indent="    ")
 
 
 cli.add_command(check.check)

@@ -233,5 +233,7 @@ def refresh(directory: Path) -> None:
     click.echo(f"{len(result.written)} files updated, {len(result.removed)} removed.")
     for name, new_name in result.edited.items():
         click.echo(f"{name} has your changes and was kept. Compare it with {new_name}.")
+    for line in folder_refresh.describe_retired_lines(directory):
+        click.echo(line)
     if result.written:
         click.echo("'webha deploy' shows what this version changes on the cluster.")

@@ -173,10 +173,6 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration
-
-    Example::
-
-        trusted_floating_ip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     project = _query_project_cached(cloud_name, wanted, wanted.security_group is not None)
     try:
@@ -196,10 +192,6 @@ def remove_previous_vip(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration, with the current virtual IP
-
-    Example::
-
-        remove_previous_vip(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     yield from _apply_plan(
         removal.plan_previous_vip_removal, cloud_name, wanted, "nothing is left of a former virtual IP"
@@ -214,9 +206,5 @@ def remove_cloud_resources(cloud_name: str, wanted: DesiredCloud) -> Commands:
 
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the cluster's OpenStack configuration, which determines the tags
-
-    Example::
-
-        remove_cloud_resources(cloud_name="production", wanted=build_desired_cloud(settings, nodes))
     """
     yield from _apply_plan(removal.plan_full_removal, cloud_name, wanted, "nothing to remove", groups=True)

@@ -17,10 +17,6 @@ def lift_bans(is_settled: Callable[[behind.Ban], bool]) -> Commands:
     """Remove constraints that keep the virtual IP off nodes that were down during a command. Run this on one node only.
 
     + is_settled: whether this run has made up for a ban's reason
-
-    Example::
-
-        lift_bans(is_settled=lambda ban: ban.node == "web3")
     """
     bans = list(filter(is_settled, _read_bans()))
     if not bans:

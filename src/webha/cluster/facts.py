@@ -126,11 +126,6 @@ class SitePage(Probe[state.PageResponse]):
     """The HTTP response that this node gets from a URL; the status is 0 after a 15 s timeout.
 
     + url: URL to request
-
-    Example::
-
-        host.get_fact(SitePage, url="http://192.0.2.10/")
-        # PageResponse(status=200, site="hacloud", state="")
     """
 
     def command(self, url: str) -> str:

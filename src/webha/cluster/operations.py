@@ -47,10 +47,6 @@ def remove_default_cluster(cluster_name: str, nodes: Iterable[str]) -> Commands:
 
     + cluster_name: name of the managed cluster
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        remove_default_cluster(cluster_name="hacloud", nodes=["web1", "web2", "web3"])
     """
     peers = get_fact_from_hosts(Cluster, nodes)
     verdict = decisions.classify_existing_cluster(peers[host.name], cluster_name, peers)
@@ -117,10 +113,6 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None
     knet). An interrupted run leaves a key on disk that is not in use; the next run replaces it with another new key.
 
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        rotate_authkey(nodes=["web1", "web2", "web3"])
     """
     names, local_name = to_tuple(nodes), host.name
     peers = get_fact_from_hosts(Cluster, names)
@@ -226,10 +218,6 @@ def initial_cib() -> Commands:
 
     With an empty CIB, the first transition fails because there is no fencing device. Pacemaker 3.0's scheduler then
     logs "Configuration errors found" at every transition until it is restarted. Does nothing if the node has a CIB.
-
-    Example::
-
-        initial_cib()
     """
     peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker")
     if peer.has_cib or peer.pacemaker == "active":
@@ -255,10 +243,6 @@ def remove_departed_nodes(nodes: Iterable[str]) -> Commands:
     Run it on every node, because each has its own node cache (crm_node(8), --remove).
 
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        remove_departed_nodes(nodes=["web1", "web2", "web3"])
     """
     departed = decisions.find_departed_nodes(host.get_fact(Cluster), to_tuple(nodes))
     if not departed:

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from webha.console.ssh import InvalidSetupError, Login, UnsupportedNodeError
 from webha.run.user_files import describe_file_problem, find_data_files
 from webha.settings import conflicts, schema
-from webha.settings.names import resolve_aliases, resolve_inventory_aliases
 
 _PYINFRA_ONLY_DATA = ("ssh_password", "_sudo_password", "_doas", "_su_user")
 
@@ -39,11 +38,10 @@ def load_cluster(inventory_file: str, assignments: Sequence[str]) -> Cluster:
     # Imported late, because importing pyinfra would slow down every other command.
     from webha.run.pyinfra_patches import load_inventory  # noqa: PLC0415
 
-    texts = resolve_aliases(dict(assignment.split("=", 1) for assignment in assignments))
+    texts = dict(assignment.split("=", 1) for assignment in assignments)
     if mistakes := list(filter(None, map(describe_file_problem, find_data_files(inventory_file, ())))):
         raise InvalidSetupError("; ".join(mistakes))
     inventory, overrides = load_inventory(inventory_file, texts)
-    resolve_inventory_aliases(inventory)
     group = next((host.data.get("nodes_group") for host in inventory), None) or schema.Settings.nodes_group
     # pyinfra's host data has no type annotations.
     logins = [Login(host.name, host.data.dict()) for host in inventory.get_group(group, [])]  # type: ignore[no-untyped-call]

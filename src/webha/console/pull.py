@@ -13,7 +13,7 @@ from typing import Any
 from webha.console import ssh
 from webha.console.cluster import Cluster
 from webha.console.repository import RepositoryReader
-from webha.deployment import fetched_secrets, live_secrets, node_files, rebuild, record
+from webha.deployment import fetched_secrets, live_secrets, migrations, node_files, rebuild, record
 from webha.deployment import values as flat
 from webha.deployment.record import Record
 from webha.deployment.secret_check import merge_node_secrets
@@ -94,7 +94,7 @@ def pull_from_repository(
             "version 0.6.0 on. Create the folder with webha init, enter the settings, and run webha restore "
             "(docs/rebuild.md)"
         )
-    plan = rebuild.plan_folder(found, given, nodes)
+    plan = rebuild.plan_folder(migrations.migrate_record(found), given, nodes)
     confirm([f"From the restore point {points[-1].id} of {points[-1].utc_time}.", *rebuild.describe_plan(plan)])
     tasks = _fetch_salts(reader, points, plan.settings)
     rebuild.write_folder(plan, ssh_user)
@@ -125,7 +125,7 @@ def _describe_settings(cluster: Cluster, newest: Record) -> list[str]:
         author = f" (changed by {newest.authors[path]})" if path in newest.authors else ""
         deployed = flat.format_value(newest.values, path)
         local = flat.format_value(own, path)
-        lines.append(f"    {flat.format_path(path)}: {local} here, {deployed} on the cluster{author}")
+        lines.append(f"    {path}: {local} here, {deployed} on the cluster{author}")
     if not lines:
         return ["The inventory and the settings are the deployed ones."]
     return ["These settings differ, and were left as they are:", *lines]

@@ -16,7 +16,7 @@ from webha_node.system.vip import VIP_RESOURCE
 
 # A deploy skips these steps, because they restart daemons whose majority is needed, or set up all nodes together.
 _CLUSTER_STEPS = {"cluster": "Corosync or Pacemaker", "gluster": "Gluster", "fencing": "fencing"}
-_OTHER_KEYS = {"address": "the cluster's members", "php_handler": "Apache on each node in turn"}
+_OTHER_KEYS = {"address": "the cluster's members"}
 _EXIT_NO_SUCH_OBJECT = 105  # crm_error(8)
 
 
@@ -28,7 +28,7 @@ def describe_refused_changes(paths: Iterable[str], absent: Collection[str]) -> l
         subject = next((_CLUSTER_STEPS[step] for step in steps if step in _CLUSTER_STEPS), None)
         if subject := "MariaDB" if steps[:1] == ["galera"] else subject or _OTHER_KEYS.get(flat.get_key(path)):
             messages.append(
-                f"{flat.format_path(path)} changes {subject}, which is not safe without {' and '.join(absent)}: set it "
+                f"{path} changes {subject}, which is not safe without {' and '.join(absent)}: set it "
                 f"back for now, or first repair the cluster ({TaskHint('status')})"
             )
     return messages

@@ -45,7 +45,7 @@ class Comparison:
         old, new = flat.format_value(self.record.values, path), flat.format_value(self.folder, path)
         if old == new:
             new = "another hidden part"
-        text = f"{flat.format_path(path)}: {old} -> {new}"
+        text = f"{path}: {old} -> {new}"
         author = self.find_replacement(path)
         return f"{text} (this undoes a change by {author})" if author else text
 
@@ -213,17 +213,28 @@ def describe_outdated_cluster(recorded_version: str, program_versions: Collectio
     )
 
 
+def describe_removed_mode(node_names: Collection[str]) -> str:
+    """Give the steps by which nodes with mod_php or ``htaccess = "access"`` leave it, or return an empty string."""
+    if not node_names:
+        return ""
+    return (
+        f'Apache on {", ".join(node_names)} uses mod_php or htaccess = "access", which this version of pyinfra-webha '
+        f"no longer has. In your clone of the package, run 'git checkout {MINIMUM_COMMIT} && pip install .'. In this "
+        'folder, set php_handler = "fpm", htaccess = "all" and site_code = "local", and run \'webha refresh\', '
+        "'webha update' and 'webha deploy'. Then install this version again, and run 'webha refresh' and "
+        "'webha deploy' (docs/upgrade-webha.md)"
+    )
+
+
 def describe_risks(risks: Mapping[str, str]) -> list[str]:
-    lines = [
-        f"undoing another folder's change of {flat.format_path(path)} would {risk}" for path, risk in risks.items()
-    ]
+    lines = [f"undoing another folder's change of {path} would {risk}" for path, risk in risks.items()]
     return [*lines, describe_way_out(risks)]
 
 
 def describe_way_out(outdated: Collection[str]) -> str:
     advice = (
         "If this folder is out of date, update it, for example with git pull. If you do want to go back, add "
-        f"{OptionHint('revert', ','.join(map(flat.format_path, outdated)))}"
+        f"{OptionHint('revert', ','.join(outdated))}"
     )
     # The record cannot tell a folder that has never had a node from one whose owner has removed that node.
     if any(flat.get_key(path) == "address" for path in outdated):

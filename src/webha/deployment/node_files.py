@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from webha.backup.manifest import ENVIRONMENT_PATH
-from webha.deployment import record
+from webha.deployment import migrations, record
 from webha.ground import probe
 from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.scripts import load_script
@@ -24,6 +24,11 @@ _SKIP_WITHOUT_ROOT = '[ "$(id -u)" = 0 ] || exit 0'
 _VERSION_COMMAND = (
     f"[ ! -r {NODE_ARCHIVE} ] || sed -n '3{{s/^{VERSION_PREFIX}//p;q}}' {NODE_ARCHIVE} | grep . || echo 0"
 )
+# 0.7.0 names its PHP handler and its .htaccess mode in this file, and has a marker while it switches the handler.
+_REMOVED_MODES_COMMAND = (
+    "grep -shE '^# (php_handler = mod_php|htaccess = access)$' /etc/apache2/conf-available/webha-server.conf; "
+    "[ ! -e /var/lib/webha/php-switch ] || echo switching"
+)
 
 
 @dataclass(frozen=True)
@@ -33,6 +38,7 @@ class NodeDeployment:
     record: record.Record | None
     version: str
     backup_target: str
+    has_removed_mode: bool = False
 
 
 def _build_print_command(paths: Iterable[str]) -> str:
@@ -46,6 +52,7 @@ def build_files_query(paths: Iterable[str]) -> str:
 DEPLOYMENT_QUERY = probe.build_script(
     {
         "program version": _VERSION_COMMAND,
+        "removed modes": _REMOVED_MODES_COMMAND,
         "backup target": f"sed -n 's/^RESTIC_REPOSITORY=//p' {ENVIRONMENT_PATH} 2>/dev/null",
         "private files": _build_print_command(RECORD_PATHS),
     }
@@ -69,7 +76,13 @@ def parse_deployment(output: str) -> NodeDeployment:
     answers = probe.parse_answers(output.splitlines())
     texts = {path.rpartition("/")[2]: text for path, text in parse_files(output).items()}
     target = "".join(shlex.split(answers["backup target"].text))
-    return NodeDeployment(record.parse_files(texts), answers["program version"].text.strip(), target)
+    stored = record.parse_files(texts)
+    return NodeDeployment(
+        record=stored and migrations.migrate_record(stored),
+        version=answers["program version"].text.strip(),
+        backup_target=target,
+        has_removed_mode=bool(answers["removed modes"].lines),
+    )
 
 
 def encode_record(new_record: record.Record) -> str:

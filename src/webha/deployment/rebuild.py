@@ -138,7 +138,7 @@ def describe_plan(plan: FolderPlan) -> list[str]:
             settings.append(f"    {path} = {value!r}")
         elif path != flat.SITES:
             group = destinations if flat.has_key(path, _DESTINATION_KEYS) else settings
-            group.append(f"    {flat.format_path(path)} = {flat.format_value(plan.values, path)}")
+            group.append(f"    {path} = {flat.format_value(plan.values, path)}")
     return [line for heading, lines in groups.items() if lines for line in (heading, *lines)]
 
 

@@ -14,6 +14,7 @@ from webha_node.system.lock import INVALID_LOCK_ERRORS, sanitize_for_display
 
 PRIVATE_FILE_NAME = "deployment-private.json"  # unlike the other two, it is not in the restore points
 FILE_NAMES = (PRIVATE_FILE_NAME, OWNER_FILES_FILE_NAME, DEPLOYMENT_FILE_NAME)  # in the order of writing
+FORMAT = 2  # the first format had no number; see webha.deployment.migrations
 _MAX_HISTORY = 50  # former values of one setting
 
 
@@ -56,6 +57,7 @@ class Record:
     history: Mapping[str, History] = field(default_factory=dict)  # by path, or by a secret's name
     pending: Mapping[str, str] = field(default_factory=dict)  # digests of the values that a run has begun to apply
     progress: Mapping[str, Progress] = field(default_factory=dict)  # by path
+    format: int = FORMAT
 
     def find_replacement(self, path: str, values: Values, reader: Author) -> Author | None:
         """Return the last other folder that has changed ``path`` since it was as in ``values``, if there is one."""
@@ -99,7 +101,13 @@ def format_files(record: Record) -> dict[str, str]:
     documents = (
         {"hidden": hidden, "history": record.history, "pending": record.pending, "progress": record.progress},
         files,
-        {"serial": record.serial, "version": record.version, "values": public, "changed_by": record.authors},
+        {
+            "format": record.format,
+            "serial": record.serial,
+            "version": record.version,
+            "values": public,
+            "changed_by": record.authors,
+        },
     )
     texts = [json.dumps(document, indent=1, default=asdict) + "\n" for document in documents]
     return dict(zip(FILE_NAMES, texts, strict=True))
@@ -119,6 +127,7 @@ def parse_files(texts: Mapping[str, str]) -> Record | None:
             {path: _parse_authors(history) for path, history in private.get("history", {}).items()},
             dict(private.get("pending", {})),
             {path: _parse_progress(entry) for path, entry in private.get("progress", {}).items()},
+            int(public.get("format", 1)),
         )
     except INVALID_LOCK_ERRORS:
         return None

@@ -22,8 +22,7 @@ from webha_node.system.task_commands import STEPS, NeededNodes, Scope
 
 def list_confirmed_names() -> list[str]:
     """Return the settings and secrets that the option ``revert`` names."""
-    names = str(context.get_command_line_data().get("revert", "")).replace(",", " ").split()
-    return [flat.parse_path(name) for name in names]
+    return str(context.get_command_line_data().get("revert", "")).replace(",", " ").split()
 
 
 def review_deploy(comparison: Comparison) -> list[str]:
@@ -39,7 +38,7 @@ def review_deploy(comparison: Comparison) -> list[str]:
     }
     for path, progress in comparison.record.progress.items():
         if not comparison.has_begun_value(path) and steps.keys() & progress.steps:
-            lines.append(f"{flat.format_path(path)}: this undoes a partly applied change by {progress.author}")
+            lines.append(f"{path}: this undoes a partly applied change by {progress.author}")
     if lines and any(file.removesuffix(".py") not in ("deploy", *STEPS) for file in arguments.get_deploy_files()):
         lines.append("Your own deploy file applies only those that belong to its layers.")
     _show_changes(lines)
@@ -118,7 +117,7 @@ def use_deployed_values(comparison: Comparison, paths: list[str]) -> flat.Values
 
 
 def describe_ignored(paths: list[str]) -> str:
-    names = dict.fromkeys("/".join(flat.format_path(path).split("/")[:2]) for path in paths)
+    names = dict.fromkeys("/".join(path.split("/")[:2]) for path in paths)
     return f"This folder differs from the cluster in {', '.join(names)}; webha deploy --dry shows how."
 
 

@@ -188,8 +188,11 @@ class _RecordKeeper:
         self.record = select_newest(deployment.record for deployment in deployments.values())
         self.comparison = replace(self.comparison, record=self.record or Record())
         recorded, programs = self.comparison.record.version, [deployment.version for deployment in deployments.values()]
-        outdated_package = decisions.describe_outdated_package(get_package_version(), [recorded, *programs])
-        self.version_problem = outdated_package or decisions.describe_outdated_cluster(recorded, programs)
+        self.version_problem = (
+            decisions.describe_outdated_package(get_package_version(), [recorded, *programs])
+            or decisions.describe_outdated_cluster(recorded, programs)
+            or decisions.describe_removed_mode([name for name in deployments if deployments[name].has_removed_mode])
+        )
 
     def read_and_compare(self) -> None:
         self.call_once(self._compare_settings)

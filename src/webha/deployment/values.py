@@ -13,7 +13,7 @@ from typing import Any
 
 from webha.deployment.redaction import hide_secrets
 from webha.settings.declaration import Setting, Trait
-from webha.settings.names import ALIASES, get_preferred_name
+from webha.settings.retired import RETIRED_SETTINGS
 from webha.settings.schema import VALIDATORS, Settings
 from webha.settings.tables import CONTROL_KEYS, DECLARATIONS, FILE_KEYS, INVENTORY_FIELDS, has_trait
 from webha_node.system.sites import FIRST_SITE
@@ -22,22 +22,12 @@ Values = Mapping[str, Any]
 
 SITES, NODES = "further_sites", "nodes"
 DEFAULT_DIGEST = "default"
+# A digest covers the setting's name. Those in stored records must stay valid when a setting is renamed.
+_DIGEST_NAMES = {retired.new_name: key for key, retired in RETIRED_SETTINGS.items() if retired.new_name}
 
 
 def get_key(path: str) -> str:
     return path.rpartition("/")[2]
-
-
-def format_path(path: str) -> str:
-    """Return the path with the setting's name from the manual, such as ``site_title`` for ``drupal_site_name``."""
-    key = get_key(path)
-    return path.removesuffix(key) + get_preferred_name(key)
-
-
-def parse_path(text: str) -> str:
-    """Return the path that a user has typed with either name of the setting."""
-    key = get_key(text)
-    return text.removesuffix(key) + ALIASES.get(key, key)
 
 
 def get_declaration(path: str) -> Setting:
@@ -134,7 +124,9 @@ def compute_digest(values: Values, path: str) -> str:
     """Return a short checksum by which a value is recognised later."""
     if path not in values:
         return DEFAULT_DIGEST
-    return sha256(json.dumps([path, values[path]], sort_keys=True).encode()).hexdigest()[:12]
+    key = get_key(path)
+    name = path.removesuffix(key) + _DIGEST_NAMES.get(key, key)
+    return sha256(json.dumps([name, values[path]], sort_keys=True).encode()).hexdigest()[:12]
 
 
 def get_public_value(values: Values, path: str) -> Any:

@@ -40,10 +40,6 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     checked the same parameters and passwords, unless Pacemaker reports a failing device.
 
     + devices: the devices of all nodes
-
-    Example::
-
-        check_devices(devices=read_devices(settings.fencing, ["web1", "web2", "web3"]))
     """
     digest = sha256(repr([(device, device.password) for device in devices]).encode()).hexdigest()
     marker = File(CHECK_MARKER_PATH, f"# {MANAGED_HEADER} (tasks/fencing.py)\n{digest}\n", mode="600")
@@ -68,10 +64,6 @@ def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
 
     + ids: the resource ids of the devices
     + seconds: how long to wait for each device
-
-    Example::
-
-        wait_for_devices(ids=["webha-fence-web1", "watchdog"])
     """
     status = read_or_refuse(
         Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
@@ -98,10 +90,6 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
     """Switch machines off through their fence agents. Fails unless each agent confirms that its machine is off.
 
     + devices: the devices of the machines to switch off
-
-    Example::
-
-        switch_off_nodes(devices=[FenceDevice("web2", "fence_ipmilan", {"ip": "192.0.2.102"})])
     """
     for device in devices:
         yield _build_agent_command(
@@ -111,12 +99,7 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
 
 @operation()
 def enable_sbd() -> Commands:
-    """Make SBD start with Corosync. Refuses in a container, where SBD would reset the host.
-
-    Example::
-
-        enable_sbd()
-    """
+    """Make SBD start with Corosync. Refuses in a container, where SBD would reset the host."""
     state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
     if state.is_container:
         raise shell.RefusedError(
@@ -138,10 +121,6 @@ def restart_for_sbd(enabled: bool, nodes: Sequence[str], seconds: int = 180) -> 
     + enabled: whether SBD is to run afterwards; if so, it must already be enabled
     + nodes: names of all nodes in the cluster
     + seconds: how long to wait for the nodes
-
-    Example::
-
-        restart_for_sbd(enabled=True, nodes=["web1", "web2", "web3"])
     """
     yield build_online_wait_command(nodes, seconds)
     yield shell.build_script(load_script("fencing/restart_for_sbd"), "yes" if enabled else "no")
@@ -156,10 +135,6 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
 
     + nodes: names of the nodes that must run SBD
     + timeout: the watchdog's timeout in seconds
-
-    Example::
-
-        require_sbd(nodes=["web1", "web2", "web3"], timeout=5)
     """
     state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):

@@ -54,13 +54,7 @@ class SbdState(JsonSerializable):
 
 
 class Sbd(Probe[SbdState]):
-    """Whether this node can run SBD, and whether it does.
-
-    Example::
-
-        host.get_fact(Sbd)
-        # SbdState(configuration="", is_container=False, has_watchdog=True, ...)
-    """
+    """Whether this node can run SBD, and whether it does."""
 
     lasting: ClassVar = False
 

@@ -31,11 +31,6 @@ class FirewallState(Probe[Firewall]):
     """The node's managed firewall rules, SSH ports, listening sockets and other active firewalls.
 
     The value is a :class:`webha.firewall.state.Firewall`.
-
-    Example::
-
-        host.get_fact(FirewallState)
-        # Firewall(rules="…", loaded=True, in_force=True, unit="enabled", ssh=(22,), others=(), listeners=(...))
     """
 
     statuses: ClassVar = {
@@ -119,11 +114,6 @@ class Connections(Probe[tuple[Connection, ...] | None]):
     """The node's established TCP connections with other machines.
 
     The web server's connections (ports 80 and 443) are left out, because there may be thousands.
-
-    Example::
-
-        host.get_fact(Connections)
-        # (Connection(port=22, peer="10.0.0.5", peer_port=51234),)
     """
 
     lasting: ClassVar = False  # connections change all the time

@@ -103,14 +103,6 @@ def firewall_rules(
       network cannot pose as one
     + site_uids: the users that may not connect to Galera's and Gluster's ports
     + nodes: the addresses at which those ports are
-
-    Example::
-
-        firewall_rules(
-            openings=[AllowRule("Apache", "tcp", 80, 80, at="10.0.0.250")],
-            vip="10.0.0.250",
-            ssh_sources=["192.0.2.0/24"],
-        )
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     sources = list(ssh_sources)
@@ -184,10 +176,6 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
 
     + vip: the virtual IP address
     + ports: the stack's ports; only those that are open to any source are checked
-
-    Example::
-
-        assert_web_ports_open(vip="10.0.0.250", ports=list_stack_ports(https="self-signed"))
     """
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     if problem := decisions.describe_blocked_web_ports(state, vip, ports):
@@ -198,12 +186,7 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
 
 @operation()
 def remove_firewall() -> Commands:
-    """Remove the managed nftables table, its systemd units and its rules file.
-
-    Example::
-
-        remove_firewall()
-    """
+    """Remove the managed nftables table, its systemd units and its rules file."""
     state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
     if state.rules is None and not state.loaded and not state.unit:
         host.noop("no rules of pyinfra-webha are loaded")

@@ -42,13 +42,7 @@ class LocalTable(JsonSerializable):
 
 
 class UnreplicatedTables(Probe[tuple[LocalTable, ...]]):
-    """The tables whose rows stay on the node that wrote them. None if MariaDB does not answer.
-
-    Example::
-
-        host.get_fact(UnreplicatedTables)
-        # (LocalTable(database="drupal", name="counter", has_rows=True, has_triggers=False),)
-    """
+    """The tables whose rows stay on the node that wrote them. None if MariaDB does not answer."""
 
     def command(self) -> str:
         return probe.build_script({"tables": f"{SQL_COMMAND} {quote(_QUERY)} 2>/dev/null || echo unknown"})
@@ -79,10 +73,6 @@ def replicated_tables(nodes: Iterable[str]) -> Commands:
     If another node has rows too, the former table is kept under another name.
 
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        replicated_tables(nodes=["web1", "web2", "web3"])
     """
     tables = host.get_fact(UnreplicatedTables)
     if not tables:

@@ -126,11 +126,6 @@ class AccountGrants(Probe[set[str]]):
     """The privileges of a local MariaDB account, in upper case; empty if the account does not exist.
 
     + account: user name of the account at localhost
-
-    Example::
-
-        host.get_fact(AccountGrants, account="mysql")
-        # {"RELOAD", "PROCESS", "LOCK TABLES", "BINLOG MONITOR"}
     """
 
     statuses: ClassVar = {"grants": ANY_EXIT_STATUS}

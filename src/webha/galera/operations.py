@@ -84,10 +84,6 @@ def cluster_scripts() -> Commands:
     """Install the package mariadb-server-galera if the installed MariaDB lacks Galera's scripts, as 12.3 does.
 
     The version that the repository offers does not count, because the package would upgrade a running older server.
-
-    Example::
-
-        cluster_scripts()
     """
     failure = "cannot read which parts of MariaDB are installed: run 'dpkg --audit' there"
     installed = read_or_refuse(Packages, failure, names=("mariadb-server",)).installed
@@ -150,10 +146,6 @@ def reload_tls_keys() -> Commands:
     This covers both replication and client connections. The operation compares the files with the recorded digest of
     what mariadbd last read. It does nothing if mariadbd is stopped or does not use TLS, because the next start reads
     the files.
-
-    Example::
-
-        reload_tls_keys()
     """
     member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
     if member.keys is None or member.keys == member.keys_taken or member.tls_mode in (None, "off"):
@@ -172,10 +164,6 @@ def wait_for_start_or_stop(seconds: int = 1800) -> Commands:
     Does nothing if the unit is in a stable state. On a timeout it fails with the unit's last log lines.
 
     + seconds: how long to wait
-
-    Example::
-
-        wait_for_start_or_stop(seconds=1800)
     """
     member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
     if member.unit in ("activating", "deactivating"):
@@ -286,10 +274,6 @@ def wait_for_join(nodes: Iterable[str]) -> Commands:
     """Wait until this node has joined the cluster, and start it again if its start has failed.
 
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        wait_for_join(nodes=["web1", "web2", "web3"])
     """
     yield from wait_for_start_or_stop._inner()
     yield from join_cluster._inner(host.name, nodes)
@@ -327,10 +311,6 @@ def allow_triggers() -> Commands:
     """Let accounts without the SUPER privilege create triggers and functions in the running MariaDB.
 
     Galera's binary log otherwise causes error 1419. A file in /etc/mysql must keep the setting across restarts.
-
-    Example::
-
-        allow_triggers()
     """
     member = host.get_fact(Galera)
     if member is not None and member.status.get("log_bin_trust_function_creators") == "OFF":

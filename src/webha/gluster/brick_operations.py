@@ -29,10 +29,6 @@ def synchronous_brick(brick: str, root: str) -> Commands:
 
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        synchronous_brick(brick="/gluster", root="/var/www/html/drupal")
     """
     state = _read_state(brick, root)
     if state.brick == "used" and not state.synchronous:
@@ -53,10 +49,6 @@ def repair_bricks(
     + path: repair only this file or folder of the volume, where the preferred node then always wins
     + contents: whether to compare the contents of all files, in addition to their names and sizes
     + dry: only list the differences
-
-    Example::
-
-        repair_bricks(prefer="web1")
     """
     request = protocol.RepairBricks(prefer or "", path or "", contents, dry)
     if not dry:
@@ -75,10 +67,6 @@ def require_equal_bricks(without: Iterable[str]) -> Commands:
     Run it on one node only. Does nothing if the nodes' programs are from a release that cannot compare bricks.
 
     + without: names of the nodes whose machines or bricks are new
-
-    Example::
-
-        require_equal_bricks(without=["web3"])
     """
     request, runner, name = protocol.RequireEqualBricks(to_tuple(without)), NodeRunner(), host.name
     find_program = shell.build_script('grep -sF "$1" "$2" || :', f'"{request.program}":', NODE_VALUES_FILE)
@@ -94,10 +82,6 @@ def empty_outdated_brick(brick: str, root: str, *, discard: bool = False) -> Com
     + brick: path of the brick directory
     + root: path of the docroot
     + discard: whether to delete the files instead
-
-    Example::
-
-        empty_outdated_brick(brick="/gluster", root="/var/www/html/drupal")
     """
     state = _read_state(brick, root)
     if state.outdated:
@@ -112,10 +96,6 @@ def release_outdated_brick(brick: str, root: str) -> Commands:
 
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        release_outdated_brick(brick="/gluster", root="/var/www/html/drupal")
     """
     if _read_state(brick, root).needs_repair:
         yield shell.build_script(f'echo "# {MANAGED_HEADER}" > "$1"; sync -f "$1"', RELEASED_MARKER_PATH)
@@ -129,10 +109,6 @@ def finish_refill(brick: str, root: str) -> Commands:
 
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        finish_refill(brick="/gluster", root="/var/www/html/drupal")
     """
     if _read_state(brick, root).refilling:
         yield shell.build_command("systemctl", "start", KEEPER_TIMER)  # an interrupted reset may have left it stopped

@@ -75,12 +75,6 @@ def management_tls(nodes: Iterable[str], brick: str, root: str, *, tls: bool) ->
     + brick: path of the brick directory
     + root: path of the docroot
     + tls: whether to use TLS if no node has a volume
-
-    Example::
-
-        management_tls(
-            nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal", tls=True
-        )
     """
     states = get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
     state = states[host.name]
@@ -126,19 +120,6 @@ def volume_tls(
     + options: all options that the volume should have in the end
     + tls: whether to use TLS
     + begun: only resume an interrupted switch; use this before steps that need the pool and the mounts
-
-    Example::
-
-        volume_tls(
-            volume="fs_ha",
-            nodes=["web1", "web2", "web3"],
-            brick="/gluster",
-            unit="var-www-html-drupal.mount",
-            root="/var/www/html/drupal",
-            vip="192.0.2.10",
-            options={"client.ssl": "on", "server.ssl": "on", "auth.ssl-allow": "web1,web2,web3"},
-            tls=True,
-        )
     """
     names = to_tuple(nodes)
     states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
@@ -183,17 +164,6 @@ def activate_tls_keys(
     + unit: name of the docroot's systemd mount unit
     + root: path of the docroot
     + vip: the virtual IP, which must leave a node before that node is remounted
-
-    Example::
-
-        activate_tls_keys(
-            volume="fs_ha",
-            nodes=["web1", "web2", "web3"],
-            brick="/gluster",
-            unit="var-www-html-drupal.mount",
-            root="/var/www/html/drupal",
-            vip="192.0.2.10",
-        )
     """
     names = to_tuple(nodes)
     states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
@@ -312,10 +282,6 @@ def immutable_mountpoint(brick: str, root: str) -> Commands:
 
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        immutable_mountpoint(brick="/gluster", root="/var/www/html/drupal")
     """
     state = read_or_refuse(
         Gluster, f"cannot read the state of {root}: check 'findmnt {root}' on this node", brick=brick, root=root

@@ -37,11 +37,6 @@ class PendingHeals(Probe[Mapping[str, int]]):
 
     + volume: name of the volume
     + brick: path of the brick directory
-
-    Example::
-
-        host.get_fact(PendingHeals, volume="fs_ha", brick="/gluster")
-        # {"web3": 42}
     """
 
     lasting: ClassVar = False  # never cached, because healing continues in the background

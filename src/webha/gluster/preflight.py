@@ -17,11 +17,6 @@ class BrickRisk(Probe[str]):
     """Why a power cut could undo changes on a brick that is yet to be created. Empty if it exists or would be safe.
 
     + brick: path of the brick directory
-
-    Example::
-
-        host.get_fact(BrickRisk, brick="/gluster")
-        # "/gluster is on XFS without the mount option wsync"
     """
 
     def command(self, brick: str) -> str:

@@ -164,17 +164,6 @@ def remove_departed_peers(
     + brick: path of the brick directory
     + root: path of the docroot
     + options: volume options that admit the new nodes, set first if the volume uses TLS
-
-    Example::
-
-        remove_departed_peers(
-            volume="fs_ha",
-            nodes=["web1", "web2", "web4"],
-            aliases={"web1": ("192.0.2.11",), "web2": ("192.0.2.12",), "web4": ("192.0.2.14",)},
-            brick="/gluster",
-            root="/var/www/html/drupal",
-            options={"auth.ssl-allow": "web1,web2,web4"},
-        )
     """
     names, local_name = to_tuple(nodes), host.name
     states = get_fact_from_hosts(Gluster, names, brick=brick, root=root)
@@ -230,10 +219,6 @@ def adopt_peer_uuid(nodes: Iterable[str], brick: str, root: str) -> Commands:
     + nodes: names of all nodes in the cluster
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        adopt_peer_uuid(nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
     verdict = identity.decide_uuid_adoption(host.name, get_fact_from_hosts(Gluster, nodes, brick=brick, root=root))
     if needs_action(verdict):
@@ -252,12 +237,6 @@ def reset_empty_brick(volume: str, nodes: Iterable[str], brick: str, root: str) 
     + nodes: names of all nodes in the cluster
     + brick: path of the brick directory
     + root: path of the docroot
-
-    Example::
-
-        reset_empty_brick(
-            volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal"
-        )
     """
     verdict = identity.decide_brick_reset(
         host.name, volume, brick, get_fact_from_hosts(Gluster, nodes, brick=brick, root=root)
@@ -282,10 +261,6 @@ def wait_for_heal(volume: str, nodes: Iterable[str], brick: str, seconds: int = 
     + nodes: names of all nodes in the cluster
     + brick: path of the brick directory
     + seconds: how long to wait
-
-    Example::
-
-        wait_for_heal(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster")
     """
     names = to_tuple(nodes)
     if all(

@@ -24,11 +24,6 @@ class NeededReserve(Probe[int]):
     """The percentage of the brick's disk that the volume must leave free.
 
     + brick: path of the brick, which need not exist yet
-
-    Example::
-
-        host.get_fact(NeededReserve, brick="/gluster")
-        # 8
     """
 
     def command(self, brick: str) -> str:

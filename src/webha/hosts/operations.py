@@ -80,10 +80,6 @@ def assert_node_entries(nodes: Iterable[Node]) -> Commands:
     This operation never changes anything.
 
     + nodes: all nodes of the cluster
-
-    Example::
-
-        assert_node_entries(nodes=[Node("web1", "10.0.0.11", "web1.example.org")])
     """
     state = host.get_fact(HostsFiles)
     node_list = list(nodes)

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 
-from webha.apache.manifest import PHP_HANDLER_PACKAGES
 from webha.apache.php_packages import list_removable_packages
 from webha.apache.quiet import OutboundBlock
 from webha.apache.site_files import build_site_part
@@ -24,25 +23,21 @@ def list_steps(*, needs_site: bool) -> list[str]:
     return [step.task for step in TABLE if step.task and step.needs_site == needs_site]
 
 
-def get_packages_by_layer(data: Settings, php_handler: str | None = None) -> dict[str, tuple[str, ...]]:
-    """Return the packages that each layer needs with these settings, including disabled layers.
+def get_packages_by_layer(data: Settings) -> dict[str, tuple[str, ...]]:
+    """Return the packages that each layer installs with these settings, including disabled layers."""
+    return {name: layer.list_packages(data) for name, layer in LAYERS.items() if layer.packages}
 
-    Without ``php_handler``, Apache's packages include those of both handlers.
-    """
-    packages = {name: layer.list_packages(data) for name, layer in LAYERS.items() if layer.packages}
-    unused = {package for handler, package in PHP_HANDLER_PACKAGES.items() if php_handler not in (handler, None)}
-    packages["apache"] = tuple(name for name in packages["apache"] if name not in unused - {*data.apache_packages})
-    if php_handler is None:  # the Apache step installs the one for its Debian release
-        packages["apache"] += tuple(SERVER_PACKAGES.values()) * bool(data.cached_sites)
-        packages["apache"] += list_removable_packages(data)
+
+def get_removable_packages(data: Settings) -> dict[str, tuple[str, ...]]:
+    """Return the packages that a reset removes with each layer. Apache's include those that depend on the node."""
+    packages = get_packages_by_layer(data)
+    packages["apache"] += tuple(SERVER_PACKAGES.values()) * bool(data.cached_sites) + list_removable_packages(data)
     return packages
 
 
-def list_deploy_packages(data: Settings, php_handler: str | None = None) -> tuple[str, ...]:
+def list_deploy_packages(data: Settings) -> tuple[str, ...]:
     """Return the packages of all enabled layers, without duplicates."""
-    enabled = [
-        names for name, names in get_packages_by_layer(data, php_handler).items() if LAYERS[name].is_enabled(data)
-    ]
+    enabled = [names for name, names in get_packages_by_layer(data).items() if LAYERS[name].is_enabled(data)]
     return tuple(dict.fromkeys(package for names in enabled for package in names))
 
 

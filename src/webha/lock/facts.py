@@ -25,11 +25,6 @@ class LockAndJournal(Probe[state.NodeLockState]):
 
     + last: number of entries to read from the end of the journal
     + ids: IDs of runs whose journal entries are read as well
-
-    Example::
-
-        host.get_fact(LockAndJournal, last=5)
-        # NodeLockState(lock=None, journal=(JournalEntry(run=LockHolder(...), result="done", ...),))
     """
 
     lasting: ClassVar = False  # other runs can take the lock at any time, so never cache it

@@ -12,7 +12,6 @@ from webha_node.monitor import conditions
 from webha_node.system.hints import TaskHint
 
 MINIMUM_RAM_MB = 1200  # an idle node uses 850 MB, and an overloaded one with four PHP workers 200 MB more
-FORMER_MINIMUM_RAM_MB = 900  # the minimum in 0.3.0; existing clusters above it only get a warning
 REBOOT_GAP_MINUTES = 15  # for a node to boot and catch up before the next one goes down
 _MINUTES_PER_DAY = 24 * 60
 
@@ -29,7 +28,7 @@ def find_machine_problems(
     Each message names the node, the problem and the remedy.
     """
     problems = []
-    ram_mb = _choose_minimum_ram(machines, data)
+    ram_mb = MINIMUM_RAM_MB if data.minimum_ram_mb is None else data.minimum_ram_mb
     for name, machine in sorted(machines.items()):
         if machine is None:
             problems.append(
@@ -143,15 +142,6 @@ def find_boot_problems(unit: str, unit_file_state: str) -> Iterator[Problem]:
         yield build_problem("unit-disabled", f"{unit} is masked, so nothing starts it", command, advice)
     elif conditions.is_off_at_boot(unit_file_state):
         yield build_problem("unit-disabled", f"{unit} will not start at the next boot", f"systemctl enable {unit}")
-
-
-def _choose_minimum_ram(machines: Mapping[str, Machine | None], data: Settings) -> int:
-    if data.minimum_ram_mb is not None:
-        return data.minimum_ram_mb
-    for machine in machines.values():
-        if machine and any(listener.process == "glusterd" for listener in machine.listeners):
-            return FORMER_MINIMUM_RAM_MB
-    return MINIMUM_RAM_MB
 
 
 def _find_node_problems(

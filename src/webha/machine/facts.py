@@ -20,11 +20,6 @@ class Files(Probe[dict[str, FileState]]):
     """The mode, owner and checksum of several files, read in one round trip.
 
     + paths: path or paths of the files
-
-    Example::
-
-        host.get_fact(Files, paths=("/etc/hosts",))
-        # {"/etc/hosts": FileState(mode="644", owner="root:root", sha256="9f2c…", ours=False)}
     """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
@@ -54,11 +49,6 @@ class Directories(Probe[dict[str, str | None]]):
     """The mode and owner of several directories, with None for one that does not exist.
 
     + paths: path or paths of the directories
-
-    Example::
-
-        host.get_fact(Directories, paths=("/var/log/apache2", "/var/log/missing"))
-        # {"/var/log/apache2": "750 root:adm", "/var/log/missing": None}
     """
 
     def command(self, paths: str | tuple[str, ...]) -> str:
@@ -85,11 +75,6 @@ class ManagedPrograms(Probe[dict[str, tuple[str, ...]]]):
 
     They are recognised by their directory or name, and by the managed-file header. The result maps each path to the
     managed units that mention it. A unit that mentions the program archive also counts as using the values file.
-
-    Example::
-
-        host.get_fact(ManagedPrograms)
-        # {"/usr/local/lib/webha/node.pyz": ("webha-watch.service",), ...}
     """
 
     def command(self) -> str:
@@ -114,11 +99,6 @@ class Packages(Probe[PackageState]):
     The traces are unfinished work in dpkg, and a leftover policy-rc.d that blocks service starts.
 
     + names: name or names of the packages
-
-    Example::
-
-        host.get_fact(Packages, names=("apache2", "corosync"))
-        # PackageState(installed=frozenset({"apache2"}), interrupted=False, start_blocked=False)
     """
 
     statuses: ClassVar = {"packages": (1,), "audit": (1,), "block": (1, 2)}
@@ -151,11 +131,6 @@ class Units(Probe[dict[str, UnitState]]):
     on disk are also compared with those that systemd lists.
 
     + names: name or names of the units
-
-    Example::
-
-        host.get_fact(Units, names="corosync.service")
-        # {"corosync.service": UnitState(loaded=True, active="active", enabled="enabled", stale=False)}
     """
 
     def command(self, names: str | tuple[str, ...]) -> str:
@@ -193,11 +168,6 @@ class Daemon(Probe[DaemonState]):
 
     + unit: name of the systemd unit
     + program: name of the node program that the unit runs
-
-    Example::
-
-        host.get_fact(Daemon, unit="webha-watch.service", program="watch")
-        # DaemonState(active="active", enabled="enabled", configured="3b7e…", running="3b7e…")
     """
 
     def command(self, unit: str, program: str) -> str:
@@ -249,11 +219,6 @@ class Machine(Probe[state.Machine]):
     + vip: the cluster's virtual IP address
     + interface: the interface for that address; None: the one that leads to it
     + blank_files: whether to search for managed files that are empty or have only NUL bytes
-
-    Example::
-
-        host.get_fact(Machine, vip="192.168.1.100")
-        # Machine(system="debian", release=13, root=True, ram_mb=1967, disk_mb=16240, ...)
     """
 
     lasting: ClassVar = False  # not cached: the clock is compared with the control machine's on each read

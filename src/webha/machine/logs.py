@@ -27,14 +27,6 @@ def log_directories(path: str, task: str, folders: Mapping[str, str]) -> Command
     + path: path of the tmpfiles.d file
     + task: name of the task that manages the file, for its header
     + folders: mapping from each directory's path to its mode, owner and group
-
-    Example::
-
-        log_directories(
-            path="/etc/tmpfiles.d/webha-apache.conf",
-            task="apache",
-            folders={"/var/log/apache2": "0750 root adm"},
-        )
     """
     file = File(path, render.render("node/logs.conf.j2", task=task, folders=folders))
     existing = read_or_refuse(

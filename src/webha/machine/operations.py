@@ -165,10 +165,6 @@ def remove_managed_files(paths: Iterable[str]) -> Commands:
     A file without the managed-file header is left in place.
 
     + paths: paths of the files to remove
-
-    Example::
-
-        remove_managed_files(paths=["/etc/sysctl.d/webha.conf"])
     """
     all_paths = to_tuple(paths)
     states = read_or_refuse(
@@ -249,10 +245,6 @@ def unit(
     + seconds: timeout for starting or stopping the unit
     + starts: units that this one starts, whose changed unit files also trigger the reload
     + wish: whether to leave a masked unit as it is, with a note, instead of refusing
-
-    Example::
-
-        unit(unit="logrotate.timer", running=True, enabled=True, wish=True)
     """
     states = host.get_fact(Units, names=(unit, *to_tuple(starts)))
     if not states:
@@ -293,10 +285,6 @@ def daemon(unit: str, program: str) -> Commands:
 
     + unit: name of the systemd unit
     + program: name of the node program that the unit runs
-
-    Example::
-
-        daemon(unit="webha-watch.service", program="watch")
     """
     state = host.get_fact(Daemon, unit=unit, program=program)
     if state is None or state.configured is None:
@@ -336,12 +324,6 @@ def remove_obsolete_programs(known: Iterable[str]) -> Commands:
     step installs the new version of that unit.
 
     + known: paths of all programs and unit files that must be kept
-
-    Example::
-
-        remove_obsolete_programs(
-            known=["/usr/local/lib/webha/node.pyz", "/etc/systemd/system/webha-watch.service"],
-        )
     """
     installed = read_or_refuse(ManagedPrograms, f"cannot read {PROGRAM_DIR} and {UNIT_DIR}: run 'ls -l' on both there")
     # The files of single sites are removed with their site.

@@ -19,13 +19,7 @@ RESTORE_TASK_FILE = "restore.py"  # restores a site whatever releases the nodes 
 
 
 class UpgradeInProgress(Probe[bool]):
-    """A flag that is true if the node has a record of an unfinished Debian release upgrade.
-
-    Example::
-
-        host.get_fact(UpgradeInProgress)
-        # False
-    """
+    """A flag that is true if the node has a record of an unfinished Debian release upgrade."""
 
     def command(self) -> str:
         return probe.build_script({"upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way"})

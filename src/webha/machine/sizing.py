@@ -27,12 +27,10 @@ _RESERVED_CONNECTIONS = 30  # for cron, backups, health checks and administrator
 
 @dataclass(frozen=True)
 class Resources(JsonSerializable):
-    """A node's memory and cores, and the sizes in its MariaDB configuration (None if not set there)."""
+    """A node's memory and cores."""
 
     ram_mb: int
     cores: int
-    buffer_pool: str | None = None
-    max_connections: int | None = None
 
 
 @dataclass(frozen=True)
@@ -40,7 +38,7 @@ class Sizes:
     """The database and web server sizes for one node."""
 
     buffer_pool: str
-    max_connections: int | None  # None: MariaDB's default
+    max_connections: int
     php_workers: int
     apache_threads: int
     site_workers: Mapping[str, int] = field(
@@ -67,21 +65,15 @@ class Sizes:
     @property
     def spare_connections(self) -> int:
         """The number of database connections that neither this node's workers nor its other users need."""
-        return (self.max_connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS - self.php_workers
-
-    @property
-    def prefork_processes(self) -> int:
-        """The number of Apache processes under mod_php: the workers, plus waiting and static requests."""
-        return min(256, max(32, 3 * self.php_workers))
+        return self.max_connections - _RESERVED_CONNECTIONS - self.php_workers
 
 
 def choose_sizes(node: Resources, data: Settings) -> Sizes:
     """Return the configured sizes, deriving those that are unset from the node's resources.
 
-    An existing database keeps its sizes unless they are set to "auto". Raises ValueError if the sites do not fit.
+    Raises ValueError if the sites do not fit.
     """
-    has_database = node.buffer_pool is not None
-    pool = data.innodb_buffer_pool_size or node.buffer_pool or AUTO
+    pool = data.innodb_buffer_pool_size or AUTO
     if pool == AUTO:
         pool = f"{_POOL_STEP_MB * (1 + max(0, node.ram_mb - 1536) // 4 // _POOL_STEP_MB)}M"
     free_mb = node.ram_mb - _BASE_MB - max(0, _parse_megabytes(str(pool)) - _POOL_STEP_MB)
@@ -97,9 +89,9 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
         shortage = f"a node with {node.ram_mb} MB of memory"
         workers = sum(_share_workers(data, capacity, _WORKERS_PER_CORE * node.cores, shortage, "add memory").values())
 
-    configured = data.galera_max_connections or (node.max_connections if has_database else AUTO)
+    configured = data.galera_max_connections or AUTO
     connections = max(_DEFAULT_CONNECTIONS, workers + 50) if isinstance(configured, str) else configured
-    free_connections, shares = (connections or _DEFAULT_CONNECTIONS) - _RESERVED_CONNECTIONS, {}
+    free_connections, shares = connections - _RESERVED_CONNECTIONS, {}
     if has_several_sites:
         shortage, remedy = "MariaDB's limit on connections", "raise galera_max_connections"
         shares = _share_workers(data, min(workers, free_connections), _WORKERS_PER_CORE * node.cores, shortage, remedy)
@@ -130,13 +122,12 @@ def _share_workers(data: Settings, capacity: int, most: int, shortage: str, reme
     return {name: workers or share for name, workers in configured.items()}
 
 
-def describe_sizes(sizes: Sizes, *, is_fpm: bool) -> str:
+def describe_sizes(sizes: Sizes) -> str:
     """Return the sizes as a phrase for the operator."""
-    apache = f"{sizes.apache_threads} Apache threads" if is_fpm else f"{sizes.prefork_processes} Apache processes"
     shares = ", ".join(f"{name} {workers}" for name, workers in sizes.site_workers.items())
     return (
-        f"{sizes.php_workers} PHP workers{shares and f' ({shares})'}, {apache}, "
-        f"{sizes.max_connections or _DEFAULT_CONNECTIONS} database connections, buffer pool {sizes.buffer_pool}"
+        f"{sizes.php_workers} PHP workers{shares and f' ({shares})'}, {sizes.apache_threads} Apache threads, "
+        f"{sizes.max_connections} database connections, buffer pool {sizes.buffer_pool}"
     ) + (f", object cache {sum(sizes.object_cache_mb.values())}M" if sizes.object_cache_mb else "")
 
 

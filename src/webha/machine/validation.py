@@ -58,13 +58,6 @@ def validate_config(file: File, trial: ConfigValidator) -> Commands:
 
     + file: the candidate file
     + trial: the :class:`ConfigValidator` that checks it
-
-    Example::
-
-        validate_config(
-            file=File("/etc/corosync/corosync.conf", content),
-            trial=ConfigValidator("Corosync", "/etc/corosync/corosync.conf", 'corosync -t -c "$1"'),
-        )
     """
     states = host.get_fact(Files, paths=(file.path,))
     if states is None or not file.needs_update(states[file.path]):

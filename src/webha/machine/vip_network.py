@@ -19,11 +19,6 @@ class VipRoute(Probe[VipNetwork]):
 
     + vip: the virtual IP address
     + interface: the interface for that address; None: the one that leads to it
-
-    Example::
-
-        host.get_fact(VipRoute, vip="10.0.0.250")
-        # VipNetwork(router=None, flags=("BROADCAST", "UP"), addresses=("10.0.0.133",), vendor="QEMU")
     """
 
     def command(self, vip: str, interface: str | None = None) -> str:

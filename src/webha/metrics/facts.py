@@ -15,11 +15,6 @@ class Exporters(Probe[dict[str, ExporterState]]):
     Needs root.
 
     + units: the name of an exporter's systemd unit, or a tuple of such names
-
-    Example::
-
-        host.get_fact(Exporters, units="prometheus-node-exporter.service")
-        # {"prometheus-node-exporter.service": ExporterState(active="active", ...)}
     """
 
     def command(self, units: str | tuple[str, ...]) -> str:

@@ -31,15 +31,6 @@ def exporter_services(exporters: Iterable[ExporterUnit]) -> Commands:
 
     + exporters: the desired exporters, as returned by ``webha.metrics.units.build_exporter_unit``; their drop-ins must
       be in place
-
-    Example::
-
-        from webha.ground.exporters import NODE_EXPORTER
-
-        exporter = build_exporter_unit(
-            NODE_EXPORTER, debian=13, address="10.0.0.1", health_port=8081, rights=UnitRights(), docroot="/var/www/site"
-        )
-        exporter_services(exporters=[exporter])
     """
     desired_digests = {exporter.unit: exporter.digest for exporter in exporters}
     states = read_or_refuse(
@@ -62,10 +53,6 @@ def disable_exporters() -> Commands:
 
     An exporter that this project installed is stopped but stays installed. One that was installed before keeps running
     with its own configuration. Nothing happens if there are no managed drop-ins.
-
-    Example::
-
-        disable_exporters()
     """
     states = read_or_refuse(
         Files, "cannot read whether exporters are set up: check systemctl status 'prometheus-*'", paths=DROP_INS

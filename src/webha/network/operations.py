@@ -27,10 +27,6 @@ def mtu_probing() -> Commands:
     """Make TCP send smaller packets when a path silently drops large ones.
 
     The administrator's own values in later files of /etc/sysctl.d take precedence.
-
-    Example::
-
-        mtu_probing()
     """
     content = render.render("network/sysctl.conf.j2")
     file = File(SYSCTL_PATH, content)
@@ -59,10 +55,6 @@ def require_working_paths(
     + joining: those that are not members yet
     + corosync_port: Corosync's UDP port
     + render_port: the port of the PHP proxy, or 0
-
-    Example::
-
-        require_working_paths(nodes=["web1", "web2", "web3"], joining=["web3"], corosync_port=5405)
     """
     runner = NodeRunner(_MEASUREMENT_TIMEOUT_SECONDS)
 

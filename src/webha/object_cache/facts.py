@@ -13,11 +13,6 @@ class OutdatedCaches(Probe[tuple[str, ...]]):
     """The sites whose object cache is stopped, disabled, or older than its unit file.
 
     + sites: names of the sites to check
-
-    Example::
-
-        host.get_fact(OutdatedCaches, sites=("main", "shop"))
-        # ("shop",)
     """
 
     def command(self, sites: tuple[str, ...]) -> str:

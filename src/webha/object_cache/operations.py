@@ -66,10 +66,6 @@ def cache_servers(sites: Iterable[str], package: str) -> Commands:
 
     + sites: names of the sites
     + package: the server's Debian package
-
-    Example::
-
-        cache_servers(sites=["main"], package="valkey-server")
     """
     unreadable = "cannot read the state of the object caches: check systemctl status 'webha-cache@*'"
     outdated = read_or_refuse(OutdatedCaches, unreadable, sites=to_tuple(sites))
@@ -96,15 +92,6 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
     + app: name of the application
     + nodes: names of all nodes in the cluster
     + present: whether the settings name the object cache
-
-    Example::
-
-        cache_connection(
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-            app="drupal",
-            nodes=["web1", "web2", "web3"],
-            present=True,
-        )
     """
     (clients, missing_client), marker = _CLIENTS[APPS[app].family], f"{where.root}/{_CONNECTED_MARKER}"
     paths = (marker, *(f"{get_document_root(where.root)}/{client}" for client in clients))

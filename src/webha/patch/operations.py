@@ -17,10 +17,6 @@ def assert_same_release(plan: PatchPlan) -> Commands:
     """Refuse if another run has updated the site while this one downloaded the updates. It changes nothing.
 
     + plan: the run's plan
-
-    Example::
-
-        assert_same_release(plan=plan)
     """
     site = plan.source.data.site
     volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
@@ -35,10 +31,6 @@ def store_updates(plan: PatchPlan) -> Commands:
     """Write the updates into the site's source on the control machine. Run this on one node only. It always acts.
 
     + plan: the run's plan
-
-    Example::
-
-        store_updates(plan=plan)
     """
     site = plan.source.data.site
     is_resumed = plan.base == plan.release.name  # then no activation in this run names the rollback

@@ -30,7 +30,7 @@ from webha.site.facts import SiteReleases
 from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
 from webha.site.source import own_code, wp_content
 from webha.site.source.git import lock_until_exit
-from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
+from webha.site.source.requested import RequestedRelease, resolve_release
 from webha.site.state import ReleaseState
 from webha.site.transfer.large_files import download_files
 from webha_node.protocol import DownloadUpdates
@@ -90,7 +90,7 @@ def plan_patch(data: Settings, selection: Selection) -> PatchPlan | None:
         if not patch.packages:
             patch.discard()
             return None
-        release = resolve_release(source.build_release(patch), is_stored_locally(None, volume))
+        release = resolve_release(source.build_release(patch))
         if patch.release not in ("", release.name):
             raise ReleaseError("site_source has changed since an update was interrupted: undo that, and run this again")
         patch.release = release.name

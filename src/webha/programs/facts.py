@@ -9,13 +9,7 @@ from webha.ground.manifest import NODE_VALUES_FILE
 
 
 class ProgramValues(Probe[dict[str, Any]]):
-    """The deployed settings of each program on this node. It is empty if the file is missing or damaged.
-
-    Example::
-
-        host.get_fact(ProgramValues)
-        # {"backup": {"cluster": "hacloud", "log_days": 7, ...}, "site": {...}, ...}
-    """
+    """The deployed settings of each program on this node. It is empty if the file is missing or damaged."""
 
     def command(self) -> str:
         return probe.build_script({"program values": f"[ ! -e {NODE_VALUES_FILE} ] || cat {NODE_VALUES_FILE}"})

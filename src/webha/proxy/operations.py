@@ -17,13 +17,7 @@ _LOADED_FILES = (manifest.CONFIG_PATH, manifest.TMPFILES, "/usr/sbin/haproxy")
 
 
 class ProxyIsCurrent(Probe[bool]):
-    """Whether the PHP proxy is enabled, runs, and has loaded the configuration and keys that are on disk.
-
-    Example::
-
-        host.get_fact(ProxyIsCurrent)
-        # True
-    """
+    """Whether the PHP proxy is enabled, runs, and has loaded the configuration and keys that are on disk."""
 
     def command(self) -> str:
         # Only a proxy that passes pages to other nodes loads the keys, and only then does a rotation reload it.
@@ -45,10 +39,6 @@ def proxy_service() -> Commands:
     """Ensure that the PHP proxy runs with the configuration and keys that are on disk.
 
     A reload lets open requests finish. The package's own service is disabled if this project installed the package.
-
-    Example::
-
-        proxy_service()
     """
     if read_or_refuse(ProxyIsCurrent, f"cannot read the state of the PHP proxy: run systemctl status {manifest.UNIT}"):
         host.noop("the proxy runs what is on disk")

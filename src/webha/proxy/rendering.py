@@ -16,11 +16,6 @@ class OwnConnection(Probe[tuple[str, ...]]):
     """The owner's settings files that override how a site connects to its database or object cache.
 
     + settings: path of the site's main settings file
-
-    Example::
-
-        host.get_fact(OwnConnection, settings="/var/www/html/drupal/sites/default/settings.php")
-        # ("/var/www/html/drupal/sites/default/settings.local.php",)
     """
 
     def command(self, settings: str) -> str:
@@ -34,11 +29,6 @@ class IdleNodes(Probe[tuple[tuple[str, ...], ...]]):
     """The site, the node and HAProxy's reason, for each node that gets no pages. Empty on a passive node.
 
     + address: the address that marks the active node
-
-    Example::
-
-        host.get_fact(IdleNodes, address="192.0.2.10")
-        # (("main", "web3", "is healing"),)
     """
 
     def command(self, address: str) -> str:
@@ -56,14 +46,6 @@ def shared_rendering(site: str, settings: str, check_page: File) -> Commands:
     + site: name of the site
     + settings: path of its main settings file
     + check_page: the page that HAProxy requests before it uses a node
-
-    Example::
-
-        shared_rendering(
-            site="main",
-            settings="/var/www/html/drupal/sites/default/settings.php",
-            check_page=File("/usr/local/lib/webha/health/render@main.php", "<?php // Written by pyinfra-webha"),
-        )
     """
     if own_files := read_or_refuse(
         OwnConnection, f"cannot read {settings}: run {TaskHint('status')}", settings=settings
@@ -82,10 +64,6 @@ def report_idle_nodes(address: str) -> Commands:
     """Name the nodes that cannot render pages for the active node, with the reason. Changes nothing.
 
     + address: the address that marks the active node
-
-    Example::
-
-        report_idle_nodes(address="192.0.2.10")
     """
     for site, node, reason in host.get_fact(IdleNodes, address=address) or ():
         add_final_note(

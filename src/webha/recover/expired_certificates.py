@@ -49,10 +49,6 @@ def restart_gluster(root: str) -> machine.Commands:
     """Unmount the volume, and restart all of Gluster's processes. This operation always acts.
 
     + root: mount point of the volume
-
-    Example::
-
-        restart_gluster(root="/var/www/html/drupal")
     """
     yield shell.build_script(load_script("recover/restart_gluster", ROOT=root))
 
@@ -63,10 +59,6 @@ def rejoin_database(size: int, seconds: int = 1800) -> machine.Commands:
 
     + size: the number of nodes in the cluster
     + seconds: how long to wait
-
-    Example::
-
-        rejoin_database(size=3)
     """
     yield shell.build_command("systemctl", "restart", KEEPER_UNIT)
     yield galera.build_synced_wait_command(size, seconds)

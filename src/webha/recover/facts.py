@@ -40,13 +40,6 @@ class Survivor(ParallelProbe[SurvivorState]):
     + root: the document root, where the volume is mounted
     + vip: the virtual IP address
     + addresses: IP addresses of the lost nodes
-
-    Example::
-
-        host.get_fact(
-            Survivor, volume="fs_ha", brick="/gluster", root="/srv/www", vip="192.0.2.10", addresses=["192.0.2.12"]
-        )
-        # SurvivorState(membership=..., is_marked=False, answering=(), left_galera_at="2026-11-25 12:00:03", ...)
     """
 
     lasting: ClassVar = False

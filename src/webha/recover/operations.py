@@ -60,10 +60,6 @@ def start_database_alone() -> Commands:
     """Restart MariaDB as a new Galera cluster of this node, with the data on its disk.
 
     The node's configuration must already have an empty ``wsrep_cluster_address``.
-
-    Example::
-
-        start_database_alone()
     """
     yield _build_exclusive_script(load_script("recover/start_database", DATADIR=DATADIR))
 
@@ -76,10 +72,6 @@ def start_volume_alone(volume: str, unit: str, root: str, is_unverified: bool = 
     + unit: name of the docroot's systemd mount unit
     + root: path of the docroot
     + is_unverified: whether the brick may lack files, so that the next restore point is marked as unverified
-
-    Example::
-
-        start_volume_alone(volume="fs_ha", unit="var-www-html-drupal.mount", root="/var/www/html/drupal")
     """
     if is_unverified:  # before a backup can run
         yield shell.build_script(_FLAG_UNVERIFIED_SCRIPT, str(BACKUP_WORK_DIR))
@@ -96,9 +88,5 @@ def take_quorum_alone(node: str) -> Commands:
     """Suspend fencing, end this node's standby, change the Corosync key, and give this node quorum by itself.
 
     + node: name of the current host
-
-    Example::
-
-        take_quorum_alone(node="web1")
     """
     yield _build_exclusive_script(_QUORUM_SCRIPT, node)

@@ -33,13 +33,6 @@ class ClusterMembership(ParallelProbe[Membership]):
     + root: the document root, where the volume is mounted
     + vip: the virtual IP address
     + addresses: IP addresses of the new machines, which are checked for duplicates by ARP
-
-    Example::
-
-        host.get_fact(
-            ClusterMembership, volume="fs_ha", brick="/gluster", root="/var/www/html/drupal", vip="10.0.0.250"
-        )
-        # Membership(galera=..., cluster=..., gluster=..., debts={}, serves=True, answering=(), holds_vip=False)
     """
 
     def command(self, volume: str, brick: str, root: str, vip: str, addresses: Sequence[str] = ()) -> str:
@@ -80,11 +73,6 @@ class HealthPage(Probe[str]):
     The value is empty if the page does not respond.
 
     + health_port: port of the health page on the loopback interface
-
-    Example::
-
-        host.get_fact(HealthPage, health_port=8081)
-        # "ready"
     """
 
     lasting: ClassVar = False  # the value must always be current
@@ -116,11 +104,6 @@ class Readiness(Probe[ReadinessState]):
     """The node's health page, the problems that webha-ready found, and the release transfer's progress.
 
     + health_port: port of the health page on the loopback interface
-
-    Example::
-
-        host.get_fact(Readiness, health_port=8081)
-        # ReadinessState(page="ready", problems=(), fetch="", percent="")
     """
 
     lasting: ClassVar = False

@@ -23,10 +23,6 @@ def wait_for_readiness(health_port: int, seconds: int = 300) -> Commands:
 
     + health_port: port of the health page on the loopback interface
     + seconds: how long to wait; extended while the node makes progress in unpacking the site's release
-
-    Example::
-
-        wait_for_readiness(health_port=8081, seconds=600)
     """
     if host.get_fact(HealthPage, health_port=health_port) == "ready":
         host.noop("this node is ready to serve the site")

@@ -27,11 +27,6 @@ class LayerLeftovers(Probe[decisions.Leftovers]):
 
     + packages: names of the packages to look for
     + paths: absolute paths to look for
-
-    Example::
-
-        host.get_fact(LayerLeftovers, packages=("nftables",), paths=("/etc/systemd/system/webha-firewall.service",))
-        # Leftovers(packages=("nftables",), paths=("/etc/systemd/system/webha-firewall.service",))
     """
 
     statuses: ClassVar = {"packages": (1,), "superfluous": ANY_EXIT_STATUS}
@@ -88,11 +83,6 @@ class ErasableLayers(ParallelProbe[decisions.NodeLayers]):
     + root: mount point of the volume
     + database: name of the site's database
     + user: name of the site's database user
-
-    Example::
-
-        host.get_fact(ErasableLayers, brick="/gluster", root="/var/www/html/drupal", database="drupal", user="drupal")
-        # NodeLayers(galera=..., cluster=..., gluster=..., drupal=...)
     """
 
     def command(self, brick: str, root: str, database: str, user: str) -> str:

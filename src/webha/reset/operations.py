@@ -53,10 +53,6 @@ def remove_part(part: Component, packages: Iterable[str] = ()) -> Commands:
 
     + part: the files, units and directories to remove, from a layer's manifest
     + packages: packages to purge if this project installed them
-
-    Example::
-
-        remove_part(part=Component("firewall", units=("webha-firewall.service",)), packages=["nftables"])
     """
     leftovers = read_or_refuse(
         LayerLeftovers,
@@ -82,10 +78,6 @@ def unmount_volume(unit: str, volume: str, brick: str, root: str) -> Commands:
     + volume: name of the volume
     + brick: path of the node's brick
     + root: mount point of the volume
-
-    Example::
-
-        unmount_volume(unit="var-www-html-drupal.mount", volume="fs_ha", brick="/gluster", root="/var/www/html/drupal")
     """
     state = host.get_fact(Gluster, brick=brick, root=root)
     unit_leftovers = host.get_fact(LayerLeftovers, packages=(), paths=(f"/etc/systemd/system/{unit}",))
@@ -109,10 +101,6 @@ def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Com
     + nodes: names of all nodes in the cluster, which are queried for the volume's ID
     + brick: path of the node's brick
     + root: mount point of the volume
-
-    Example::
-
-        erase_brick(volume="fs_ha", nodes=["web1", "web2", "web3"], brick="/gluster", root="/var/www/html/drupal")
     """
     state = read_or_refuse(
         Gluster, f"cannot read the state of {brick}: run {TaskHint('status')}", brick=brick, root=root
@@ -138,10 +126,6 @@ def erase_databases(database: str) -> Commands:
     managed data is left.
 
     + database: name of the site's database, which counts as managed
-
-    Example::
-
-        erase_databases(database="drupal")
     """
     member = host.get_fact(Galera)
     problems = galera.describe_unmanaged_data(host.name, member, {database})
@@ -169,10 +153,6 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
 
     + ids: IDs of the CIB objects to remove
     + seconds: timeout for the resources to stop
-
-    Example::
-
-        remove_pacemaker_objects(ids=["HA_VIP", "WebServer", "WebServer-clone"], seconds=120)
     """
     peer = read_or_refuse(Cluster, f"cannot read the state of the cluster: run {TaskHint('status')}")
     if not peer.installed or peer.pacemaker != "active":
@@ -216,10 +196,6 @@ def erase_site(nodes: Iterable[str], root: str, database: str, user: str, code: 
     + database: name of the site's database
     + user: name of the site's database user
     + code: whether to erase the files on the volume too
-
-    Example::
-
-        erase_site(nodes=["web1", "web2", "web3"], root="/var/www/html/drupal", database="drupal", user="drupal")
     """
     site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     member = host.get_fact(Galera)
@@ -255,10 +231,6 @@ def remove_database_account(account_name: str, grants: str) -> Commands:
 
     + account_name: name of the account at localhost
     + grants: comma-separated privileges that this project gave the account
-
-    Example::
-
-        remove_database_account(account_name="www-data", grants="USAGE")
     """
     member = host.get_fact(Galera)
     if member is None or not member.is_synced:

@@ -4,7 +4,6 @@ from pathlib import Path
 
 from webha.run.pyinfra_patches import get_cli_parameter
 from webha.settings.commands import find_scope
-from webha.settings.names import ALIASES
 from webha_node.system.task_commands import NeededNodes, Scope
 
 STATUS_TASK_FILE = "status.py"
@@ -18,7 +17,7 @@ def get_deploy_files() -> list[str]:
 def get_raw_cli_data() -> dict[str, str]:
     """Return the ``--data`` values as typed, before pyinfra converts some of them to numbers."""
     return {
-        ALIASES.get(key, key): text
+        key: text
         for key, equals, text in (assignment.partition("=") for assignment in get_cli_parameter("data"))
         if equals
     }

@@ -23,11 +23,6 @@ class Distribution(Probe[OsRelease]):
     """The node's distribution, as an :class:`OsRelease`.
 
     pyinfra's own LinuxDistribution fact mistakes a line printed at login for the name of the first file.
-
-    Example::
-
-        host.get_fact(Distribution)
-        # OsRelease(name="debian", release=13, codename="trixie")
     """
 
     def command(self) -> str:

@@ -29,11 +29,6 @@ class EvictedNode(Probe[str]):
     """The name of the node that this one shuts out, or an empty string.
 
     + manual: ignore an automatic eviction
-
-    Example::
-
-        host.get_fact(EvictedNode)
-        # "web3"
     """
 
     def command(self, manual: bool = False) -> str:

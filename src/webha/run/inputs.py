@@ -17,7 +17,6 @@ from webha.run.current import get_run
 from webha.run.outcome import list_nodes
 from webha.run.refusal import RunRefusedError, refuse_run
 from webha.settings import conflicts, further_sites, schema
-from webha.settings.names import resolve_inventory_aliases
 from webha.settings.tables import SITE_KEYS
 
 T = TypeVar("T")
@@ -47,10 +46,6 @@ def get_settings() -> schema.Settings:
 
 
 def _read_host_data() -> dict[str, Any]:
-    loaded: Any = host.inventory
-    if not hasattr(loaded, "has_resolved_aliases"):
-        resolve_inventory_aliases(loaded)
-        loaded.has_resolved_aliases = True
     data: dict[str, Any] = host.data.dict()  # type: ignore[no-untyped-call]  # pyinfra has no types for it
     return data | get_run().deployed_settings.get(host.name, {})
 

@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import cache, partial, wraps
 from importlib import import_module
 from importlib.metadata import version
+from io import StringIO
 from pathlib import Path
 from types import FrameType, SimpleNamespace
 from typing import Any, NamedTuple, get_type_hints
@@ -111,7 +112,6 @@ SUDO_RETRY = Patch(
     "pyinfra.connectors.ssh", "execute_command_with_sudo_retry", "(host, command_arguments, execute_command)"
 )
 FAIL_HOSTS = Patch("pyinfra.api.state", "fail_hosts", "(self, hosts_to_fail, activated_count=None)", "State")
-_READ_DATA_FILE = Patch("pyinfra_cli.inventory", "exec_file", "(filename, return_locals=False, is_deploy_code=False)")
 _COMMAND_LINE = Patch("pyinfra_cli.main", "cli", "(*args, **kwargs)")
 _HOST_METHODS = (
     Patch("pyinfra.api.host", "get_fact", "(self, name_or_cls, *args, **kwargs)", "Host"),
@@ -166,13 +166,12 @@ def run_deploy_file(path: str) -> None:
 
 def accept_byte_order_marks() -> None:
     """Let the inventory and the group data begin with a byte-order mark, as Python does."""
-    _READ_DATA_FILE.wrap(_compile_and_execute)
+    for module in ("pyinfra_cli.inventory", "pyinfra_cli.util"):  # they open nothing but such files and deploy files
+        vars(import_module(module))["open"] = _open_python_file
 
 
-def _compile_and_execute(execute: Callable[..., Any], filename: str, **options: bool) -> Any:
-    compiled_files = _get_attribute("pyinfra_cli.util", "PYTHON_CODES")
-    compiled_files[filename] = compile(read_user_text(Path(filename)), filename, "exec")
-    return execute(filename, **options)
+def _open_python_file(filename: str, **_options: str) -> StringIO:
+    return StringIO(read_user_text(Path(filename)))
 
 
 def load_inventory(file: str, texts: Mapping[str, str]) -> tuple[Inventory, dict[str, Any]]:

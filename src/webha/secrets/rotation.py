@@ -179,10 +179,6 @@ def commit_stage(stage: Path) -> Generator[PyinfraCommand, None, None]:
     This operation is not idempotent: it always acts. Run it for one node only.
 
     + stage: the stage's directory on the control machine
-
-    Example::
-
-        commit_stage(stage=Path("secrets/rotation/1"))
     """
     yield from run_or_refuse(
         lambda: move_stage_files(stage, keys.SECRETS_DIR),

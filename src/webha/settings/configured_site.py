@@ -3,7 +3,6 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
 
 from webha.settings import types
 from webha_node.site.apps import App
@@ -17,7 +16,7 @@ _GIT_URL = re.compile(r"(ssh|git|file)://|[\w.-]+@[^/:]+:|.*\.git/?$")
 
 @dataclass(frozen=True, kw_only=True)
 class DrupalRelease:
-    """The choice of a plain Drupal release, from the settings ``drupal_archive``, ``drupal_checksum`` and so on."""
+    """The choice of a plain Drupal release, from the settings ``drupal_archive``, ``site_checksum`` and so on."""
 
     archive: str | None
     checksum: str | None
@@ -41,11 +40,10 @@ class ConfiguredSite(Site):
     after_commands: Sequence[str]
     url: str  # with https only if visitors can trust the certificate
     release: DrupalRelease
-    code_location: Literal["volume", "local"] | None
     releases_to_keep: int
     writable_folders: Mapping[str, str]  # the kind of each one besides the uploads: the application's and the owner's
     trusted_hosts: Sequence[str]
-    cron_minutes: int | None
+    cron_minutes: int
     install: bool
     profile: str
     title: str

@@ -15,6 +15,11 @@ def find_setting_conflicts(settings: Settings) -> list[str]:
     checks = (_find_address_conflicts, _find_proxy_conflicts, _find_rendering_conflicts, _find_conflicts_between_sites)
     problems = [*_find_missing_prerequisites(settings), *_find_site_conflicts(settings)]
     problems += [problem for check in checks for problem in check(settings)]
+    problems += [
+        f"apache_modules has {module}, which does not work with PHP-FPM: remove it"
+        for module in settings.apache_modules
+        if re.fullmatch(r"mpm_prefork|mpm_itk|php[\d.]*", module)
+    ]
     if settings.php_repository and not settings.php_repository_key:
         problems.append("php_repository is set, but php_repository_key is None: name the key's file (docs/php.md)")
     for name, further in list(settings.by_site.items())[1:]:

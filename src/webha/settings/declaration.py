@@ -41,6 +41,5 @@ class Setting:
     steps: str  # the steps that apply it, the main one first; "programs" stands for the values in node.json
     traits: Trait = Trait.NONE
     risk: Risk | None = None
-    alias: str = ""  # the name that users see; the code and the record use the field's name
     requires: str = ""  # the setting without which it has no effect
     file: str = ""  # set if the record holds the content of the file that it names: where webha pull writes that

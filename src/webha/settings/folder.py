@@ -15,12 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from webha.ground.package_data import DATA_ROOT, MONITORING_DIR, TASKS_DIR
-from webha.settings.names import get_preferred_name
 from webha.settings.schema import Settings
 
-# How a new cluster's behaviour differs from the package's defaults, which existing clusters rely on. The lab and the
-# tests use these settings too.
-NEW_CLUSTER_SETTINGS: Mapping[str, Any] = {"failover": "balanced", "client_limits": True}
 # The settings that only the owner of the machines can choose. All others use the package's default, and can be set in
 # the same file.
 INITIAL_SETTINGS = (
@@ -29,10 +25,8 @@ INITIAL_SETTINGS = (
     "vip",
     "vip_netmask",
     "server_name",
-    *NEW_CLUSTER_SETTINGS,
-    "drupal_site_name",
-    "drupal_admin_mail",
-    "update_checks",
+    "site_title",
+    "site_admin_mail",
     "openstack_cloud",
     "floating_ip",
 )
@@ -111,11 +105,8 @@ def _render_inventory(nodes: Sequence[InventoryEntry], ssh_user: str | None) -> 
 
 
 def _render_group_data(settings: Mapping[str, Any]) -> str:
-    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS
-    values |= {**NEW_CLUSTER_SETTINGS, "update_checks": True, **settings}
-    assignments = "".join(
-        f"{get_preferred_name(key)} = {_format_python_literal(value)}\n" for key, value in values.items()
-    )
+    values = {key: getattr(Settings, key) for key in INITIAL_SETTINGS} | _PLACEHOLDERS | dict(settings)
+    assignments = "".join(f"{key} = {_format_python_literal(value)}\n" for key, value in values.items())
     docstring = '"""Your settings. All others have their default: see docs/data.md, or run webha settings."""'
     return f"{docstring}\n\n{assignments}"
 

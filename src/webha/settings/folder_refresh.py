@@ -3,9 +3,12 @@
 A file is replaced or removed only if it is exactly as some version of the package wrote it.
 """
 
+from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from webha.ground.user_text import read_user_text
 from webha.settings.folder import (
     CHECKSUMS_FILE,
     build_package_files,
@@ -13,6 +16,7 @@ from webha.settings.folder import (
     compute_checksum,
     format_checksums,
 )
+from webha.settings.retired import describe_retired_setting, locate_retired_settings
 from webha_node.system.files import rename_durably
 
 _PACKAGE_DIRECTORIES = ("tasks", "docs", "monitoring")
@@ -57,6 +61,14 @@ def refresh_project_folder(directory: Path) -> RefreshResult:
     result.written += [".gitignore"] * complete_gitignore(directory)
     _replace_file(directory / CHECKSUMS_FILE, format_checksums(files))
     return result
+
+
+def describe_retired_lines(directory: Path) -> Iterator[str]:
+    """Name each line of the inventory and of group_data that has a retired setting, and say what to do with it."""
+    for path in (directory / "inventory.py", *sorted(directory.glob("group_data/*.py"))):
+        with suppress(OSError, SyntaxError, ValueError):  # the next command explains what is wrong with the file
+            for line, key in sorted(locate_retired_settings(read_user_text(path))):
+                yield f"{path.relative_to(directory)}, line {line}: {describe_retired_setting(key)}."
 
 
 def _read_checksums(path: Path) -> set[tuple[str, ...]]:

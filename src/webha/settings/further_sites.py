@@ -24,8 +24,7 @@ def build_site_data(data: Mapping[str, Any], name: str) -> dict[str, Any]:
         **{key: value for key, value in data.items() if key not in SITE_KEYS or has_trait(key, Trait.SHARED)},
         **{key: inherited[key] for key in list_keys(Trait.INHERITED) if key in inherited},
         **entries[name],
-        **dict.fromkeys(("drupal_db", "drupal_db_user"), get_database_name(name)),
-        "site_code": "local",
+        **dict.fromkeys(("site_database_name", "site_database_user"), get_database_name(name)),
     }
 
 

@@ -4,10 +4,9 @@ import ast
 from collections.abc import Iterator
 from difflib import get_close_matches
 
-from webha.settings.names import ALIASES
+from webha.settings.retired import RETIRED_SETTINGS
 from webha.settings.schema import VALIDATORS, Settings
 
-_NAMES = (*VALIDATORS, *ALIASES)
 _SYNONYMS = {
     **dict.fromkeys(("site_branch", "site_tag", "site_commit"), "site_ref"),
     **dict.fromkeys(("site_repo", "site_repository"), "site_source"),
@@ -31,7 +30,7 @@ def find_ignored_assignments(source: str) -> Iterator[str]:
             yield (
                 f"line {target.lineno}: {target.id} replaces its value in line {collections[target.id]}: merge the two"
             )
-        elif target.id not in _NAMES and (problem := _describe_unknown_name(target.id)):
+        elif target.id not in {*VALIDATORS, *RETIRED_SETTINGS} and (problem := _describe_unknown_name(target.id)):
             yield f"line {target.lineno}: {problem}"
         if _is_own_collection(target.id, statement.value):
             collections[target.id] = target.lineno
@@ -44,10 +43,10 @@ def _is_own_collection(name: str, value: ast.expr) -> bool:
 
 def _describe_unknown_name(name: str) -> str:
     lowered = name.lower()
-    if lowered in _NAMES:
+    if lowered in VALIDATORS:
         return f"{name} is ignored, because settings are in lower case: write {lowered}"
     if not lowered.startswith("site_"):
         return ""
-    suggestions = [_SYNONYMS[lowered]] if lowered in _SYNONYMS else get_close_matches(lowered, _NAMES, 1)
+    suggestions = [_SYNONYMS[lowered]] if lowered in _SYNONYMS else get_close_matches(lowered, VALIDATORS, 1)
     advice = f"did you mean {suggestions[0]}?" if suggestions else "webha settings lists them all"
     return f"{name} is ignored, because it is not a setting: {advice}"

@@ -28,10 +28,10 @@ class MachineSettings:
     # --- Failover -----------------------------------------------------------------------------------------------------
 
     # The timer profile, which determines how soon an unresponsive node counts as lost. With "document" (the how-to's
-    # timers), a node counts as lost after 8.0 s. With "balanced", which `webha init` selects, a node counts as lost
-    # after 5.1 s. With "fast", a node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can
-    # pause long enough to cause a needless failover. See docs/failover.md.
-    failover: Annotated[types.Identifier, Setting("cluster galera gluster vip programs")] = "document"
+    # timers), a node counts as lost after 8.0 s. With "balanced", a node counts as lost after 5.1 s. With "fast", a
+    # node counts as lost after 2.2 s. Avoid "fast" on virtual machines, because a VM can pause long enough to cause a
+    # needless failover. See docs/failover.md.
+    failover: Annotated[types.Identifier, Setting("cluster galera gluster vip programs")] = "balanced"
 
     # True: the nodes shut out one whose disk, brick, database or CPU hangs or is very slow, until it is healthy again.
     # False: they only send an alert. See docs/faulty-node.md.
@@ -178,8 +178,7 @@ class MachineSettings:
     # --- Machine requirements -----------------------------------------------------------------------------------------
     # A deploy refuses machines that do not meet the following requirements.
 
-    # The amount of memory that each node must have, in MB. None: 1200 for a new cluster, or 900 for an existing
-    # cluster.
+    # The amount of memory that each node must have, in MB. None: 1200.
     minimum_ram_mb: Annotated[Annotated[int, accept_number(0, 10**9)] | None, Setting("guards", Trait.LOCAL)] = None
 
     # The minimum free disk space, in MB.

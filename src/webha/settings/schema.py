@@ -12,7 +12,7 @@ from webha.settings import further_sites, types
 from webha.settings.commands import list_option_names
 from webha.settings.configured_site import ConfiguredSite, DrupalRelease
 from webha.settings.machines import MachineSettings
-from webha.settings.names import ALIASES, get_preferred_name, resolve_aliases
+from webha.settings.retired import RETIRED_SETTINGS, describe_retired_setting, find_retired_setting_problems
 from webha.settings.services import ServiceSettings
 from webha.settings.site import SiteSettings, StagingSettings
 from webha.settings.tables import SECRET_SETTINGS, SITE_KEYS
@@ -33,6 +33,8 @@ from webha_node.system.vip import MARKER_ADDRESS
 from webha_node.web.account import Account
 
 _FIRST_UID, _UID_COUNT = 50000, 10000  # the end of the range that Debian leaves to ordinary users
+_CRON_MINUTES = {"wordpress": 1, "drupal": 15, "php": 15}  # WordPress's scheduled posts and actions wait for cron
+_PAGE_CACHE_SECONDS = 5
 
 
 class TaskOptions:
@@ -99,7 +101,6 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         Nothing is validated here; see :func:`find_invalid_value_problems`. ``raw_values`` holds the command-line text
         of each value. The user's ``php_settings`` are merged over the defaults; an entry that is None is left to PHP.
         """
-        data = resolve_aliases(data)
         vars(self).update(
             {
                 key: key_validator.read(restore_raw_text(key, data[key], raw_values or {}))
@@ -147,6 +148,11 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         return [settings for settings in self.by_site.values() if settings.render_on_all_nodes]
 
     @property
+    def page_cache_lifetime(self) -> int:
+        """The seconds for which pages are cached. With 0, there is no page cache."""
+        return _PAGE_CACHE_SECONDS if self.page_cache_seconds is None else self.page_cache_seconds
+
+    @property
     def has_update_checks(self) -> bool:
         """True if the site asks its publishers for updates. A quiet site cannot reach them."""
         return self.update_checks and bool(self.site.app.program) and not self.site.is_quiet
@@ -178,7 +184,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
     @property
     def volume_mount(self) -> str:
         """The volume's mount point."""
-        return str(self.drupal_root)
+        return str(self.site_mount_point)
 
     @cached_property
     def site(self) -> ConfiguredSite:
@@ -187,8 +193,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         return ConfiguredSite(
             root=get_site_root(self.volume_mount, self.site_name),
             vip=self.active_address,
-            database=self.drupal_db,
-            user=self.drupal_db_user,
+            database=self.site_database_name,
+            user=self.site_database_user,
             hosts=" ".join((self.server_name, *self.server_aliases)),
             app=APPS[self.app],
             source=self.site_source,
@@ -201,22 +207,21 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             url=f"{'https' if self.has_trusted_certificate else 'http'}://{self.server_name}/",
             release=DrupalRelease(
                 archive=self.drupal_archive,
-                checksum=self.drupal_checksum,
+                checksum=self.site_checksum,
                 version=self.drupal_version,
                 insecure=self.drupal_insecure,
                 feed=self.drupal_feed,
                 fallbacks=self.drupal_releases,
             ),
-            code_location=self.site_code,
             releases_to_keep=self.site_keep,
             writable_folders={folder: kind for folder, kind in folders.items() if kind is not None},
-            trusted_hosts=self.drupal_trusted_hosts,
-            cron_minutes=self.drupal_cron_minutes,
-            install=self.drupal_install and self.staging_of is None,
+            trusted_hosts=self.site_trusted_hosts,
+            cron_minutes=self.site_cron_minutes or _CRON_MINUTES[APPS[self.app].family],
+            install=self.site_install and self.staging_of is None,
             profile=self.drupal_profile,
-            title=self.drupal_site_name,
-            admin=self.drupal_admin,
-            admin_mail=self.drupal_admin_mail,
+            title=self.site_title,
+            admin=self.site_admin,
+            admin_mail=self.site_admin_mail,
             account=Account(self.site_name if self.has_site_accounts else ""),
             uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
             staging_of=self.staging_of,
@@ -361,16 +366,16 @@ def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: 
     from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # imported late: the decision modules import the settings and must not depend on pyinfra
 
     user_keys = set(inventory_keys)
-    known = {*VALIDATORS, *ALIASES, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
+    known = {*VALIDATORS, *RETIRED_SETTINGS, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
     problems = []
     for key in command_line_keys:
         if key not in known and not key.startswith("_"):
-            suggestions = get_close_matches(key, (*VALIDATORS, *ALIASES, *TASK_OPTION_NAMES), 1)
+            suggestions = get_close_matches(key, (*VALIDATORS, *TASK_OPTION_NAMES), 1)
             problems.append(
                 f"{key}: no such setting"
                 + (f", did you mean {suggestions[0]}?" if suggestions else "; docs/data.md names them all")
             )
-    for key in sorted(user_keys - set(VALIDATORS) - set(ALIASES) - set(TASK_OPTION_NAMES)):
+    for key in sorted(user_keys - set(VALIDATORS) - set(RETIRED_SETTINGS) - set(TASK_OPTION_NAMES)):
         suggestions = get_close_matches(key, VALIDATORS, 1, 0.85)
         if suggestions and suggestions[0] not in user_keys:
             problems.append(f"{key}: no such setting, did you mean {suggestions[0]}?")
@@ -382,8 +387,7 @@ def find_invalid_value_problems(data: Mapping[str, Any], raw_values: Mapping[str
 
     ``raw_values`` holds the command-line text of each value.
     """
-    data = resolve_aliases(data)
-    problems = _check_values(data, _ALL_VALIDATORS, raw_values)
+    problems = find_retired_setting_problems(data) + _check_values(data, _ALL_VALIDATORS, raw_values)
     for name, entry in () if problems else (data.get("further_sites") or {}).items():
         problems += [f"further_sites, {name!r}: {problem}" for problem in _check_further_site(name, entry)]
     return problems
@@ -397,7 +401,9 @@ def _check_further_site(name: object, entry: Mapping[str, Any]) -> list[str]:
     problems = [] if "server_name" in entry else ["server_name is missing: give the site's host name"]
     for key in (key for key in entry if key not in SITE_KEYS):
         suggestions = get_close_matches(str(key), SITE_KEYS, 1)
-        if key in VALIDATORS:
+        if key in RETIRED_SETTINGS:
+            problems.append(describe_retired_setting(key))
+        elif key in VALIDATORS:
             problems.append(f"{key} cannot be set for a further site: remove it here (docs/several-sites.md)")
         else:
             problems.append(f"{key}: no such setting" + "".join(f", did you mean {word}?" for word in suggestions))
@@ -434,4 +440,4 @@ def _suggest_correction(key: str, value: Any, validator: Validator) -> str:
         return f'; write it in quotes: {key} = "{value}"'
     if isinstance(value, tuple) and len(value) == 1 and validator.fits(value[0]):
         return "; remove the comma at the end of its line"
-    return f" (its other name is {get_preferred_name(key)})" if key in ALIASES.values() else ""
+    return ""

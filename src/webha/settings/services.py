@@ -60,12 +60,12 @@ class ServiceSettings:
     # The number of threads that apply the writes of other nodes.
     wsrep_slave_threads: Annotated[int, accept_number(1, 512), Setting("galera")] = 4
 
-    # The size of MariaDB's cache for table data, such as "512M". With "auto", the size is calculated from the node's
-    # memory. None: a new database uses "auto", and an existing database keeps its current value.
+    # The size of MariaDB's cache for table data, such as "512M". None or "auto": calculate the size from the node's
+    # memory.
     innodb_buffer_pool_size: Annotated[types.Size | Literal["auto"] | None, Setting("galera")] = None
 
-    # The maximum number of connections to MariaDB (max_connections). With "auto", MariaDB allows enough connections for
-    # the node's PHP workers. None: a new database uses "auto", and an existing database keeps its current limit.
+    # The maximum number of connections to MariaDB (max_connections). None or "auto": allow enough connections for the
+    # node's PHP workers.
     galera_max_connections: Annotated[
         Annotated[int, accept_number(40, 100_000)] | Literal["auto"] | None, Setting("galera drupal")
     ] = None
@@ -78,8 +78,8 @@ class ServiceSettings:
     # --- §2.2 Apache --------------------------------------------------------------------------------------------------
 
     # The Debian packages for the web server. The default list includes msmtp (for mail) and the PHP extensions that
-    # Drupal needs. The deploy adds the package for PHP-FPM or mod_php, depending on php_handler. Your own list
-    # replaces the default one. To add a PHP extension, use php_extensions.
+    # Drupal needs. The deploy adds the package for PHP-FPM. Your own list replaces the default one. To add a PHP
+    # extension, use php_extensions.
     apache_packages: Annotated[types.Packages, Setting("apache packages")] = [
         "apache2", "curl", "openssl", "php", "php-cli", "php-gd", "php-mysql", "php-xml", "php-mbstring",
         "php-curl", "php-zip", "php-intl", "php-apcu", "msmtp",
@@ -115,24 +115,18 @@ class ServiceSettings:
         Sequence[types.ModuleName], Setting("apache")
     ] = ["rewrite", "headers", "expires", "status"]
 
-    # The way Apache runs PHP. With "fpm", Apache uses PHP-FPM, the event MPM and HTTP/2. With "mod_php", Apache uses
-    # its own PHP module, as in the how-to. None: a new cluster uses "fpm", and an existing cluster keeps its current
-    # handler.
-    php_handler: Annotated[Literal["fpm", "mod_php"] | None, Setting("apache packages")] = None
-
     # The number of PHP requests that a node runs at the same time. None: calculate the number from the node's memory
     # and CPU cores.
     php_workers: Annotated[
         Annotated[int, accept_number(1, 200)] | None, Setting("apache galera drupal", Trait.PER_SITE)
     ] = None
 
-    # The number of Apache threads, rounded up to a multiple of 256. Used only if php_handler is "fpm". None: calculate
-    # the number from the node's CPU cores.
+    # The number of Apache threads, rounded up to a multiple of 256. None: calculate the number from the node's CPU
+    # cores.
     apache_threads: Annotated[Annotated[int, accept_number(256, 4096)] | None, Setting("apache")] = None
 
-    # The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache. The
-    # cache requires PHP-FPM (see php_handler). None: a new cluster uses 5, and an existing cluster keeps its current
-    # value.
+    # The number of seconds for which pages are cached for anonymous visitors. A value of 0 disables the cache.
+    # None: 5 seconds.
     page_cache_seconds: Annotated[Annotated[int, accept_number(0, 50)] | None, Setting("apache")] = None
 
     # True: cache pages for anonymous visitors even if Drupal or WordPress does not mark them as public. False: cache
@@ -150,7 +144,7 @@ class ServiceSettings:
     ] = None
 
     # True: when the active node's CPU cores are busy, the passive nodes render Drupal or WordPress pages for anonymous
-    # visitors. Requires galera_tls and PHP-FPM (see php_handler).
+    # visitors. Requires galera_tls.
     render_on_all_nodes: Annotated[
         bool, Setting("apache firewall packages drupal vip network watch programs", Trait.PER_SITE),
     ] = False
@@ -160,17 +154,11 @@ class ServiceSettings:
     render_port: Annotated[types.Port, Setting("apache firewall vip network watch programs")] = 8083
 
     # True: each client IP address can occupy only a few PHP workers, and repeated logins from one address are slowed
-    # down. Requires PHP-FPM (see php_handler). `webha init` sets this to True.
-    client_limits: Annotated[bool, Setting("apache packages")] = False
+    # down.
+    client_limits: Annotated[bool, Setting("apache packages")] = True
 
     # The addresses and networks to which client_limits does not apply.
     client_limits_exempt: Annotated[Sequence[types.Network], Setting("apache")] = []
-
-    # This setting determines which rules in the site's .htaccess files take effect. "all": apply access rules,
-    # redirects, headers and rewrite rules. "access": apply only the access rules from .htaccess files in subfolders,
-    # and ignore the top-level file. None: an existing cluster keeps its current value. A new cluster uses "access" if
-    # site_code is "volume", and "all" otherwise.
-    htaccess: Annotated[Literal["all", "access"] | None, Setting("apache")] = None
 
     # The site's host name.
     server_name: Annotated[
@@ -244,7 +232,7 @@ class ServiceSettings:
     site_mail_user: Annotated[str | None, Setting("apache watch", risk=Risk.ALERTS)] = None
 
     # The sender address of outgoing mail. None: use site_mail_user if it is a mail address, and otherwise
-    # drupal_admin_mail.
+    # site_admin_mail.
     site_mail_from: Annotated[types.MailAddress | None, Setting("apache watch", Trait.SHARED)] = None
 
     # A file on the control machine with your own Apache directives for the site. Use it, for example, to add redirects,

@@ -5,7 +5,7 @@ After editing this file, regenerate group_data/all.py and docs/data.md: python -
 
 from collections.abc import Sequence
 from os import environ
-from typing import Annotated, Literal
+from typing import Annotated
 
 from webha.settings import types
 from webha.settings.declaration import Risk, Setting, Trait
@@ -29,9 +29,9 @@ class SiteSettings:
     # --- §2.5 Drupal --------------------------------------------------------------------------------------------------
 
     # The mount point of the shared volume.
-    drupal_root: Annotated[
+    site_mount_point: Annotated[
         types.FolderPath,
-        Setting("drupal apache gluster backups watch vip programs", Trait.IDENTITY, alias="site_mount_point"),
+        Setting("drupal apache gluster backups watch vip programs", Trait.IDENTITY),
     ] = "/var/www/html/drupal"
 
     # A Drupal release archive, as a file on the control machine or a URL. None: install the newest supported release
@@ -42,8 +42,8 @@ class SiteSettings:
 
     # The checksum of the release that you select with drupal_archive or drupal_version. The format is "sha512:…" or
     # "sha256:…". Required if drupal_archive is a URL.
-    drupal_checksum: Annotated[
-        types.Checksum | None, Setting("drupal", Trait.INHERITED | Trait.SOURCE, alias="site_checksum")
+    site_checksum: Annotated[
+        types.Checksum | None, Setting("drupal", Trait.INHERITED | Trait.SOURCE)
     ] = None
 
     # A specific Drupal release (such as "11.4.7") to install instead of the newest.
@@ -111,9 +111,8 @@ class SiteSettings:
     site_check_paths: Annotated[Sequence[types.UrlPath], Setting("apache drupal", Trait.INHERITED | Trait.SOURCE)] = []
 
     # True: the active node checks wordpress.org or drupal.org for updates four times a day. `webha status` lists the
-    # updates, and the nodes send an alert if an installed version is insecure. `webha init` sets update_checks to True.
-    # See docs/updates.md.
-    update_checks: Annotated[bool, Setting("drupal")] = False
+    # updates, and the nodes send an alert if an installed version is insecure. See docs/updates.md.
+    update_checks: Annotated[bool, Setting("drupal")] = True
 
     # The server from which the control machine downloads WordPress. `webha patch` also uses this server to verify the
     # updates that the active node has downloaded.
@@ -133,11 +132,6 @@ class SiteSettings:
         types.Checksum, Setting("drupal", Trait.LOCAL)
     ] = "sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c"
 
-    # The location of the site's code. With "local", the code is on each node's disk. With "volume", the code is on the
-    # shared volume, as in the how-to. None: a new site uses "local", and an existing site keeps its current location.
-    # After changing this setting, run `webha update` to move the code.
-    site_code: Annotated[Literal["volume", "local"] | None, Setting("drupal apache")] = None
-
     # Additional folders that the site may write to, each with its type. Example: {"wp-content/exports": "private"}. A
     # folder of type "public" is served to visitors and backed up. A folder of type "private" is backed up but not
     # served. A folder of type "cache" is served but not backed up. A folder of type "backups" is neither served nor
@@ -155,7 +149,7 @@ class SiteSettings:
 
     # False: the deploy does not run the application's installer. You can then import an existing site. Without
     # site_source, you can also install it in the browser, which asks for site_admin and the administrator's password.
-    drupal_install: Annotated[bool, Setting("drupal apache watch vip", Trait.PER_SITE, alias="site_install")] = True
+    site_install: Annotated[bool, Setting("drupal apache watch vip", Trait.PER_SITE)] = True
 
     # Drupal's installation profile. From Drupal 11.4 on, "standard" has no content types, so the deploy adds Article
     # and Basic page from Drupal's own recipes. If that fails, Drupal's log has the reason.
@@ -165,36 +159,36 @@ class SiteSettings:
     site_language: Annotated[types.Language | None, Setting("drupal", Trait.INHERITED)] = None
 
     # The site's title.
-    drupal_site_name: Annotated[str, Setting("drupal", Trait.PER_SITE, alias="site_title")] = "Servidor Web HA"
+    site_title: Annotated[str, Setting("drupal", Trait.PER_SITE)] = "Servidor Web HA"
 
     # The administrator's user name. The password is in secrets/drupal_admin_password.
-    drupal_admin: Annotated[str, Setting("drupal", Trait.PER_SITE, alias="site_admin")] = "admin"
+    site_admin: Annotated[str, Setting("drupal", Trait.PER_SITE)] = "admin"
 
     # The mail address of the administrator and of the site.
-    drupal_admin_mail: Annotated[
-        types.MailAddress, Setting("drupal apache watch", Trait.SHARED, alias="site_admin_mail")
+    site_admin_mail: Annotated[
+        types.MailAddress, Setting("drupal apache watch", Trait.SHARED)
     ] = "admin@example.org"
 
     # The name of the site's database.
-    drupal_db: Annotated[
-        types.SqlName, Setting("drupal backups watch programs", Trait.IDENTITY, alias="site_database_name")
+    site_database_name: Annotated[
+        types.SqlName, Setting("drupal backups watch programs", Trait.IDENTITY)
     ] = "drupal"
 
     # The site's database user, at localhost.
-    drupal_db_user: Annotated[
-        types.SqlName, Setting("drupal backups watch programs", Trait.IDENTITY, alias="site_database_user")
+    site_database_user: Annotated[
+        types.SqlName, Setting("drupal backups watch programs", Trait.IDENTITY)
     ] = "drupal"
 
     # Additional host names that Drupal accepts, as regular expressions. Drupal always accepts server_name,
     # server_aliases, the virtual and floating IPs, and the nodes' names and addresses.
-    drupal_trusted_hosts: Annotated[
-        Sequence[types.HostPattern], Setting("drupal", Trait.PER_SITE, Risk.OUTAGE, alias="site_trusted_hosts")
+    site_trusted_hosts: Annotated[
+        Sequence[types.HostPattern], Setting("drupal", Trait.PER_SITE, Risk.OUTAGE)
     ] = []
 
-    # The number of minutes between two cron runs. Cron runs on the active node. None: a new WordPress site uses 1, any
-    # other new site uses 15, and an existing site keeps its current value.
-    drupal_cron_minutes: Annotated[
-        Annotated[int, accept_number(1, 1440)] | None, Setting("drupal", Trait.PER_SITE, alias="site_cron_minutes")
+    # The number of minutes between two cron runs. Cron runs on the active node. None: 1 for WordPress, and 15 for any
+    # other site.
+    site_cron_minutes: Annotated[
+        Annotated[int, accept_number(1, 1440)] | None, Setting("drupal", Trait.PER_SITE)
     ] = None
 
     # True: the site runs no cron, sends no mail and cannot connect to other servers, until you remove this setting. A

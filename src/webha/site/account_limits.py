@@ -14,11 +14,6 @@ class AccountLimits(Probe[tuple[str, ...]]):
     """A local database account's limit on connections, followed by the patterns of its databases.
 
     + user: name of the account
-
-    Example::
-
-        host.get_fact(AccountLimits, user="site_shop")
-        # ("40", "site_shop")
     """
 
     def command(self, user: str) -> str:
@@ -37,10 +32,6 @@ def account_limits(database: str, user: str, connections: int) -> Commands:
     + database: name of the site's database
     + user: name of the account
     + connections: how many connections it may have to each node; 0 for no limit
-
-    Example::
-
-        account_limits(database="site_shop", user="site_shop", connections=40)
     """
     limits = read_or_refuse(AccountLimits, f"cannot read the account {user}: run {TaskHint('status')}", user=user)
     account, statements = f"'{user}'@localhost", []

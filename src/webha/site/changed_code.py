@@ -18,11 +18,6 @@ class ChangedCode(Probe[str]):
     """The first file that was changed in or added to this node's copy of the release, or "" if there is none.
 
     + root: mount point of the volume
-
-    Example::
-
-        host.get_fact(ChangedCode, root="/var/www/html/drupal")
-        # "/var/lib/webha/site/11.4.14-0a1b2c3d-local/robots.txt"
     """
 
     def command(self, root: str) -> str:
@@ -39,10 +34,6 @@ def repair_code(root: str) -> Commands:
     Files that were changed or added are moved to ``/var/lib/webha/changed-code``. Does nothing if there are none.
 
     + root: mount point of the volume
-
-    Example::
-
-        repair_code(root="/var/www/html/drupal")
     """
     if not host.get_fact(ChangedCode, root=root):
         host.noop("the code matches the release")

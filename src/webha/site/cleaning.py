@@ -74,10 +74,6 @@ def stop_site(where: Site, nodes: Sequence[str]) -> Commands:
 
     + where: location of the site
     + nodes: names of the nodes
-
-    Example::
-
-        stop_site(where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"), nodes=["a", "b", "c"])
     """
     runner, label = NodeRunner(root=where.root), get_run().get_part(CleanPlan).get_label(where)
 
@@ -106,10 +102,6 @@ def empty_sessions(where: Site, nodes: Sequence[str]) -> Commands:
 
     + where: location of the site
     + nodes: names of the nodes
-
-    Example::
-
-        empty_sessions(where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"), nodes=["a", "b", "c"])
     """
     runner, label = NodeRunner(root=where.root), get_run().get_part(CleanPlan).get_label(where)
     active = _find_active_node(where, nodes)
@@ -129,10 +121,6 @@ def save_new_secrets(where: Site) -> Commands:
     """Write the secrets that this run has generated into secrets/. Run this on one node only.
 
     + where: location of the site
-
-    Example::
-
-        save_new_secrets(where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"))
     """
     plan = get_run().get_part(CleanPlan)
 
@@ -155,15 +143,6 @@ def finish_cleaning(where: Site, nodes: Sequence[str], cluster: str, *, stays_cl
     + nodes: names of the nodes
     + cluster: name of the cluster
     + stays_closed: whether visitors keep getting 503
-
-    Example::
-
-        finish_cleaning(
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-            nodes=["a", "b", "c"],
-            cluster="hacloud",
-            stays_closed=False,
-        )
     """
     runner, state = NodeRunner(root=where.root), read_site_state(where)
     active = _find_active_node(where, nodes)

@@ -65,16 +65,6 @@ def copy_site(
     + nodes: names of all nodes in the cluster
     + commands: the target's URL, and the path of wp-cli
     + save_first: whether to create a restore point of the target first; a staging site is copied even if that fails
-
-    Example::
-
-        copy_site(
-            origin=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-            target=Site("/var/www/html/drupal/.webha-further/test", "192.0.2.10", "site_test", "site_test"),
-            nodes=["web1", "web2", "web3"],
-            commands=UpdateCommands(url="https://test.example.org/"),
-            save_first=False,
-        )
     """
     volumes, request = _plan_copy(origin, target, nodes)
     active_node, all_nodes = _find_node(volumes, is_active=True), NodeRunner(root=target.root)
@@ -151,19 +141,10 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
     + target: the site to update
     + nodes: names of all nodes in the cluster
     + commands: the target's own commands; only those that change the database run here
-
-    Example::
-
-        promote_release(
-            origin=Site("/var/www/html/drupal/.webha-further/test", "192.0.2.10", "site_test", "site_test"),
-            target=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-            nodes=["web1", "web2", "web3"],
-            commands=UpdateCommands(),
-        )
     """
     volumes, request = _plan_copy(origin, target, nodes)
     site = read_site_state(target)
-    needs_action(decide_activation(volumes, site, "", None))  # refuses before anything is copied
+    needs_action(decide_activation(volumes, site, ""))  # refuses before anything is copied
     all_nodes, output = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, target.root), list[str]()
 
     def copy_release() -> None:
@@ -171,7 +152,7 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
 
     if (yield from run_or_refuse(copy_release)):
         release = output[0]
-        verdict = decide_activation(volumes, site, release, None)
+        verdict = decide_activation(volumes, site, release)
         if verdict.action == Action.NOTHING:
             add_final_note(f"{target.name} already runs the release {release}")
         else:
@@ -184,12 +165,6 @@ def erase_further_site(where: Site) -> Commands:
     """Erase a further site's database, its database account and its folder. Run this on one node only.
 
     + where: location of the site
-
-    Example::
-
-        erase_further_site(
-            where=Site("/var/www/html/drupal/.webha-further/test", "192.0.2.10", "site_test", "site_test"),
-        )
     """
     site = read_site_state(where)
     if needs_action(copy_decisions.decide_erasure(where, site)):

@@ -185,7 +185,7 @@ def find_data_conflicts(
     if foreign_nodes:
         messages.append(
             f"the volume at {root} has files that pyinfra-webha did not put there (seen from "
-            f"{', '.join(foreign_nodes)}): move them away, or unpack your own Drupal with an index.php"
+            f"{', '.join(foreign_nodes)}): move them away, and name your own code in site_source"
         )
     return messages
 

@@ -29,7 +29,7 @@ from webha.site.source.feed import read_release_settings
 from webha.site.source.git import Checkout
 from webha.site.source.old_settings import read_old_settings
 from webha.site.source.php_check import require_compatible_php
-from webha.site.source.requested import RequestedRelease, is_stored_locally, resolve_release
+from webha.site.source.requested import RequestedRelease, resolve_release
 from webha.site.source.wp_content import add_wordpress
 from webha.site.state import ReleaseState
 from webha_node.site.apps import WORDPRESS
@@ -56,13 +56,13 @@ def plan_first_release(data: Settings) -> FirstRelease:
         return FirstRelease()
     state = host.get_fact(SiteInstallation, **data.site.storage)
     has_code = (state is not None and state.code == "complete") or context.is_restore_run()
-    named, to_unpack, is_local = None, None, data.site.code_location != "volume"
+    named, to_unpack = None, None
     if not data.site.is_from_git:
         named = _choose_release(data, has_code)
     elif not has_code:  # only an update follows a branch
-        named = context.call_or_abort(_build_git_release, data, is_local, None)
+        named = context.call_or_abort(_build_git_release, data, None)
     if named is not None and state is not None and not has_code:
-        to_unpack = context.call_or_abort(_resolve_compatible_release, named, is_local, data)
+        to_unpack = context.call_or_abort(_resolve_compatible_release, named, data)
         _add_source_note(data.site)
         _add_language_note(data.site, named)
         _add_settings_notes(data.site, named, is_forced=data.force)
@@ -77,18 +77,17 @@ def plan_update(data: Settings) -> RequestedRelease:
     """Return the release that an update deploys."""
     site = data.site
     volume = host.get_fact(SiteReleases, root=site.root, vip=site.vip)
-    is_local = is_stored_locally(site.code_location, volume)
     _add_source_note(site)
     if site.is_from_git:
-        release = context.call_or_abort(_build_git_release, data, is_local, volume)
+        release = context.call_or_abort(_build_git_release, data, volume)
     else:
         release = _choose_release(data, None)
-    return context.call_or_abort(_resolve_compatible_release, release, is_local, data)
+    return context.call_or_abort(_resolve_compatible_release, release, data)
 
 
-def _resolve_compatible_release(release: Release, is_local: bool, data: Settings) -> RequestedRelease:
+def _resolve_compatible_release(release: Release, data: Settings) -> RequestedRelease:
     """Resolve a release, and check a local archive against the node's PHP. A URL is checked after its download."""
-    requested = resolve_release(release, is_local)
+    requested = resolve_release(release)
     if not (release.is_url or release.origin or release.package_version):
         _require_runnable_code(release, data)
     return requested
@@ -102,7 +101,7 @@ def _require_runnable_code(release: Release, data: Settings) -> None:
     guards.require_no_lfs_pointers(code)
 
 
-def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | None) -> Release | None:
+def _build_git_release(data: Settings, volume: ReleaseState | None) -> Release | None:
     """Fetch the configured commit, and build it unless its release is on the volume."""
     site = data.site
     checkout = Checkout(site.source or "", CACHE_DIR)
@@ -115,7 +114,7 @@ def _build_git_release(data: Settings, is_local: bool, volume: ReleaseState | No
             f"this would undo later changes, which may be security fixes. If you want that, add "
             f"{OptionHint('downgrade', True)}, or run {TaskHint('rollback')}"
         )
-    if volume and resolve_release(release, is_local).name in volume.placed:
+    if volume and resolve_release(release).name in volume.placed:
         return release
     release = own_code.build_commit(checkout, origin, data, read_running_version(site))
     _require_runnable_code(release, data)

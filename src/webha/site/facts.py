@@ -29,7 +29,6 @@ from webha.site.state import (
 from webha_node.site import layout, replacement
 from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.file_list import PROGRAM_DIGEST_KEY
-from webha_node.site.htaccess import METADATA_KEY
 from webha_node.site.journal import FILE_NAME, REASON_REQUESTED, UNFINISHED_PHASES, get_rollback_target
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
 from webha_node.site.release_store import UNDONE_SUFFIX
@@ -60,11 +59,6 @@ class AptCandidate(Probe[PackageCandidate]):
     Updates apt's package lists first, as Debian's daily timer does.
 
     + package: name of the Debian package
-
-    Example::
-
-        host.get_fact(AptCandidate, package="wordpress")
-        # PackageCandidate(version="6.8.1+dfsg1-1", fresh=True)
     """
 
     lasting: ClassVar = False  # it updates apt's package lists, which is slow
@@ -189,7 +183,6 @@ class SiteInstallation(Probe[SiteState]):
             importing=IMPORTING_TABLE in (tables or ()),
             app=_detect_app_name(settings, marker),
             password_hash=probe.get_first_word(answers["user"]) if answers["user"].ok else None,
-            unread=tuple(marker.get(METADATA_KEY, ())),
             other_hashes=tuple(answers["user"].lines[1:]) if answers["user"].ok else (),
             privileges=answers["privileges"].ok,
             settings=probe.get_first_word(answers["settings"]) or "foreign",
@@ -212,11 +205,6 @@ class SiteReleases(Probe[ReleaseState]):
 
     + root: mount point of the volume
     + vip: the cluster's virtual IP address
-
-    Example::
-
-        host.get_fact(SiteReleases, root="/var/www/html/drupal", vip="192.0.2.10")
-        # ReleaseState(mounted=True, flat=False, running="11.4.14-3fa85f64-local", holds=True, ...)
     """
 
     statuses: ClassVar = {"mounted": (1,), "holds": (1,)}

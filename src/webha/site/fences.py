@@ -47,10 +47,6 @@ def begin_handover(root: str, app: str, *, shares_files: bool) -> Commands:
     + root: mount point of the volume
     + app: name of the application
     + shares_files: true on one node, which makes the site's directories writable for Apache's group
-
-    Example::
-
-        begin_handover(root="/var/www/html/drupal", app="drupal", shares_files=True)
     """
     folders = _list_open_folders(_list_first_site_folders(root, app), _FIRST_USER)
     if not folders:
@@ -70,10 +66,6 @@ def fence_first_site(root: str, app: str) -> Commands:
 
     + root: mount point of the volume
     + app: name of the application
-
-    Example::
-
-        fence_first_site(root="/var/www/html/drupal", app="drupal")
     """
     folders = _list_first_site_folders(root, app)
     if not _list_open_folders(folders, _FIRST_USER):
@@ -91,10 +83,6 @@ def further_site_folder(root: str) -> Commands:
     """Ensure that a further site has its folder on the volume, closed to other sites. Run this on one node only.
 
     + root: the site's folder
-
-    Example::
-
-        further_site_folder(root="/var/www/html/drupal/.webha-further/shop")
     """
     user, volume = Account(sites.get_site_name(root)).user, sites.get_volume_mount(root)
     state = read_or_refuse(Directories, f"cannot read {root}: run {TaskHint('status')}", paths=(root,))[root]

@@ -128,10 +128,6 @@ def revoke_old_passwords(database: str, user: str, password: str, root: str) -> 
     + user: name of the account
     + password: the password to keep
     + root: mount point of the volume
-
-    Example::
-
-        revoke_old_passwords(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
     """
     site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
     if site is None or not site.primary:
@@ -175,10 +171,6 @@ def template_cache(path: str) -> Commands:
     The directory is created from its tmpfiles.d entry. Does nothing if it exists with the right owner and mode.
 
     + path: path of the directory
-
-    Example::
-
-        template_cache(path="/var/cache/webha-twig")
     """
     state = read_or_refuse(Directories, f"cannot read the state of {path}: run {TaskHint('status')}", paths=(path,))
     if state[path] != "750 www-data:www-data":

@@ -35,11 +35,6 @@ class SiteMode(Probe[Mode]):
     """Whether a site is quiet, and since when it is live, as a :class:`webha_node.site.mode.Mode`.
 
     + root: the site's folder on the volume
-
-    Example::
-
-        host.get_fact(SiteMode, root="/var/www/html/drupal")
-        # Mode(instance="3f9c0a1b77de", quiet="copy", live_since=0.0)
     """
 
     def command(self, root: str) -> str:
@@ -76,10 +71,6 @@ def site_mode(event: Event, where: ConfiguredSite, nodes: Iterable[str]) -> Comm
     + event: what happens to the site
     + where: the site
     + nodes: names of the nodes that take part in the run
-
-    Example::
-
-        site_mode(event=Event.GO_LIVE, where=settings.site, nodes=["web1", "web2", "web3"])
     """
     state = host.get_fact(SiteInstallation, **where.storage)
     if state is None or state.tables is None or not state.mounted:
@@ -113,10 +104,6 @@ def report_quiet_site(where: ConfiguredSite) -> Commands:
     """End the run with a note if the site is quiet. It never changes anything.
 
     + where: the site
-
-    Example::
-
-        report_quiet_site(where=settings.site)
     """
     if host.state.is_executing and (mode := read_mode(where)).quiet:
         add_result_note(f"{where.message_prefix}{_QUIET_TEXT} {_describe_way_to_live(mode, where)}")

@@ -71,7 +71,7 @@ def unpack_release(
 ) -> Commands:
     """Unpack a release onto the volume, beside the active one. Run this on one node only.
 
-    A release for the nodes' local disks is unpacked on this node's disk and stored on the volume for the other nodes.
+    The release is unpacked on this node's disk and stored on the volume for the other nodes.
     Only its difference from the active release is sent. The archive's content and checksum are verified on the control
     machine before anything reaches a node.
 
@@ -88,7 +88,7 @@ def unpack_release(
     Example::
 
         unpack_release(
-            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None)),
             where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
     """
@@ -100,7 +100,7 @@ def unpack_release(
     verdict = (
         decide_unpack_first_release(volume, site, wanted.name)
         if first
-        else decide_unpack_update(volume, site, wanted.name, wanted.checksum)
+        else decide_unpack_update(volume, site, wanted.name)
     )
     if not needs_action(verdict):
         return
@@ -119,7 +119,7 @@ def unpack_release(
             wanted.name, remote_path, debian_package.build_package_metadata(wanted.release), where.root
         )
         return
-    base = volume.running if wanted.is_local and volume.running in volume.placed else ""
+    base = volume.running if volume.running in volume.placed else ""
     all_nodes = NodeRunner() if base else None
     debian = get_debian_release()
     yield shell.build_command("true")  # keeps the download below out of the change detection phase
@@ -163,18 +163,10 @@ def activate_release(
     + nodes: names of all nodes in the cluster
     + where: location of the site
     + commands: the owner's commands; only those that change the database run here
-
-    Example::
-
-        activate_release(
-            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     site = read_site_state(where)
-    verdict = decide_activation(volumes, site, wanted.name, wanted.checksum)
+    verdict = decide_activation(volumes, site, wanted.name)
     previous_name = build_release_name(site.version, site.release or "") if site is not None else ""
     yield from apply_release_change(
         verdict,
@@ -199,15 +191,6 @@ def rollback(
     + where: location of the site
     + confirmed: whether the user confirmed the database restore by giving the cluster's name
     + dumps_database: whether to dump the database before a rollback of only the code
-
-    Example::
-
-        rollback(
-            release=None,
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-            confirmed=False,
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     verdict = decide_rollback(volumes, read_site_state(where), release, confirmed)
@@ -248,7 +231,7 @@ def activate_first_release(
     Example::
 
         activate_first_release(
-            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
+            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None)),
             nodes=["web1", "web2", "web3"],
             where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
         )
@@ -280,7 +263,7 @@ def activate_first_release(
         staging_notes.report_identical_settings(where, staging_notes.get_original(where), all_nodes)
         if wait:
             all_nodes.call_program_on_all(volumes, protocol.ServeCurrentRelease())
-        elif wanted.is_local:
+        else:
             others = [name for name in volumes if name != host.name]
             all_nodes.run_on_all(
                 others, build_background_program_call(protocol.FetchRelease(wanted.name, site=where.further_name))
@@ -298,13 +281,6 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str], root: st
     + wanted: the release that this run activated, or None to do nothing
     + nodes: names of all nodes in the cluster
     + root: the folder of a further site; by default the first site is meant
-
-    Example::
-
-        sync_release(
-            wanted=resolve_release(Release("~/drupal-11.4.14.tar.gz", None), local=True),
-            nodes=["web1", "web2", "web3"],
-        )
     """
     if wanted is None:
         host.noop("a release was there when this run began")
@@ -327,14 +303,6 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
     + keep: number of inactive releases to keep, newest first
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        prune_releases(
-            keep=2,
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     own_volume = volumes.get(host.name)
@@ -368,10 +336,6 @@ def report_code_files(app: str, root: str, brick: str, downloads: Iterable[str] 
     + root: mount point of the volume
     + brick: path of the node's Gluster brick
     + downloads: the archives in the code that Apache serves
-
-    Example::
-
-        report_code_files(app="drupal", root="/var/www/html/drupal", brick="/gluster")
     """
     files = host.get_fact(SiteFiles, root=root, brick=brick)
     if files:

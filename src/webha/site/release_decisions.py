@@ -8,22 +8,20 @@ from webha.ground.verdict import Action, Verdict, refuse
 from webha.site.decisions import decide_unpack
 from webha.site.state import ReleaseState, SiteState
 from webha_node.site.apps import APPS
-from webha_node.site.layout import LOCAL_SUFFIX
 from webha_node.system.hints import OptionHint, TaskHint
 
 NO_ACTIVE_NODE_MESSAGE = f"no node has the virtual IP, or several have it: run {TaskHint('status')}"
 CHECKSUM_DIGITS = 8  # number of checksum digits in a release's name
 
 
-def build_release_name(version: str | None, checksum: str, local: bool = False) -> str:
-    """Return a release's name, made of its version, checksum prefix and storage location.
+def build_release_name(version: str | None, checksum: str) -> str:
+    """Return a release's name, made of its version and the start of its checksum.
 
     ``checksum`` has the form ``sha512:…``. A release without a version is called ``site``.
     """
     label = version or "site"
     digest = checksum.partition(":")[2]
-    suffix = LOCAL_SUFFIX if local else ""
-    return f"{label}-{digest[:CHECKSUM_DIGITS]}{suffix}"
+    return f"{label}-{digest[:CHECKSUM_DIGITS]}"
 
 
 def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | None) -> str:  # noqa: PLR0911 (one return per case)
@@ -49,15 +47,11 @@ def _describe_release_obstacle(volume: ReleaseState | None, site: SiteState | No
     return ""
 
 
-def decide_unpack_update(
-    volume: ReleaseState | None, site: SiteState | None, release: str, checksum: str | None
-) -> Verdict:
+def decide_unpack_update(volume: ReleaseState | None, site: SiteState | None, release: str) -> Verdict:
     """Decide whether to unpack a release beside the active one."""
     obstacle = _describe_release_obstacle(volume, site)
     if obstacle or volume is None or site is None:
         return refuse(obstacle)
-    if volume.flat and checksum is not None and site.release == checksum:
-        return Verdict(Action.NOTHING, f"the release {release} runs")
     if release in volume.placed:
         return Verdict(Action.NOTHING, f"the release {release} is on the volume")
     return Verdict(Action.PLACE, f"the release {release} is not on the volume")
@@ -76,7 +70,7 @@ def decide_unpack_first_release(volume: ReleaseState | None, site: SiteState | N
 
 
 def decide_activation(  # noqa: PLR0911 (one return per case)
-    volumes: Mapping[str, ReleaseState | None], site: SiteState | None, release: str, checksum: str | None
+    volumes: Mapping[str, ReleaseState | None], site: SiteState | None, release: str
 ) -> Verdict:
     """Decide whether to activate ``release``. The change runs on the node that has the virtual IP."""
     unreadable_nodes = [name for name, volume in volumes.items() if volume is None]
@@ -89,8 +83,6 @@ def decide_activation(  # noqa: PLR0911 (one return per case)
         return refuse(NO_ACTIVE_NODE_MESSAGE)
     if states[0].unfinished:
         return Verdict(Action.CHANGE, "a change of the release was interrupted")
-    if states[0].flat and checksum is not None and site is not None and site.release == checksum:
-        return Verdict(Action.NOTHING, f"the release {release} runs")
     outdated_nodes = [name for name, volume in volumes.items() if _is_outdated(volume)]
     if states[0].running == release and not outdated_nodes:
         return Verdict(Action.NOTHING, f"the release {release} runs")
@@ -113,7 +105,7 @@ def decide_rollback(  # noqa: PLR0911 (one return per case)
     ``confirmed`` means that the user gave the cluster's name. The action ``restore`` also restores the database, which
     discards everything written since the update.
     """
-    verdict = decide_activation(volumes, site, release or "", None)
+    verdict = decide_activation(volumes, site, release or "")
     states = [state for state in volumes.values() if state is not None]
     if verdict.action == Action.REFUSE or not states:
         return verdict
@@ -148,7 +140,7 @@ def _decide_repeated_rollback(
     volumes: Mapping[str, ReleaseState | None], site: SiteState | None, running: str
 ) -> Verdict:
     """Go no further back, but switch the nodes that the previous rollback did not reach."""
-    verdict = decide_activation(volumes, site, running, None)
+    verdict = decide_activation(volumes, site, running)
     if verdict.action == Action.FOLLOW:
         return verdict
     return Verdict(Action.NOTHING, f"the release {running} runs, after going back to it")

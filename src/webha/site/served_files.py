@@ -66,11 +66,6 @@ class SiteFiles(Probe[ServedFiles]):
     + brick: path of the node's Gluster brick
     + folders: the writable folders to search, as pairs of the served path and the path on the volume
     + seconds: time limit for each search
-
-    Example::
-
-        host.get_fact(SiteFiles, root="/var/www/html/drupal", brick="/gluster")
-        # ServedFiles(user_ini_files=(".user.ini",), scripts=("adminer.php", "index.php"), is_complete=True)
     """
 
     def command(self, root: str, brick: str, folders: tuple[tuple[str, str], ...] = (), seconds: int = 3) -> str:

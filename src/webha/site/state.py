@@ -42,7 +42,6 @@ class SiteState(JsonSerializable):
     closed: bool = False  # settings.php answers with 503, as it does during installation
     unmarked: bool = False  # the release marker was on the volume and has disappeared
     writable: tuple[str, ...] = ()  # paths of code that the web server can write to
-    unread: tuple[str, ...] = ()  # .htaccess files with directives that Apache does not apply
     other_hashes: tuple[str, ...] = field(default=(), repr=False)  # present during a password change
     version: str | None = None  # application version, if the release marker records one
     importing: bool = False  # a dump import is running or was interrupted

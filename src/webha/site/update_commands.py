@@ -69,16 +69,6 @@ def supply_wp_cli(source: str, checksum: str, release: str | None, nodes: Iterab
     + release: name of the release, which must be unpacked on this node; None for the active one
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        supply_wp_cli(
-            source="wp-cli.phar",
-            checksum="sha256:ce34ddd838f7351d6759068d09793f26755463b4a4610a5a5c0a97b68220d85c",
-            release="7.0.4-0a1b2c3d-local",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     if release is None:
         volume = host.get_fact(SiteReleases, root=where.root, vip=where.vip)
@@ -107,14 +97,6 @@ def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Si
     + commands: the owner's commands
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        run_after_commands(
-            commands=UpdateCommands(after_commands=["drush cache:warm"], url="https://www.example.org/"),
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     active = [name for name, volume in volumes.items() if volume is not None and volume.holds]

@@ -20,11 +20,6 @@ class ForeignLinks(Probe[tuple[str, ...]]):
     + root: mount point of the volume
     + brick: path of the node's Gluster brick
     + folders: the folders to search, relative to both
-
-    Example::
-
-        host.get_fact(ForeignLinks, root="/var/www/html/drupal", brick="/gluster", folders=("sites/default/files",))
-        # ("/var/www/html/drupal/sites/default/files/fonts -> /usr/share/fonts",)
     """
 
     def command(self, root: str, brick: str, folders: tuple[str, ...]) -> str:

@@ -37,11 +37,6 @@ class WritableLinks(Probe[Mapping[str, str] | str]):
     The value is "flat" if there is no release, and "unreachable" if the volume does not answer.
 
     + root: mount point of the volume
-
-    Example::
-
-        host.get_fact(WritableLinks, root="/var/www/html/drupal")
-        # {"wp-content/cache": "/var/www/html/drupal/.webha-state/writable/wp-content/cache"}
     """
 
     def command(self, root: str) -> str:
@@ -65,10 +60,6 @@ def unlink_removed_folders(folders: Mapping[str, str], root: str) -> Commands:
 
     + folders: the kind of each folder that stays or becomes writable
     + root: mount point of the volume
-
-    Example::
-
-        unlink_removed_folders(folders={"wp-content/cache": "cache"}, root="/var/www/html/drupal")
     """
     links = host.get_fact(WritableLinks, root=root)
     if not isinstance(links, Mapping) or links.keys() <= folders.keys():
@@ -93,15 +84,6 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
     + app: name of the application
     + root: mount point of the volume
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        writable_folders(
-            folders={"wp-content/cache": "cache"},
-            app="wordpress",
-            root="/var/www/html/drupal",
-            nodes=["web1", "web2", "web3"],
-        )
     """
     desired = {name: f"{root}/{writable.get_volume_path(APPS[app], name, kind)}" for name, kind in folders.items()}
     links_by_node = get_fact_from_hosts(WritableLinks, nodes, root=root)

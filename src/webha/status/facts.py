@@ -121,20 +121,6 @@ class Status(ParallelProbe[NodeStatus]):
     + seconds: time limit for all queries together
     + peers: whether to ask the node's programs about a slow or evicted node, and for their own checks
     + max_age: the seconds for which the node's stored results of the slow checks are reused
-
-    Example::
-
-        host.get_fact(
-            Status,
-            vip="10.0.0.250",
-            brick="/gluster",
-            root="/var/www/html/drupal",
-            volume="fs_ha",
-            health_port=8081,
-            database="drupal",
-            user="drupal",
-        )
-        # NodeStatus(machine=..., galera=..., copies=BrickStatus(bricks={...}, heal=0), ...)
     """
 
     lasting: ClassVar = False  # a status must always be current
@@ -329,7 +315,6 @@ class Status(ParallelProbe[NodeStatus]):
                 acme=acme_report.parse_report(answers["acme"].text, time.time() + offset)
                 if "acme" in answers
                 else None,
-                htaccess=web_tier.htaccess or "access" if web_tier else None,
                 running_php=web_tier.running_php if web_tier else {},
             ),
             site=site_queries.parse_site_status(answers),

@@ -12,7 +12,6 @@ from webha.site.served_files import describe_code_files, describe_slow_uploads
 from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
 from webha.status.updates import find_update_notes
 from webha.status.web_server import OVERLOAD_ADVICE
-from webha_node.site.htaccess import describe_ignored_directives
 from webha_node.system import hints
 from webha_node.system.hints import TaskHint, format_logs_command
 from webha_node.system.sites import add_label
@@ -119,16 +118,8 @@ def _find_node_problems(status: NodeStatus, root: str) -> Iterator[Problem]:
 
 
 def _find_site_wide_problems(status: NodeStatus, expected: ExpectedStack) -> Iterator[Problem]:
-    state, site = status.site.drupal, expected.data.site
-    ignored_rules = []
-    if status.apache.htaccess != "all" and state:
-        ignored_rules.append(describe_ignored_directives(state.unread))
-    if status.apache.htaccess == "access" and status.site.files:
-        ignored_rules.append(folder_guards.describe_open_guards(status.site.files.code, site.app))
-    for text in filter(None, ignored_rules):
-        yield build_problem("htaccess-ignored", text, TaskHint("apache"), "")
     yield from tables.describe_table_problems(status.site.unfit or ())
-    yield from local_files.describe_local_paths(status.site.astray or (), site.root)
+    yield from local_files.describe_local_paths(status.site.astray or (), expected.data.site.root)
 
 
 def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[Problem]:

@@ -85,15 +85,6 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
     + folders: the writable folders, as for ``SiteFiles``
     + backup: the ``backup_target`` setting; None skips the query for restore points
     + max_age: the seconds for which the node's stored results of the slow checks are reused
-
-    Example::
-
-        host.get_fact(
-            FurtherSite,
-            site=Site("/var/www/html/drupal/.webha-further/shop", "10.0.0.250", "site_shop", "site_shop"),
-            brick="/gluster",
-        )
-        # FurtherSiteStatus(site=SiteStatus(...), points=None, is_running=True, is_overloaded=False, page_failure="")
     """
 
     lasting: ClassVar = False  # a status must always be current

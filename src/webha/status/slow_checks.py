@@ -19,7 +19,7 @@ from webha_node.system.sites import get_site_root
 REPEAT_SECONDS = 6 * 3600 - 600  # every sixth of the nodes' hourly inspections repeats the checks
 MAX_AGE_SECONDS = 7 * 3600  # the status repeats them itself if the nodes have not
 TIMEOUT_SECONDS = 40
-CODES = ("code-changed", "uploads-local", "table-differs", "htaccess-ignored")  # the problems that they find
+CODES = ("code-changed", "uploads-local", "table-differs")  # the problems that they find
 _AGE_PREFIX = "@age "
 Folders = tuple[tuple[str, str], ...]
 

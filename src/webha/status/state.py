@@ -81,7 +81,6 @@ class ApacheStatus:
     served: tuple[Certificate, ...] | None = None  # the certificate chain that the local Apache serves
     is_overloaded: bool = False  # whether requests were rejected within the last minute
     acme: AcmeReport | None = None  # the report of webha-acme, if the site uses it
-    htaccess: str | None = None  # the value of that setting which Apache is configured for
     running_php: Mapping[str, str] = field(default_factory=dict)  # the version, by site that has its own PHP-FPM
 
 

@@ -3,10 +3,10 @@
 from pyinfra.context import host
 
 from webha.apache import files, fpm, limits, manifest, php, quiet, site_services, staging
-from webha.apache.handler import WebTier
 from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files, render_sites_slice
+from webha.apache.tier import Removals
 from webha.apache.validation import build_fpm_validator, build_php_validator
 from webha.backup import local_points
 from webha.layers.lists import list_site_parts
@@ -27,14 +27,14 @@ from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
 
-def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
+def start_php(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> None:
     """Add the operations that configure and start PHP, before Apache sends requests to it."""
     for settings in data.by_site.values():
         if problems := limits.find_size_problems(settings.php_settings):
             refuse_run(*(settings.site.message_prefix + problem for problem in problems))
     if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
         summary.add_deploy_note(warning)
-    web_php_ini, cli_php_ini = php.render_php_settings(data, debian, is_fpm=tier.is_fpm)
+    web_php_ini, cli_php_ini = php.render_php_settings(data, debian)
     mail = context.call_or_abort(read_mail_settings, data)
     if warning := describe_sender_problem(mail):
         summary.add_deploy_note(warning)
@@ -47,10 +47,9 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
     install_programs("Apache", context.load_inventory_nodes())
 
     if data.has_site_accounts:
-        _start_site_services(data, tier, sizes, debian)
+        _start_site_services(data, removals, sizes, debian)
     else:
-        if tier.is_fpm:
-            _try_settings(data, web_php_ini)
+        _try_settings(data, web_php_ini)
 
         fpm.create_state_folders(
             name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
@@ -64,7 +63,7 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
                 web_php_ini,
                 cli_php_ini,
                 php.render_php_command(APACHE_ACCOUNT),
-                php.render_prepend_script(data, tier, sizes),
+                php.render_prepend_script(data, sizes),
                 *files.render_failover_files(data),
             ],
         )
@@ -77,7 +76,7 @@ def start_php(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
     if not data.site_mail_user:
         machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
 
-    if tier.is_fpm and not data.has_site_accounts:
+    if not data.has_site_accounts:
         _run_debian_fpm(data, sizes, debian)
 
 
@@ -112,14 +111,9 @@ def remove_unused_blocks(data: Settings) -> None:
         remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
 
 
-def remove_unused_files(data: Settings, tier: WebTier, debian: int) -> None:
-    """Add the operations that stop an unused PHP-FPM, and remove the files of features that are off."""
-    if not tier.is_fpm:
-        fpm.stop_fpm(name="Apache: unused PHP-FPM stopped", debian=debian)
-
-    machine.remove_managed_files(
-        name="Apache: unused files removed", paths=files.list_unused_files(data, debian, is_fpm=tier.is_fpm)
-    )
+def remove_unused_files(data: Settings) -> None:
+    """Add the operation that removes the files of features that are off."""
+    machine.remove_managed_files(name="Apache: unused files removed", paths=files.list_unused_files(data))
 
 
 def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
@@ -136,7 +130,7 @@ def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
     fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
 
 
-def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: int) -> None:
+def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> None:
     """Add the operations that start each site's PHP-FPM, and that take removed sites off the node."""
     uids = {site.name: site.uid for site in data.sites}
     preflight.require_site_in_releases(data)
@@ -158,8 +152,8 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
         shares_files=context.is_first_node(),
     )
 
-    for name in host.loop(tier.removed_sites):  # type: ignore[no-untyped-call]
-        if data.repository is not None and name in tier.unsaved_sites:
+    for name in host.loop(removals.sites):  # type: ignore[no-untyped-call]
+        if data.repository is not None and name in removals.unsaved_sites:
             local_points.save_removed_site(
                 name=f"Apache: last restore point of {name}",
                 site=data.locate_further_site(name),
@@ -176,7 +170,7 @@ def _start_site_services(data: Settings, tier: WebTier, sizes: Sizes, debian: in
 
     site_files = [render_sites_slice(data, sizes)]
     for settings in context.iterate_sites():
-        site_files += context.call_or_abort(render_site_files, settings, tier, sizes)
+        site_files += context.call_or_abort(render_site_files, settings, sizes)
         validation.validate_config(
             name=f"Apache ({settings.site_name}): PHP accepts its settings",
             file=php.render_site_php_settings(settings)[0],
@@ -217,7 +211,7 @@ def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     site_services.leave_web_group(name="Apache: first site has only its own group")
 
     # Until now, Debian's PHP-FPM had to remain able to serve the first site. It keeps the health page.
-    machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian, is_fpm=True))
+    machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian))
 
     _run_debian_fpm(data, sizes, debian)
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from webha.apache import limits
-from webha.apache.handler import WebTier
+from webha.apache.tier import Removals
 from webha.ground.inventory import Node
 from webha.machine import operations as machine
 from webha.machine import validation
@@ -47,16 +47,16 @@ def render_on_active_node(step: str, sites: Iterable[str]) -> None:
         machine.remove_managed_files(name=f"{step}: pages only on the active node", paths=paths)
 
 
-def stop_unwanted_sharing(data: Settings, tier: WebTier) -> None:
+def stop_unwanted_sharing(data: Settings, removals: Removals) -> None:
     """Add the operation that stops other nodes from rendering the sites that no longer have render_on_all_nodes."""
-    if data.has_php_proxy or tier.has_unused_proxy:
+    if data.has_php_proxy or removals.has_proxy:
         unshared = [name for name, settings in data.by_site.items() if not settings.render_on_all_nodes]
-        render_on_active_node("Apache", [*unshared, *tier.removed_sites])
+        render_on_active_node("Apache", [*unshared, *removals.sites])
 
 
-def remove_unused_proxy(tier: WebTier) -> None:
+def remove_unused_proxy(removals: Removals) -> None:
     """Add the operation that removes HAProxy's unit and files if the settings no longer need them."""
-    if tier.has_unused_proxy:
+    if removals.has_proxy:
         remove_part(name="Apache: unused PHP proxy removed", part=manifest.PROXY_PART)
 
 

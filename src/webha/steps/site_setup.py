@@ -5,7 +5,6 @@ from webha.apache.manifest import SENDMAIL_PATH, get_site_file
 from webha.apache.site_files import render_site_description
 from webha.apache.site_services import local_release
 from webha.galera import operations as galera
-from webha.galera.facts import GALERA_CONF_PATH
 from webha.machine import operations as machine
 from webha.machine.resources import NodeResources
 from webha.machine.site_limits import choose_site_limits
@@ -15,7 +14,6 @@ from webha.run import context, survey
 from webha.settings.schema import Settings
 from webha.site import fences, installation, modes, settings_files
 from webha.site.account_limits import account_limits
-from webha.site.cron import choose_cron_minutes
 from webha.site.manifest import (
     CRON_SERVICE,
     CRON_TIMER,
@@ -45,7 +43,7 @@ def register_site(data: Settings) -> None:
 def limit_database_account(data: Settings) -> None:
     """Add the operation that gives one of several sites its share of the connections. The largest node decides."""
     if data.has_site_accounts:
-        machines = filter(None, survey.query_all_nodes(NodeResources(), configuration=GALERA_CONF_PATH).values())
+        machines = filter(None, survey.query_all_nodes(NodeResources()).values())
         limits = [
             choose_site_limits(data, context.call_or_abort(choose_sizes, node, context.get_settings()))
             for node in machines
@@ -94,7 +92,7 @@ def install_scripts(data: Settings) -> None:
             app,
             site.root,
             data.active_address,
-            choose_cron_minutes(data),
+            None if site.staging_of else site.cron_minutes,
             site.url,
             account=site.account,
             update_check=update_check,

@@ -31,10 +31,6 @@ def evict_node(node: str, others: Iterable[str]) -> Commands:
 
     + node: name of the node to shut out
     + others: names of all other nodes
-
-    Example::
-
-        evict_node(node="web3", others=["web1", "web2"])
     """
     names = to_tuple(others)
     evicted = set(get_fact_from_hosts(EvictedNode, names).values())
@@ -68,10 +64,6 @@ def end_eviction(node: str | None = None) -> Commands:
     """Let the node in again that this node shuts out, if there is one.
 
     + node: do that only if it is this node
-
-    Example::
-
-        end_eviction(node="web3")
     """
     if (evicted := host.get_fact(EvictedNode)) and node in (None, evicted):
         all_nodes, name = NodeRunner(timeout_seconds=120), host.name

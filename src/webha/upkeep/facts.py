@@ -51,11 +51,6 @@ class PendingUpdates(Probe[PendingWork]):
     With ``upgrade``, apt's package lists are refreshed first if they are more than an hour old.
 
     + upgrade: whether to look for newer packages
-
-    Example::
-
-        host.get_fact(PendingUpdates, upgrade=True)
-        # PendingWork(packages=("libssl3", "openssl"), units=("mariadb.service",), machine="")
     """
 
     lasting: ClassVar = False
@@ -72,13 +67,7 @@ PYTHON_CHECK_COMMAND = "python3 -c 'import json, subprocess' 2>/dev/null"
 
 
 class PythonWorks(Probe[bool]):
-    """True if Python runs on the node. An interrupted package upgrade can leave it broken.
-
-    Example::
-
-        host.get_fact(PythonWorks)
-        # True
-    """
+    """True if Python runs on the node. An interrupted package upgrade can leave it broken."""
 
     statuses: ClassVar = {"python": ANY_EXIT_STATUS}
 
@@ -95,11 +84,6 @@ class ReleaseUpgradeReadiness(Probe[NodeUpgradeState]):
     Apt's package lists are refreshed first if they are more than an hour old.
 
     + to: codename of the target release
-
-    Example::
-
-        host.get_fact(ReleaseUpgradeReadiness, to="trixie")
-        # NodeUpgradeState(release="bookworm", begun=False, free=14200, held=(), newer=(), ...)
     """
 
     lasting: ClassVar = False

@@ -40,10 +40,6 @@ def repair_python() -> Commands:
     """Finish an interrupted package upgrade if it left Python broken on this node.
 
     The node programs need Python. Does nothing if Python runs.
-
-    Example::
-
-        repair_python()
     """
     if host.get_fact(PythonWorks):
         host.noop("Python runs")
@@ -73,16 +69,6 @@ def assert_ready_for_upgrade(
     + cluster: name of the cluster, shown in the message that asks for that confirmation
     + dry: whether to list the nodes that need the upgrade at the end of the run
     + further: the further sites, whose Drupal versions count too
-
-    Example::
-
-        assert_ready_for_upgrade(
-            nodes=["web1", "web2", "web3"],
-            to="trixie",
-            where=Site("/var/www/html/drupal", "10.0.0.250", "drupal", "drupal"),
-            safe=True,
-            cluster="hacloud",
-        )
     """
     names = to_tuple(nodes)
     sites = [
@@ -128,18 +114,6 @@ def upgrade_debian_release(
     + root: mount point of the volume
     + vip: the virtual IP address
     + quorum: configured value of the volume's ``cluster.server-quorum-type``
-
-    Example::
-
-        upgrade_debian_release(
-            nodes=["web1", "web2", "web3"],
-            to="trixie",
-            volume="fs_ha",
-            brick="/gluster",
-            root="/var/www/html/drupal",
-            vip="10.0.0.250",
-            quorum="server",
-        )
     """
     names = to_tuple(nodes)
     states = get_fact_from_hosts(ReleaseUpgradeReadiness, names, to=to)

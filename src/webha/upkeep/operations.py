@@ -31,10 +31,6 @@ def take_out_of_service(node: str, nodes: Iterable[str], reason: str = "") -> Co
     + node: name of the node to take out of service
     + nodes: names of all nodes in the cluster
     + reason: a note that the status shows while the node is out of service
-
-    Example::
-
-        take_out_of_service(node="web2", nodes=["web1", "web2", "web3"], reason="new disk")
     """
     names = to_tuple(nodes)
     verdict = decisions.decide_leave_service(node, get_fact_from_hosts(Cluster, names), is_deploy=not is_command_run())
@@ -61,10 +57,6 @@ def return_to_service(node: str, nodes: Iterable[str]) -> Commands:
 
     + node: name of the node to return to service
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        return_to_service(node="web2", nodes=["web1", "web2", "web3"])
     """
     if needs_action(decisions.decide_return_to_service(node, get_fact_from_hosts(Cluster, to_tuple(nodes)))):
         all_nodes = NodeRunner()

@@ -5,7 +5,6 @@ from collections.abc import Iterable, Sequence
 from pyinfra.context import host
 
 from webha.apache.facts import WebConfiguration
-from webha.apache.handler import FPM
 from webha.apache.site_services import SiteServices
 from webha.cluster.facts import Cluster
 from webha.ground.conversions import to_tuple
@@ -21,7 +20,7 @@ from webha_node import protocol
 def _find_running_masters(node: str, labels: Iterable[str]) -> dict[str, bool]:
     """Return those of the accounts' masters that Apache sends requests to, each with whether it needs a reload."""
     web = get_fact_from_hosts(WebConfiguration, [node])[node]
-    if web is None or not web.is_running or web.handler != FPM:
+    if web is None or not web.is_running or not web.is_deployed:
         return {}
     masters = {"": bool(web.stale_fpm)} if "" in labels else {}
     if running := [label for label in labels if label in web.running_php]:
@@ -40,10 +39,6 @@ def try_php_settings(file: File, label: str, nodes: Iterable[str], check_paths: 
     + label: the name of the site if it has an account of its own, and otherwise an empty string
     + nodes: names of all nodes in the cluster
     + check_paths: the pages to check
-
-    Example::
-
-        try_php_settings(file=File(path, text), label="shop", nodes=["web1", "web2", "web3"], check_paths=["/"])
     """
     names = to_tuple(nodes)
     needs_reload = _find_running_masters(host.name, [label]).get(label)
@@ -64,10 +59,6 @@ def reload_running_masters(labels: Iterable[str]) -> Commands:
     A second PHP-FPM takes the new requests meanwhile. Does nothing on a node whose Apache does not run.
 
     + labels: the names of the sites with an account of their own; an empty string stands for Debian's PHP-FPM
-
-    Example::
-
-        reload_running_masters(labels=["main", "shop"])
     """
     name = host.name
     due = [label for label, needs_reload in _find_running_masters(name, to_tuple(labels)).items() if needs_reload]

@@ -6,7 +6,7 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.apache.facts import UNREADABLE_CONFIGURATION, WebConfiguration
-from webha.apache.handler import WebNode
+from webha.apache.state import WebNode
 from webha.cluster.facts import Cluster
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
@@ -31,7 +31,7 @@ def choose_starting_version(nodes: Iterable[WebNode | None], site: str, version:
     served = {
         node.running_php.get(site) or node.chosen_php.get(site, shared_master)
         for node in nodes
-        if node is not None and node.handler is not None
+        if node is not None and node.is_deployed
     }
     return default if version is None or default in served else version
 
@@ -43,10 +43,6 @@ def starting_php_version(site: str, version: str, default: str) -> Commands:
     + site: name of the site
     + version: the version to start with
     + default: Debian's version
-
-    Example::
-
-        starting_php_version(site="shop", version="8.5", default="8.4")
     """
     node = read_or_refuse(WebConfiguration, UNREADABLE_CONFIGURATION)
     path = str(Account(site).php_version_file)
@@ -72,10 +68,6 @@ def php_version(
     + nodes: names of all nodes in the cluster
     + check_paths: the pages to check
     + is_live: whether to move the virtual IP away before the active node's turn, so that no request fails
-
-    Example::
-
-        php_version(site="main", version="8.5", default="8.4", nodes=["web1", "web2", "web3"], check_paths=["/"])
     """
     names = to_tuple(nodes)
     states: Mapping[str, WebNode | None] = get_fact_from_hosts(WebConfiguration, names)

@@ -37,10 +37,6 @@ def upgrade_or_restart_nodes(
     + restart: whether to restart all services of the stack, even those that run current code
     + reboot: when to reboot a machine: ``needed``, ``always`` or ``never``
     + dry: whether to only report the pending work
-
-    Example::
-
-        upgrade_or_restart_nodes(nodes=["web1", "web2", "web3"], upgrade=True, restart=False, reboot="needed")
     """
     names = to_tuple(nodes)
     pending_by_node: Mapping[str, PendingWork | None] = get_fact_from_hosts(PendingUpdates, names, upgrade=upgrade)

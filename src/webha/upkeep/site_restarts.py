@@ -34,10 +34,6 @@ def restart_running_masters(sites: Iterable[str], nodes: Iterable[str]) -> Comma
 
     + sites: names of the sites
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        restart_running_masters(sites=["main", "shop"], nodes=["web1", "web2", "web3"])
     """
     names, site_names, outdated = to_tuple(nodes), to_tuple(sites), {}
     for name, services in get_fact_from_hosts(SiteServices, names).items():
@@ -57,10 +53,6 @@ def restart_running_caches(sites: Iterable[str], nodes: Iterable[str]) -> Comman
 
     + sites: names of the sites that have an object cache
     + nodes: names of all nodes in the cluster
-
-    Example::
-
-        restart_running_caches(sites=["shop"], nodes=["web1", "web2", "web3"])
     """
     names, outdated = to_tuple(nodes), {}
     for name, due in get_fact_from_hosts(OutdatedCaches, names, sites=to_tuple(sites)).items():

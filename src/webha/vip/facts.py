@@ -13,11 +13,6 @@ class VipDevices(Probe[tuple[str, ...]]):
     """The network devices that have the virtual IP, each with the address and its prefix length.
 
     + vip: the virtual IP address
-
-    Example::
-
-        host.get_fact(VipDevices, vip="10.0.0.250")
-        # ("eth0 10.0.0.250/32",)
     """
 
     def command(self, vip: str) -> str:
@@ -44,11 +39,6 @@ class VipLink(Probe[networkd.Link | None]):
 
     + vip: the virtual IP address
     + interface: the interface for that address; None: the one that leads to it
-
-    Example::
-
-        host.get_fact(VipLink, vip="10.0.0.250")
-        # Link(device="eth0", file="/run/systemd/network/10-netplan-eth0.network", kept=True)
     """
 
     def command(self, vip: str, interface: str | None = None) -> str:
@@ -62,11 +52,6 @@ class PublicLinkProblem(Probe[str]):
     """The reason why visitors cannot reach this node through ``vip_interface``, or an empty string.
 
     The node programs must be installed.
-
-    Example::
-
-        host.get_fact(PublicLinkProblem)
-        # "eth1 has no carrier"
     """
 
     lasting: ClassVar = False

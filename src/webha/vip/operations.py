@@ -22,10 +22,6 @@ def support_files(vip: str, files: Iterable[File], networkd: str, interface: str
     + files: the units and configuration files of the readiness, guard and handover services
     + networkd: content of the drop-in for the link's .network file
     + interface: the interface for the virtual IP; None: the one that leads to it
-
-    Example::
-
-        support_files(vip="10.0.0.250", files=unit_files, networkd=render("vip/networkd.conf.j2"))
     """
     link = host.get_fact(VipLink, vip=vip, interface=interface)
     if link is None:
@@ -38,12 +34,7 @@ def support_files(vip: str, files: Iterable[File], networkd: str, interface: str
 
 @operation()
 def assert_public_link() -> Commands:
-    """Fail if ``vip_interface`` has no carrier, or if ``vip_gateway`` does not answer on it.
-
-    Example::
-
-        assert_public_link()
-    """
+    """Fail if ``vip_interface`` has no carrier, or if ``vip_gateway`` does not answer on it."""
     if problem := read_or_refuse(
         PublicLinkProblem, "cannot check the public link (the virtual IP's network interface): see ip link show"
     ):
@@ -61,10 +52,6 @@ def remove_address(vip: str) -> Commands:
     and leave the address in place (observed in the lab).
 
     + vip: the virtual IP address
-
-    Example::
-
-        remove_address(vip="10.0.0.250")
     """
     devices = read_or_refuse(VipDevices, f"cannot tell whether this node has {vip}: check 'ip address'", vip=vip)
     if not devices:

@@ -41,7 +41,6 @@ STAGING_DIR = BACKUP_WORK_DIR / "point"
 STAGING_LOCK_FILE = BACKUP_WORK_DIR / "point.lock"  # tells the status what the process that holds it is doing
 UNSYNCED_MARKER_FILE = BACKUP_WORK_DIR / "point.unsynced"
 CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "checksums.db"  # of the staged files
-FORMER_CHECKSUM_CACHE_FILE = BACKUP_WORK_DIR / "known.json"  # up to version 0.5.0
 # Paths on the volume that are neither backed up nor touched by a restore: Gluster's internal files, temporary state,
 # and the database dumps of previous releases (which serve a rollback on this cluster only). Further sites have restore
 # points of their own.
@@ -63,7 +62,7 @@ CLUSTER_LOCAL_PATHS = (
 EXCLUDED_PATHS = (*CLUSTER_LOCAL_PATHS, ".webha-files")
 # Releases change only under their lock, and a backup checks that the running one has stayed the same.
 _UNWATCHED_PATHS = Exclusions(*EXCLUDED_PATHS, f"/{layout.RELEASES_DIR}")
-_SCRATCH_DIR_NAMES = ("back", "drill", "copy")  # the last one up to version 0.5.0
+_SCRATCH_DIR_NAMES = ("back", "drill")
 _MAX_CATCH_UP_ROUNDS, _CAUGHT_UP_SECONDS = 5, 0.3
 # Write the binary log position into the dump as a comment. The dump's snapshot provides it, so nothing is locked.
 _BINLOG_POSITION_OPTIONS = ("--master-data=2",)
@@ -184,9 +183,8 @@ class StagingArea:
             pass
 
     def _remove_leftovers(self) -> None:
-        """Remove what a killed process or an earlier version has left."""
+        """Remove what a killed process has left."""
         self._discard_dump()
-        sites.get_site_path(FORMER_CHECKSUM_CACHE_FILE, self.root).unlink(missing_ok=True)
         for pattern in CLUSTER_LOCAL_PATHS:
             for path in filter(Path.is_file, self.files.glob(pattern.lstrip("/"))):
                 path.unlink()

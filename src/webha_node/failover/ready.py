@@ -30,7 +30,7 @@ from webha_node.system.commands import run
 from webha_node.system.disk_space import describe_database_shortage
 from webha_node.system.threads import start_isolated_thread
 from webha_node.system.vip import is_handover_requested, is_vip_local
-from webha_node.web import account, fpm
+from webha_node.web import account
 
 MYSQL_DATA_DIR = "/var/lib/mysql"
 READY_SCORE = attributes.MAX_READY_SCORE
@@ -294,11 +294,8 @@ class TimeoutPolicy:
         return {check: started_at for check, started_at in starts.items() if started_at and started_at < limit}
 
     def _has_free_web_workers(self) -> bool:
-        """Return False if the health check may be queued behind visitors' requests that are merely waiting.
-
-        With mod_php, it has no workers of its own.
-        """
-        return Path(fpm.HEALTH_SOCKET).exists() and "volume" not in self.list_overdue_checks()
+        """Return False if the health check may be queued behind visitors' requests that are merely waiting."""
+        return "volume" not in self.list_overdue_checks()
 
     def update_timeouts(self, now: float) -> None:
         for check, status in self.statuses.items():

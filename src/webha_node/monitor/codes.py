@@ -138,7 +138,6 @@ KINDS = {
     "code-changed": Kind("drupal", WARNING, "the code of the site {} differs from its release"),
     "code-writable": Kind("drupal", WARNING),
     "uploads-local": Kind("drupal", WARNING, "the site {} stores uploads outside the volume"),
-    "htaccess-ignored": Kind("drupal", WARNING),
     "table-unsuitable": Kind("drupal", WARNING, "a table of the site {} has no primary key, or is not replicated"),
     "table-differs": Kind("drupal", ERROR),
     "site-files": Kind("drupal", NOTE),

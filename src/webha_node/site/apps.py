@@ -63,12 +63,6 @@ class App:
             (link for link, target in self.links.items() if f"{self.shared}/{target}" == self.uploads), self.uploads
         )
 
-    @property
-    def top_level_dirs(self) -> tuple[str, ...]:
-        """The top-level served directories that belong to the application rather than the site's owner."""
-        paths = (self.shared, *self.links, *self.needs, *self.beside, *self.added, *self.made_of)
-        return tuple(sorted({path.partition("/")[0] for path in paths if not path.endswith(".php")}))
-
 
 DRUPAL = App(
     name="drupal",

@@ -49,7 +49,7 @@ def read_brick_path() -> Path:
 
 def _plan_entries(root: Path, document_root: Path, app: App | None) -> Entries:
     if app is None:  # a copy of a .htaccess on the volume would miss the latest edit
-        return {PurePosixPath(MOUNT_REASON_FILE): "the site's code is on the volume (site_code)\n"}
+        return {PurePosixPath(MOUNT_REASON_FILE): "the site's code is on the volume until its next update\n"}
     served = [folder for folder, kind in writable.read_folders(root).items() if kind in writable.SERVED_KINDS]
     uploads_link = app.uploads_url if app.uploads_url in app.links else app.shared
     folders = {PurePosixPath(folder) for folder in (uploads_link, *served) if not folder.startswith("../")}

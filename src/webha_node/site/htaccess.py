@@ -1,20 +1,15 @@
 """The .htaccess files in a site's code: which of their directives Apache ignores, and the copy of the top-level file.
 
-With ``htaccess = "all"``, Apache applies :data:`CODE_DIRECTIVES` and access rules. With ``"access"``, it applies only
-access rules, and only below the top (templates/apache/webha-protection.conf.j2).
+Apache applies :data:`CODE_DIRECTIVES` and access rules (templates/apache/webha-protection.conf.j2).
 """
 
-import os
 import re
-from collections.abc import Iterable, Iterator
-from pathlib import Path
+from collections.abc import Iterable
 from posixpath import dirname
 
 from webha_node.site.apps import PHP, WORDPRESS, App
-from webha_node.system.hints import TaskHint
 
 FILE_NAME = ".htaccess"
-METADATA_KEY = "unread"  # JSON key in a release's metadata
 DRUPAL_TEMPLATE = "core/assets/scaffold/files/htaccess"  # Drupal's template for the top-level .htaccess
 UNREAD_DIRS = ("core", "vendor", "wp-includes")  # Apache never looks for .htaccess files in these
 # Allowed in the site's code, besides the override classes AuthConfig, Limit and Indexes.
@@ -26,7 +21,6 @@ CODE_DIRECTIVES = (
     *("AddType", "AddEncoding", "AddCharset", "AddDefaultCharset", "AddLanguage", "DefaultLanguage", "ForceType"),
     *("AddOutputFilterByType", "RemoveEncoding", "RemoveCharset", "RemoveLanguage"),
 )
-_MAX_REPORTED_FILES = 20
 # Access control directives: AllowOverride AuthConfig Limit (mod_authz_core, mod_auth_basic and similar modules).
 _ACCESS_DIRECTIVE_PATTERN = re.compile(r"auth\w*|require|satisfy|order|allow|deny|sslrequire\w*", re.IGNORECASE)
 # Directives that change no page, or whose effect the cluster's configuration already has.
@@ -123,7 +117,7 @@ def has_access_rules(text: str) -> bool:
 
 
 def list_ignored_in_code(text: str, template: str = "") -> list[str]:
-    """Return the directives that Apache ignores even with ``htaccess = "all"``, except for those in ``template``."""
+    """Return the directives that Apache ignores in the site's code, except for those in ``template``."""
     applied, standard_lines = {name.lower() for name in CODE_DIRECTIVES}, _parse_directive_lines(template)
     lines = [line for line in _parse_directive_lines(text) if line not in standard_lines]
     names = [name for name in _list_other_than_access(lines) if name.lower() not in applied]
@@ -143,54 +137,6 @@ def _list_other_than_access(lines: Iterable[str]) -> list[str]:
     names = dict.fromkeys(line.split()[0] for line in lines)
     patterns = (_HARMLESS_DIRECTIVE_PATTERN, _ACCESS_DIRECTIVE_PATTERN)
     return [name for name in names if not any(pattern.fullmatch(name) for pattern in patterns)]
-
-
-def find_ignored_directives(served_dir: Path, app: App) -> list[str]:
-    """Return the .htaccess files with directives that Apache ignores with ``htaccess = "access"``, and their names.
-
-    An entry looks like ``old/.htaccess (RedirectMatch)``.
-    """
-    entries = []
-    for path in _find_htaccess_files(served_dir, app):
-        is_top_level = path.parent == served_dir
-        lines = _parse_directive_lines(path.read_text(encoding="utf-8", errors="replace"))
-        if is_top_level and (served_dir / DRUPAL_TEMPLATE).is_file():
-            standard_lines = set(
-                _parse_directive_lines((served_dir / DRUPAL_TEMPLATE).read_text(encoding="utf-8", errors="replace"))
-            )
-            lines = [line for line in lines if line not in standard_lines]
-        directives = [line.split()[0] for line in lines]
-        ignored = dict.fromkeys(
-            directive
-            for directive in directives
-            if not _HARMLESS_DIRECTIVE_PATTERN.fullmatch(directive)
-            and (is_top_level or not _ACCESS_DIRECTIVE_PATTERN.fullmatch(directive))
-        )
-        if ignored:
-            entries.append(f"{path.relative_to(served_dir)} ({', '.join(ignored)})")
-    return entries[:_MAX_REPORTED_FILES]
-
-
-def describe_ignored_directives(files: Iterable[str]) -> str:
-    """Return a warning about the result of :func:`find_ignored_directives`, or an empty string."""
-    file_list = ", ".join(files)
-    return (
-        f'Apache ignores rules in {file_list}: set htaccess = "all" and run {TaskHint("deploy")} (docs/apache-rules.md)'
-        if file_list
-        else ""
-    )
-
-
-def _find_htaccess_files(served_dir: Path, app: App) -> Iterator[Path]:
-    """Yield the .htaccess files at the top of the served directory and in the owner's directories."""
-    if (served_dir / FILE_NAME).is_file():
-        yield served_dir / FILE_NAME
-    for folder in sorted(entry for entry in served_dir.iterdir() if entry.is_dir() and not entry.is_symlink()):
-        if folder.name not in app.top_level_dirs:
-            for parent, folders, names in os.walk(folder):
-                folders.sort()
-                if FILE_NAME in names:
-                    yield Path(parent, FILE_NAME)
 
 
 def _parse_directive_lines(text: str) -> list[str]:

@@ -12,7 +12,7 @@ from stat import S_ISREG
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from webha_node.site import file_list, former_releases, hard_links, htaccess, layout, local_releases, native_tar
+from webha_node.site import file_list, former_releases, hard_links, layout, local_releases, native_tar
 from webha_node.site.apps import APPS, App
 from webha_node.site.layout import BUNDLED_SHARED_DIR, RELEASES_DIR, LayoutError
 from webha_node.site.unpacking import create_symlinks, require_symlink_inside, unpack_archive
@@ -79,10 +79,7 @@ def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata:
         digest = local_releases.publish_to_volume(root, release, known, base)
         metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
     metadata = metadata | {file_list.PROGRAM_DIGEST_KEY: read_program_digest(root, release)}
-    app, served_dir = layout.detect_app_and_served_dir(release_dir)
-    layout.write_release_metadata(
-        root, release, metadata | {htaccess.METADATA_KEY: htaccess.find_ignored_directives(served_dir, app)}
-    )
+    layout.write_release_metadata(root, release, metadata)
 
 
 def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:

@@ -35,7 +35,6 @@ def is_serving_former_release(root: Path) -> bool:
 def _is_recorded(served_file: Path, release: str) -> bool:
     """Return True if PHP has no other release in its caches. An empty name means code at the top of the volume."""
     try:
-        served_file.chmod(0o644)  # 0.4.0 left it unreadable for PHP
         return served_file.read_text() == release
     except FileNotFoundError:
         return not release

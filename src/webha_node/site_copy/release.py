@@ -30,20 +30,16 @@ _SCRATCH_DIR = "/var/tmp"  # noqa: S108 (tempfile creates the file)
 def copy_release(source: Site, release: str, target: Site) -> str:
     """Add the source's ``release`` to the target's releases unless it has the same code, and return the copy's name.
 
-    The copy is stored like the target's current release, and gets that release's settings files, such as .env. It keeps
-    its name, unless that belongs to other files: a release of only core has also got the extensions of the site's
-    previous one.
+    The copy gets the settings files of the target's current release, such as .env. It keeps its name, unless that
+    belongs to other files: a release of only core has also got the extensions of the site's previous one.
     """
     source_root, target_root = Path(source.root), Path(target.root)
     current = layout.get_current_release(target_root) or ""
     code, source_settings = _list_checksums(source_root, release)
     current_code, settings = _list_checksums(target_root, current)
-    stem, suffix = (
-        release.removesuffix(layout.LOCAL_SUFFIX),
-        layout.LOCAL_SUFFIX * current.endswith(layout.LOCAL_SUFFIX),
-    )
+    stem = release.removesuffix(layout.LOCAL_SUFFIX)
     digest = hashlib.sha256(json.dumps([code, settings]).encode()).hexdigest()
-    names = [f"{stem}{suffix}", f"{stem}-{digest[:8]}{suffix}"]
+    names = [f"{stem}{layout.LOCAL_SUFFIX}", f"{stem}-{digest[:8]}{layout.LOCAL_SUFFIX}"]
     if differing := own_settings.list_differences(source_settings, settings):
         print(
             f"the settings in {', '.join(differing)} differ in the code of {source.name}, and were not copied. "

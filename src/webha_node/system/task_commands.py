@@ -100,11 +100,9 @@ SECTIONS = {
             "site",
             "Put a new release of the site's code on all nodes.",
             "--site-ref v1.2",
-            settings=("site_source", "site_ref", "drupal_version", "site_code"),
+            settings=("site_source", "site_ref", "drupal_version"),
             needs_site=True,
-            scope=Scope(
-                ("site_code", "site_keep", "site_update_dump"), nodes=NeededNodes.MAJORITY, applies_source=True
-            ),
+            scope=Scope(("site_keep", "site_update_dump"), nodes=NeededNodes.MAJORITY, applies_source=True),
         ),
         TaskCommand(
             "patch",

@@ -28,7 +28,7 @@ _UNIX_SOCKETS_PATH = Path("/proc/net/unix")
 
 
 def list_units() -> list[str]:
-    """Return the installed PHP-FPM units that have this project's pools; none under mod_php."""
+    """Return the installed PHP-FPM units that have this project's pools."""
     versions = sorted(path.parts[3] for path in Path("/etc/php").glob("*/fpm/pool.d/webha.conf"))
     return [
         *(f"php{version}-fpm.service" for version in versions if Path(f"/usr/sbin/php-fpm{version}").exists()),

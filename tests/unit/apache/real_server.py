@@ -40,10 +40,9 @@ from webha_node.web.fpm import HEALTH_SOCKET, SOCKET
 from ..prepared import SECRETS, prepare
 
 FPM = max(Path("/usr/sbin").glob("php-fpm*"), default=None)
-MOD_PHP = max(Path("/usr/lib/apache2/modules").glob("libphp*.so"), default=None)
 needs_apache = pytest.mark.skipif(
-    not (shutil.which("apache2") and FPM and MOD_PHP and os.geteuid() == 0),
-    reason="needs Debian's packages apache2, php-fpm and libapache2-mod-php, and root",
+    not (shutil.which("apache2") and FPM and os.geteuid() == 0),
+    reason="needs Debian's packages apache2 and php-fpm, and root",
 )
 WWW_DATA = pwd.getpwnam("www-data")
 VOLUME, BRICK = "/var/www/html/drupal", "/gluster"
@@ -116,7 +115,6 @@ class Server:
 
     def __init__(self, folder: Path, **settings: object) -> None:
         self.folder, self.root = folder, Path(f"{folder}{get_document_root()}")
-        self.is_fpm = settings.get("php_handler") != "mod_php"
         self.fpm: subprocess.Popen[bytes] | None = None
         with ExitStack() as stack:
             self.ports = {
@@ -128,16 +126,11 @@ class Server:
         # No HAProxy runs here, so Apache connects directly to PHP-FPM.
         plan = prepare("tasks/apache.py", **{"status_page": True, "client_limits": False, **ports, **settings})
         rendered = {template: self._relocate(text) for _, template, _, text in plan.rendered}
-        names = list_required_modules(_MODULES, 13, encrypted=True, fpm=self.is_fpm, cached=self.is_fpm, proxied=True)
-        loaded = "\n".join(
-            f"LoadModule php_module {MOD_PHP}"
-            if name.startswith("php")
-            else f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so"
-            for name in names
-        )
+        names = list_required_modules(_MODULES, encrypted=True, cached=True, proxied=True)
+        loaded = "\n".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so" for name in names)
         parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
         self.write("/apache2.conf", _MAIN_CONFIG.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
-        pools = rendered.get("apache/fpm-pools.conf.j2", "")
+        pools = rendered["apache/fpm-pools.conf.j2"]
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
@@ -207,8 +200,7 @@ def run_apache(*, has_acme_certificate: bool = False, **settings: object) -> Ite
         workers = int(str(settings.get("php_workers", 4)))
         removal = ["ipcrm", "-S", str(server.semaphores), "-S", str(server.semaphores + workers)]
         stack.callback(subprocess.run, removal, check=False, capture_output=True)
-        if server.is_fpm:
-            server.fpm = _start_daemon(stack, folder, str(FPM), "-F", "-y", f"{folder}/fpm.conf")
+        server.fpm = _start_daemon(stack, folder, str(FPM), "-F", "-y", f"{folder}/fpm.conf")
         apache = _start_daemon(stack, folder, "apache2", "-D", "FOREGROUND", "-f", f"{folder}/apache2.conf")
         for _ in range(300):
             try:

@@ -76,12 +76,12 @@ HARMLESS = {
 }
 
 
-@pytest.fixture(scope="module", params=["fpm", "mod_php"])
-def server(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
     rules = tmp_path_factory.mktemp("htaccess") / "rules.conf"
     rules.write_text(f"SetEnvIf Request_URI ^/{UPLOADS}/exempt/ WEBHA_KEEP_OPEN\n")
     settings = {"writable_folders": {"exports": "public"}, "apache_rules": str(rules)}
-    with run_apache(app="wordpress", php_handler=request.param, **settings) as server:
+    with run_apache(app="wordpress", **settings) as server:
         server.publish("index.php", PAGE)
         yield server
 
@@ -106,7 +106,7 @@ def test_apache_applies_redirects_headers_and_rewrite_rules_from_the_top_level_h
 def test_page_cache_works_with_a_custom_htaccess_and_obeys_its_rules(site, path):
     first, second = site.ask(path), site.ask(path)
     assert (first[0], first[1].split()[0], second[2]["X-Team"]) == (200, path, "web")
-    assert (first[1] == second[1]) == site.is_fpm
+    assert first[1] == second[1]
     assert site.ask(path, source="127.0.0.3")[0] == 403
 
 
@@ -124,14 +124,6 @@ def test_apache_applies_the_htaccess_rules_in_a_wordpress_plugin_folder(server):
     for name in ("a.log", "a.css"):
         server.publish(f"wp-content/plugins/b/{name}", "content")
     assert [server.ask(f"/wp-content/plugins/b/{name}")[0] for name in ("a.log", "a.css")] == [403, 200]
-
-
-def test_htaccess_setting_limited_to_access_rules_enforces_deny_rules_and_ignores_redirects():
-    with run_apache(app="wordpress", htaccess="access") as server:
-        server.publish(".htaccess", "Redirect 301 /old /new\n")
-        server.publish("wp-content/plugins/a/.htaccess", "deny from all\n")
-        server.publish("wp-content/plugins/a/a.log", "content")
-        assert (server.ask("/old")[0], server.ask("/wp-content/plugins/a/a.log")[0]) == (200, 403)
 
 
 @pytest.mark.parametrize("name", [*GUARDS, *HARMLESS])

@@ -16,7 +16,7 @@ from ..stubs import execute_operation, fake_program, get_stdin
 
 SITE = "<VirtualHost *:80>\n"
 DEPLOYED_SITE_FILE = FileState("644", "root:root", hashlib.sha256(SITE.encode()).hexdigest())
-REQUIRED_MODULES = list_required_modules(["rewrite"], 13)
+REQUIRED_MODULES = list_required_modules(["rewrite"])
 
 
 def run_sites_operation(*enabled):
@@ -27,20 +27,10 @@ def run_sites_operation(*enabled):
     )
 
 
-@pytest.mark.parametrize(("debian", "php"), [(12, "php8.2"), (13, "php8.4")])
-def test_required_apache_modules_always_include_php_and_the_prefork_mpm(debian, php):
-    assert list_required_modules(["rewrite", "status"], debian) == (
-        "rewrite",
-        "status",
-        "alias",
-        "setenvif",
-        "env",
-        "mpm_prefork",
-        php,
-    )
-    assert list_required_modules([php], debian) == (php, "alias", "setenvif", "env", "mpm_prefork")
-    encrypted = list_required_modules([php], debian, encrypted=True)
-    assert encrypted == (php, "alias", "setenvif", "env", "mpm_prefork", "ssl")
+def test_required_apache_modules_always_include_the_event_mpm_and_the_fastcgi_proxy():
+    modules = list_required_modules(["rewrite", "proxy"])
+    assert modules == ("rewrite", "proxy", "alias", "setenvif", "env", "mpm_event", "proxy_fcgi", "http2")
+    assert list_required_modules(["rewrite", "proxy"], encrypted=True) == (*modules, "ssl")
 
 
 @pytest.mark.parametrize(
@@ -48,8 +38,8 @@ def test_required_apache_modules_always_include_php_and_the_prefork_mpm(debian, 
     [
         (REQUIRED_MODULES, True),
         ((*REQUIRED_MODULES, "ssl"), True),
-        (("rewrite", "mpm_prefork"), False),  # a2dismod php8.4
-        (("rewrite", "mpm_event"), False),  # and a2enmod mpm_event
+        (("rewrite", "mpm_event"), False),
+        ((*REQUIRED_MODULES, "php8.4"), False),
         ((*REQUIRED_MODULES, "mpm_worker"), False),
     ],
 )
@@ -57,25 +47,25 @@ def test_apache_modules_are_corrected_if_one_is_disabled_or_another_mpm_is_enabl
     assert run_sites_operation(*enabled).idle is idle
 
 
-def test_mpm_event_is_disabled_before_mpm_prefork_is_enabled(tmp_path):
+def test_mpm_prefork_is_disabled_before_mpm_event_is_enabled(tmp_path):
     """a2enmod refuses to enable a second MPM. A temporary folder stands in for /etc/apache2."""
     configuration, tools, log = tmp_path / "apache2", tmp_path / "bin", tmp_path / "log"
     for folder in ("mods-enabled", "sites-available", "sites-enabled"):
         (configuration / folder).mkdir(parents=True)
     (configuration / "envvars").write_text("")
-    (configuration / "mods-enabled/mpm_event.load").write_text("")
+    (configuration / "mods-enabled/mpm_prefork.load").write_text("")
     for name in ("a2enmod", "a2dismod", "a2ensite", "apache2"):
         fake_program(tools, name, f'case $1 in -t) ;; *) echo {name} "$@" >> {log};; esac')
     environment = {"PATH": f"{tools}:/usr/sbin:/usr/bin:/sbin:/bin"}
-    for command in run_sites_operation("rewrite", "mpm_event").commands:
+    for command in run_sites_operation("rewrite", "mpm_prefork").commands:
         text = command.get_raw_value().replace("/etc/apache2", str(configuration))
         result = subprocess.run(
             ["sh", "-c", text], input=get_stdin(command), env=environment, capture_output=True, text=True, check=False
         )
         assert (result.returncode, result.stderr) == (0, "")
     assert log.read_text().splitlines() == 2 * [
-        "a2dismod -q -f mpm_event",
-        "a2enmod -q alias env mpm_prefork php8.4 rewrite setenvif",
+        "a2dismod -q -f mpm_prefork",
+        "a2enmod -q alias env http2 mpm_event proxy proxy_fcgi rewrite setenvif",
         "a2ensite -q webha",
     ]
 
@@ -105,10 +95,10 @@ def run_reload_operation(mpm, changed_at=900.0):
 def test_apache_with_the_wrong_mpm_is_restarted_instead_of_reloaded():
     """Seen on 2.4: AH00534, "The MPM cannot be changed during restart"; Apache then exits without a report."""
     for changed_at in (900.0, 2000.0):
-        stop_command, wait_command = run_reload_operation("mpm_event", changed_at).texts
+        stop_command, wait_command = run_reload_operation("mpm_prefork", changed_at).texts
         assert "kill -TERM" in stop_command
         assert "USR1" not in stop_command
         assert "Pacemaker to start Apache again" in wait_command
-    assert run_reload_operation("mpm_prefork").idle
+    assert run_reload_operation("mpm_event").idle
     assert run_reload_operation(None).idle
-    assert "kill -USR1" in run_reload_operation("mpm_prefork", 2000.0).text
+    assert "kill -USR1" in run_reload_operation("mpm_event", 2000.0).text

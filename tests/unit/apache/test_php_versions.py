@@ -8,7 +8,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.apache import php, php_packages
-from webha.apache.handler import WebNode
+from webha.apache.state import WebNode
 from webha.settings.schema import Settings, find_invalid_value_problems
 from webha.upkeep.php_switch import choose_starting_version
 from webha_node.web.account import APACHE_ACCOUNT, Account

@@ -27,12 +27,12 @@ SLOW = (
 VISITOR = "<?php echo $_SERVER['REMOTE_ADDR'], ' ', $_SERVER['HTTPS'] ?? 'off';"
 
 
-@pytest.fixture(scope="module", params=["fpm", "mod_php"])
-def server(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
     rules = tmp_path_factory.mktemp("serving") / "rules.conf"
     rules.write_text("<Location /office>\nRequire ip 127.0.0.0/24\n</Location>\n")
     settings = {"app": "php", "trusted_proxies": ["127.0.0.2"], "apache_rules": str(rules)}
-    with run_apache(php_handler=request.param, **settings) as server:
+    with run_apache(**settings) as server:
         for name, text in (("slow.php", SLOW), ("visitor.php", VISITOR), ("a.txt", "static"), ("office/a.txt", "plan")):
             server.publish(name, text)
         yield server
@@ -62,7 +62,7 @@ def test_php_overload_answers_503_while_static_files_and_health_checks_are_serve
     assert sorted(status for status, _, _ in responses) == [200] * 4 + [503] * 256
     labels = {(headers["Retry-After"], headers["X-Webha-State"]) for status, _, headers in responses if status == 503}
     assert labels == {("10", "overloaded")}
-    assert any("Service Unavailable" in body for _, body, _ in responses) == server.is_fpm, "Apache's own 503"
+    assert any("Service Unavailable" in body for _, body, _ in responses), "Apache's own 503"
     assert server.ask("/visitor.php")[0] == 200
     assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
 
@@ -97,10 +97,10 @@ def test_uploaded_php_script_is_not_executed(server):
 
 
 @pytest.mark.skipif(shutil.which("curl") is None, reason="needs curl")
-def test_http2_is_offered_only_with_php_fpm(server):
+def test_http2_is_offered_over_tls(server):
     url = f"https://127.0.0.1:{server.ports['https']}/"
     command = ["curl", "-sk", "--noproxy", "*", "-w", " %{http_version}", url]
-    assert subprocess.check_output(command, text=True) == f"the site {2 if server.is_fpm else 1.1}"
+    assert subprocess.check_output(command, text=True) == "the site 2"
 
 
 def test_php_fpm_serves_new_site_code_right_after_an_update_and_lets_running_requests_finish():

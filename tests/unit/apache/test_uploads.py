@@ -145,11 +145,9 @@ def serve_site(app: str = "wordpress", **settings: object) -> Iterator[Site]:
         yield Site(server, app)
 
 
-@pytest.fixture(scope="module", params=["drupal", "wordpress", "bedrock", "php", "drupal with mod_php"])
+@pytest.fixture(scope="module", params=["drupal", "wordpress", "bedrock", "php"])
 def any_site(request: pytest.FixtureRequest) -> Iterator[Site]:
-    app, _, handler = request.param.partition(" with ")
-    old_defaults = {"php_handler": handler, "page_cache_seconds": 0, "htaccess": "access"} if handler else {}
-    with serve_site(app, **old_defaults) as site:
+    with serve_site(request.param) as site:
         yield site
 
 

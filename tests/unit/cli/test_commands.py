@@ -130,7 +130,7 @@ def test_webha_settings_has_a_description_for_every_setting() -> None:
         ("status", 3, "Go to your cluster's folder"),
         ("deploy --step database", 2, "'galera'"),
         ("deploy --data failover", 2, "expected KEY=VALUE"),
-        ("update --site-code elsewhere", 2, "site_code"),
+        ("update --drupal-version latest", 2, "drupal_version"),
         ("maintenance", 2, "NODE"),
         ("settings nothing_like_it", 2, "lists them all"),
         ("settings bakup_target", 2, "did you mean backup_target"),

@@ -13,7 +13,6 @@ import pytest
 from click.testing import CliRunner
 
 from webha.cli.commands import cli
-from webha.settings.names import ALIASES
 from webha_node.system.hints import (
     STEPS,
     STYLE_VARIABLE,
@@ -106,7 +105,7 @@ def list_calls(name: str) -> Iterator[tuple[str, dict]]:
 def test_every_pyinfra_data_key_that_a_message_suggests_is_a_known_setting_or_option() -> None:
     keys = {key for text in list_strings(parse_sources()) for key in re.findall(r"--data ([a-z]\w+)=", text)}
     keys |= {key for key, _ in list_calls("OptionHint")}
-    assert {"confirm", "takeover"} <= keys <= {*KNOWN_KEYS, *ALIASES}
+    assert {"confirm", "takeover"} <= keys <= set(KNOWN_KEYS)
 
 
 def test_every_command_suggested_in_a_message_is_a_valid_webha_command_line() -> None:
@@ -147,11 +146,6 @@ def test_run_started_with_pyinfra_suggests_task_files(tmp_path: Path) -> None:
     run = Control(tmp_path / "control", tmp_path / "nodes").run(RUN_WITH_HINTS + FAILURE_WITH_HINT)
     assert "then run tasks/backup.py\n" in run.err
     assert run.err.endswith("run tasks/site.py\n")
-
-
-@pytest.mark.parametrize("line", ["settings site_code", "update --help"])
-def test_setting_descriptions_and_help_suggest_webha_commands_instead_of_task_files(line: str) -> None:
-    assert "run `webha update` to" in " ".join(CliRunner().invoke(cli, line.split()).output.split())
 
 
 @pytest.mark.parametrize(

@@ -109,9 +109,9 @@ def test_full_restore_from_an_older_version_names_the_restore_that_deploys_nothi
 
 
 @pytest.mark.parametrize("name", ["backup", "restore", "rollback", "evict", "maintenance", "back"])
-def test_emergency_command_of_an_older_version_keeps_the_nodes_programs(tmp_path, name):
+def test_emergency_command_keeps_the_programs_of_a_cluster_that_is_too_old_or_too_new(tmp_path, name):
     folder = create_folder(tmp_path)
-    for version, is_replaced in (("0.5.0", True), (LATER_VERSION, False)):
+    for version, is_replaced in (("0.5.0", False), ("0.7.0", True), (LATER_VERSION, False)):
         outcome = run_command(folder, Fault(version=version), "webha", COMMAND_BY_NAME[name], "-y")
         assert any(f" webha {NODE_ARCHIVE} 644" in script for script in outcome.changes) == is_replaced
 

@@ -46,7 +46,7 @@ def test_changes_are_shown_with_the_names_in_the_manual_and_confirmed_with_eithe
     shown = {comparison.describe_change(path).partition(":")[0] for path in comparison.list_deploy_changes()}
     assert shown == {"site_trusted_hosts", "further_sites/shop/site_cron_minutes"}
     assert describe_risks(comparison.find_risks())[-1].endswith("site_trusted_hosts")
-    for name in ("site_trusted_hosts", "drupal_trusted_hosts"):
+    for name in ("site_trusted_hosts", "site_trusted_hosts"):
         monkeypatch.setattr(review.context, "get_command_line_data", {"revert": name}.copy)
         assert review.list_confirmed_names() == list(comparison.find_risks())
 

@@ -32,12 +32,12 @@ def read_folder():
 def test_rebuilt_folder_has_exactly_the_recorded_values_and_runs_none_of_them():
     Path("rules").write_bytes("Redirect /año /b\r\n".encode())
     settings = {
-        "drupal_site_name": CODE,
+        "site_title": CODE,
         "site_build": CODE,
         "alert_url": "https://a.org/s3cret",
         "php_settings": {"memory_limit": None},
         "apache_rules": "rules",
-        "further_sites": {"shop": SHOP["shop"] | {"apache_rules": "rules", "drupal_site_name": CODE}},
+        "further_sites": {"shop": SHOP["shop"] | {"apache_rules": "rules", "site_title": CODE}},
     }
     deployed = build_record((LAPTOP, settings))
     on_one_node = {"nodes/nodoha/ssh_hostname": "a.org", "nodes/nodoha/ssh_port": 2222, "nodes/nodoha2/metrics": True}

@@ -82,7 +82,7 @@ def test_scripts_write_the_record_for_root_only_and_read_it_back_with_the_progra
         return subprocess.run(command, input=stdin, capture_output=True, text=True, check=True).stdout
 
     assert node_files.parse_deployment(run(node_files.DEPLOYMENT_QUERY)) == node_files.NodeDeployment(None, "", "")
-    deployed = build_record((LAPTOP, {"further_sites": SHOP, "drupal_site_name": "Año 'nuevo'"}))
+    deployed = build_record((LAPTOP, {"further_sites": SHOP, "site_title": "Año 'nuevo'"}))
     run(node_files.WRITE_SCRIPT, node_files.encode_record(deployed))
     assert {path.name: path.stat().st_mode & 0o777 for path in tmp_path.iterdir()} == dict.fromkeys(
         record.FILE_NAMES, 0o600

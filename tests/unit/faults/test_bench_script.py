@@ -9,18 +9,6 @@ import pytest
 
 from tests.unit.stubs import ROOT
 
-ALIASES = {
-    "again": "rerun",
-    "crowd": "load",
-    "curve": "backup-growth",
-    "first": "first-deploy",
-    "hands": "admin-actions",
-    "mishaps": "backup-failures",
-    "place": "release-copy",
-    "points": "restore-points",
-    "told": "alerts",
-}
-
 
 @pytest.fixture
 def run_bench(tmp_path):
@@ -35,17 +23,15 @@ def run_bench(tmp_path):
     return lambda *arguments: subprocess.check_output([script, *arguments], text=True).splitlines()
 
 
-@pytest.mark.parametrize(("alias", "name"), ALIASES.items())
-def test_former_benchmark_name_starts_the_renamed_benchmark(run_bench, alias, name):
-    expected = ["-m", f"tests.faults.{name.replace('-', '_')}", "--json", "my results.json"]
-    assert run_bench(name, "--json", "my results.json") == expected
-    assert run_bench(alias, "--json", "my results.json") == expected
+def test_benchmark_gets_its_arguments_unchanged(run_bench):
+    expected = ["-m", "tests.faults.first_deploy", "--json", "my results"]
+    assert run_bench("first-deploy", "--json", "my results") == expected
 
 
 def test_every_benchmark_in_the_header_starts_its_own_module(run_bench):
     names = re.findall(r"^# +script/bench ([a-z-]+)", (ROOT / "script/bench").read_text(), re.MULTILINE)
     modules = {run_bench(name)[1] for name in names}
-    assert set(ALIASES.values()) <= set(names)
+    assert "first-deploy" in names
     assert len(modules) == len(names)
     assert [module for module in modules if find_spec(module) is None] == []
 
@@ -54,4 +40,4 @@ def test_every_benchmark_in_the_header_starts_its_own_module(run_bench):
 def test_help_lists_the_benchmarks_and_installs_nothing(run_bench, tmp_path, arguments):
     (tmp_path / "script/setup").unlink()
     names = re.findall(r"^ +script/bench ([a-z-]+)", "\n".join(run_bench(*arguments)), re.MULTILINE)
-    assert {"deploy", *ALIASES.values()} <= set(names)
+    assert {"deploy", "first-deploy"} <= set(names)

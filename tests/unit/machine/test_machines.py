@@ -52,7 +52,6 @@ def test_preflight_check_finds_no_problem_on_three_suitable_machines():
     [
         {"release": 12},
         {"ram_mb": 1200, "disk_mb": 3000},
-        {"ram_mb": 900, "listeners": (Listener(24007, "glusterd"),)},
         {"clock_offset": 1.0},
         {"addresses": ("192.168.0.9", "10.0.0.2", "10.0.0.250")},
         {"addresses": ()},
@@ -69,7 +68,6 @@ def test_preflight_check_finds_no_problem_on_three_suitable_machines():
     ids=[
         "Debian 12",
         "just enough",
-        "an existing cluster",
         "clock at the limit",
         "more addresses",
         "no address seen",

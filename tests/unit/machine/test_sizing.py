@@ -1,5 +1,6 @@
 """Sizes follow the node's memory and cores, unless they are set."""
 
+import os
 import subprocess
 from dataclasses import replace
 
@@ -8,8 +9,6 @@ import pytest
 from webha.machine.resources import NodeResources
 from webha.machine.sizing import Resources, Sizes, choose_sizes
 from webha.settings.schema import Settings
-
-EXISTING = Resources(32000, 16, "128M")
 
 
 @pytest.mark.parametrize(
@@ -21,9 +20,9 @@ EXISTING = Resources(32000, 16, "128M")
         (Resources(32000, 16), {}, Sizes("7680M", 250, 200, 2048)),
         (Resources(3900, 4), {"innodb_buffer_pool_size": "2G"}, Sizes("2G", 151, 15, 1024)),
         (Resources(950, 1), {"php_workers": 150, "apache_threads": 300}, Sizes("128M", 200, 150, 512)),
-        (EXISTING, {}, Sizes("128M", None, 121, 2048)),
+        (Resources(32000, 16), {"galera_max_connections": 151}, Sizes("7680M", 151, 121, 2048)),
         (
-            EXISTING,
+            Resources(32000, 16),
             {"innodb_buffer_pool_size": "auto", "galera_max_connections": "auto"},
             Sizes("7680M", 250, 200, 2048),
         ),
@@ -33,11 +32,7 @@ def test_mariadb_and_php_limits_scale_with_memory_and_cores_unless_set_explicitl
     assert choose_sizes(node, Settings(settings)) == replace(sizes, cores=node.cores)
 
 
-def test_node_resource_query_reads_memory_cores_and_mariadbs_buffer_pool_size_and_max_connections(tmp_path):
-    def read():
-        command = NodeResources().command(str(tmp_path / "galera.cnf"))
-        return NodeResources().process(subprocess.check_output(["sh", "-c", command], text=True).splitlines())
-
-    assert (read().buffer_pool, read().ram_mb > 0, read().cores > 0) == (None, True, True)
-    (tmp_path / "galera.cnf").write_text("[mysqld]\ninnodb_buffer_pool_size = 1G\nmax_connections = 200\n")
-    assert (read().buffer_pool, read().max_connections) == ("1G", 200)
+def test_node_resource_query_reads_memory_and_cores():
+    output = subprocess.check_output(["sh", "-c", NodeResources().command()], text=True)
+    resources = NodeResources().process(output.splitlines())
+    assert (resources.ram_mb > 0, resources.cores) == (True, len(os.sched_getaffinity(0)))

@@ -278,7 +278,7 @@ def test_invalid_values_for_the_node_config_file_are_refused_before_anything_is_
         patch.object(context, "validate_settings"),
         patch.object(inputs, "validate_settings"),
     ):
-        prepare("tasks/cluster.py", drupal_root="")
+        prepare("tasks/cluster.py", site_mount_point="")
 
 
 @pytest.mark.parametrize(

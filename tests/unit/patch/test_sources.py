@@ -49,13 +49,13 @@ def source(repository):
 
 
 def test_folder_changes_only_when_the_updates_are_stored_and_then_gives_the_same_release(source, patch):
-    name = resolve_release(source.build_release(patch), True).name
+    name = resolve_release(source.build_release(patch)).name
     assert set(hash_files(source.folder / PLUGIN)) == {"forms.php", "old.php"}
     patch.save()
     for _ in range(2):  # as after an interruption
         source.store(PendingPatch.read(patch.folder))
     assert set(hash_files(source.folder / PLUGIN)) == {"forms.php", "new.php"}
-    assert resolve_release(own_code.pack_site(source.folder, DATA, "7.0"), True).name == name
+    assert resolve_release(own_code.pack_site(source.folder, DATA, "7.0")).name == name
 
 
 def test_folder_with_undeployed_edits_is_refused(tmp_path, source):

@@ -5,9 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.prepared import PACKAGE_DEFAULTS, get_cached_plan
+from tests.unit.prepared import get_cached_plan
 from tests.unit.stubs import run_probe
-from webha.apache.handler import WebNode, choose_web_tier
 from webha.layers.lists import list_deploy_packages, list_ports
 from webha.machine.sizing import Resources, choose_sizes
 from webha.proxy.files import describe_site, list_unnamed_balancers
@@ -34,8 +33,8 @@ shared:main,BACKEND,0,0,0,UP,
 
 
 def test_a_cluster_without_either_setting_gets_no_proxy_package_port_or_operation():
-    assert "haproxy" not in list_deploy_packages(Settings({}))
-    plan = get_cached_plan("deploy.py", **PACKAGE_DEFAULTS)
+    assert "haproxy" not in list_deploy_packages(Settings({"client_limits": False}))
+    plan = get_cached_plan("deploy.py", client_limits=False)
     assert [name for name in plan.operations if "proxy" in name.lower()] == []
     limited, shared = Settings({"client_limits": True}), Settings({"render_on_all_nodes": True})
     assert "haproxy" in list_deploy_packages(limited)
@@ -56,12 +55,6 @@ def test_a_cluster_without_either_setting_gets_no_proxy_package_port_or_operatio
 def test_rendering_on_all_nodes_is_refused_where_it_cannot_work(settings, message):
     (problem,) = find_setting_conflicts(Settings({"render_on_all_nodes": True, **settings}))
     assert message in problem
-
-
-@pytest.mark.parametrize("key", ["client_limits", "render_on_all_nodes"])
-def test_a_cluster_with_mod_php_is_told_how_to_get_the_proxy(key):
-    with pytest.raises(ValueError, match=f'set php_handler = "fpm", or {key} = False'):
-        choose_web_tier({"web1": WebNode(handler="mod_php")}, Settings({key: True}), "")
 
 
 @pytest.mark.parametrize("cores", [1, 2, 8])

@@ -38,7 +38,7 @@ def get_refusal(archive, programs=None, **data):
 
 
 def test_site_archive_with_a_wrong_checksum_is_refused(release):
-    assert "has the checksum sha256:" in get_refusal(release, drupal_checksum="sha256:" + "0" * 64)
+    assert "has the checksum sha256:" in get_refusal(release, site_checksum="sha256:" + "0" * 64)
 
 
 def test_corrupt_site_archive_is_refused(tmp_path):
@@ -56,7 +56,7 @@ def test_site_archive_that_does_not_contain_drupal_is_refused(tmp_path):
 
 def test_missing_site_archive_and_archive_url_without_a_checksum_are_refused(tmp_path):
     assert "no such file on the control machine" in get_refusal(tmp_path / "absent.tar")
-    assert "set drupal_checksum" in get_refusal("https://example.org/drupal.tar.gz")
+    assert "set site_checksum" in get_refusal("https://example.org/drupal.tar.gz")
 
 
 def test_deploying_a_site_release_is_refused_if_a_node_has_no_free_disk_space(release, tmp_path):

@@ -74,7 +74,7 @@ def test_running_the_status_task_and_a_deploy_in_one_pyinfra_command_fails_and_c
         ("table", "null"),
         ("table", "None"),
         ("path", "[1]"),
-        ("drupal_site_name", "007"),
+        ("site_title", "007"),
     ],
 )
 def test_text_setting_on_the_command_line_stays_text_even_if_it_looks_like_a_number_or_boolean(monkeypatch, key, text):
@@ -85,7 +85,7 @@ def test_text_setting_on_the_command_line_stays_text_even_if_it_looks_like_a_num
 
 
 def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their_types(monkeypatch):
-    arguments = ("site_keep=3", "drupal_install=False", 'point="01234567"', "floating_ip=null")
+    arguments = ("site_keep=3", "site_install=False", 'point="01234567"', "floating_ip=null")
     monkeypatch.setattr(
         sys,
         "argv",
@@ -93,7 +93,7 @@ def test_numeric_boolean_null_and_quoted_settings_on_the_command_line_keep_their
     )
     data = {key: parse_cli_arg(text) for key, _, text in (argument.partition("=") for argument in arguments)}
     settings = Settings(data, run_arguments.get_raw_cli_data())
-    assert (settings.site_keep, settings.drupal_install, settings.point, settings.floating_ip) == (
+    assert (settings.site_keep, settings.site_install, settings.point, settings.floating_ip) == (
         3,
         False,
         "01234567",

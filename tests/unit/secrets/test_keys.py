@@ -109,7 +109,7 @@ def test_user_key_and_certificate_files_are_combined_with_the_key_first(folder: 
         (
             "bad.pem",
             "bad.pem",
-            "bad.pem with bad.pem cannot be used for the site: the file has no readable PEM certificate",
+            "bad.pem .https_key. is not a private key in PEM format",
         ),
     ],
 )

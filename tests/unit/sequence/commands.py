@@ -37,7 +37,7 @@ _OTHER_OPTIONS = ("site", "confirm", "release", "source", "database-command", "t
 def add_release(site: Site, archive: Path) -> str:
     """Unpack an archive as a release for the local disk, and return its name."""
     checksum = f"sha256:{compute_sha256(archive)}"
-    name = release_decisions.build_release_name("6.8", checksum, local=True)
+    name = release_decisions.build_release_name("6.8", checksum) + "-local"
     metadata = {"id": name, "app": WORDPRESS.name, "archive": archive.name, "checksum": checksum}
     call_program(site, protocol.AddRelease(name, _upload(archive), metadata))
     return name
@@ -193,7 +193,7 @@ class Command:
 
     def _activate_release(self, release: str) -> None:
         volumes = {NAME: read_releases(self._site)}
-        verdict = release_decisions.decide_activation(volumes, read_site_state(self._site), release, None)
+        verdict = release_decisions.decide_activation(volumes, read_site_state(self._site), release)
         commands = [self._options.database_command] if self._options.database_command else []
         if result := self._change_release(verdict, protocol.ActivateRelease(release, "", commands), release):
             self._set_undo("rollback", release=result["before"], confirm=CLUSTER if result["schema"] else "")

@@ -48,7 +48,7 @@ _CONTEXTS: list[tuple[str, dict[str, Any]]] = [
     ("vip|vip_interface", {"openstack_cloud": None}),
     ("proxy_protocol_checks", _BALANCER | {"proxy_protocol": True}),
     ("proxy_protocol|trusted_proxies", {"https": "self-signed"}),
-    ("galera_tls|php_handler|site_code|https|client_limits|render_on_all_nodes", _PLAIN),
+    ("galera_tls|https|client_limits|render_on_all_nodes", _PLAIN),
     ("sbd_timeout", {"sbd_nodes": NAMES}),
     ("stonith_enabled|sbd_nodes", {"fencing": {}}),
     ("web_sources", _BALANCER | {"trusted_proxies": []}),
@@ -57,7 +57,7 @@ _CONTEXTS: list[tuple[str, dict[str, Any]]] = [
     ("php_workers", {"php_workers": 200}),
     ("galera_max_connections", {"further_sites": FURTHER_SITES}),
     ("site_ref|site_folder", {"site_source": "site.git"}),
-    ("drupal_version", {"drupal_checksum": f"sha256:{'1' * 64}"}),
+    ("drupal_version", {"site_checksum": f"sha256:{'1' * 64}"}),
     ("backup_host_key", {"backup_target": "sftp://a@b.example.org//points", "backup_host_key": _HOST_KEY}),
     ("mariadb_repository.*", _REPOSITORY),
     ("php_repository.*", {key.replace("mariadb", "php"): value for key, value in _REPOSITORY.items()}),
@@ -70,7 +70,7 @@ _CANDIDATES = (
     *("2001:db8::1", "7s", "01:02", "Mon 01:02", "11.4.7", f"sha256:{'2' * 64}", "B" * 40, f"{_HOST_KEY}B", "es"),
     *(["other"], ["192.0.2.0/24"], ["/other"], ["tcp 9999"], {"other": "1"}, {"other": "private"}),
     *(dict.fromkeys(("start", "stop", "monitor"), "77s"), dict.fromkeys(("daily", "weekly", "monthly"), 1)),
-    *("rsync", "mod_php", "access", "off", "aes128", "sha512", "volume", "wordpress"),
+    *("rsync", "off", "aes128", "sha512", "wordpress"),
 )
 _NEW_VALUES: dict[str, Any] = {
     **dict.fromkeys(("vip", "backup_target", "openstack_cloud")),

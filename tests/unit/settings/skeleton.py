@@ -33,7 +33,7 @@ def _parse_php_ini(text: str) -> list[str]:
     for line in text.splitlines():
         key, _, value = line.partition(" = ")
         structure.append(key)
-        constants = r"~?[A-Z_]+( *[&|^] *~?[A-Z_]+)*"
+        constants = r"[A-Z0-9_ ()~!&|^-]+"
         if not line.startswith("; ") and not re.fullmatch(rf"'[^']*'|[A-Za-z0-9_.,:/+-]*|{constants}", value):
             raise BrokenError(line)
     return structure

@@ -36,8 +36,8 @@ def test_every_setting_has_a_validator_that_accepts_its_default():
         ("vip_netmask", "255.255.255.0", "a whole number from 1 to 30"),
         ("vip_netmask", True, "a whole number from 1 to 30"),
         ("vip_netmask", "31", "a whole number from 1 to 30"),
-        ("drupal_root", "/var/www/../html", "without . and .."),
-        ("drupal_root", "var/www", "an absolute path"),
+        ("site_mount_point", "/var/www/../html", "without . and .."),
+        ("site_mount_point", "var/www", "an absolute path"),
         ("server_name", "straße.example", "as xn--"),
         ("backup_host_key", "a ssh-ed25519 AAAA\nb ssh-ed25519 AAAB", "one public key"),
         ("gluster_brick", "/a b", "an absolute path"),
@@ -49,8 +49,8 @@ def test_every_setting_has_a_validator_that_accepts_its_default():
         ("apache_timeouts", {"start": "60s"}, "for monitor, start, stop"),
         ("stonith_enabled", "no", "True or False"),
         ("vip", "10.0.0.250/24", "an IPv4 address"),
-        ("drupal_db", "my-db", "a letter, then"),
-        ("drupal_db", "a" * 33, "32 at most"),
+        ("site_database_name", "my-db", "a letter, then"),
+        ("site_database_name", "a" * 33, "32 at most"),
         ("floating_ip", "None", "None (on the command line: null)"),
         ("openstack_cloud", "None", "None (on the command line: null)"),
         ("gluster_options", {"storage.reserve": 1}, "a number in quotes"),
@@ -58,8 +58,8 @@ def test_every_setting_has_a_validator_that_accepts_its_default():
         ("drupal_releases", {"13": "http://x/drupal.tar.gz"}, 'for "12" and "13"'),
         ("drupal_releases", {13: ("a", "b"), 12: ("a", "b")}, 'for "12" and "13"'),
         ("drupal_releases", {}, 'for "12" and "13"'),
-        ("drupal_site_name", 2024, 'write it in quotes: drupal_site_name = "2024"'),
-        ("drupal_site_name", "two\nlines", "a text of one line"),
+        ("site_title", 2024, 'write it in quotes: site_title = "2024"'),
+        ("site_title", "two\nlines", "a text of one line"),
         ("corosync_token", 5, "a whole number from 100"),
     ],
 )
@@ -82,8 +82,8 @@ def test_setting_of_the_wrong_type_or_range_is_rejected_with_the_allowed_values(
         ("php_settings", {"disable_functions": "", "display_errors": False, "memory_limit": 1}),
         ("apache_modules", ["php8.4"]),
         ("galera_bind_address", "*"),
-        ("drupal_db", "MySite"),
-        ("drupal_checksum", f"sha256:{'A' * 64}"),
+        ("site_database_name", "MySite"),
+        ("site_checksum", f"sha256:{'A' * 64}"),
         ("failovers", {**DEFAULTS["failovers"], "mine": DEFAULTS["failovers"]["fast"] | {"corosync_token": 1500}}),
     ],
 )
@@ -101,7 +101,7 @@ def test_valid_non_default_setting_values_are_accepted(key, value):
         ("backup_host_key", None, None),
         ("backup_target", "/srv/backup/", "/srv/backup"),
         ("backup_target", "sftp://a@b//srv/backup/", "sftp://a@b//srv/backup"),
-        ("drupal_root", "/var/www/html/drupal/", "/var/www/html/drupal"),
+        ("site_mount_point", "/var/www/html/drupal/", "/var/www/html/drupal"),
         ("gluster_brick", "/gluster/", "/gluster"),
         ("server_name", "www.españa.example", "www.xn--espaa-rta.example"),
         ("server_name", "WWW.Example.org", "WWW.Example.org"),
@@ -171,7 +171,9 @@ def test_unknown_setting_without_a_close_match_is_rejected_with_a_link_to_the_do
 def test_custom_inventory_data_is_accepted_unless_it_looks_like_a_misspelled_setting():
     assert find_unknown_key_problems([], ["backup_host", "mail_relay", "_sudo", "ssh_user", *VALIDATORS]) == []
     assert find_unknown_key_problems([], ["vip", "vip2", "vips", "floating_ip", "floating_ip6"]) == []
-    assert find_unknown_key_problems([], ["drupal_dbb"]) == ["drupal_dbb: no such setting, did you mean drupal_db?"]
+    assert find_unknown_key_problems([], ["site_databse_name"]) == [
+        "site_databse_name: no such setting, did you mean site_database_name?"
+    ]
 
 
 def test_custom_inventory_key_can_be_overridden_on_the_command_line():
@@ -207,8 +209,8 @@ def test_arbitrary_setting_value_is_accepted_or_rejected_with_a_message_and_neve
     ("key", "value", "message"),
     ids=range(7),
     argvalues=[
-        ("drupal_site_name", "x" * 4097, "a text of 4097 characters, and 4096 are taken"),
-        ("drupal_site_name", "'" * 10**7, "a text of 10000000 characters, and 4096 are taken"),
+        ("site_title", "x" * 4097, "a text of 4097 characters, and 4096 are taken"),
+        ("site_title", "'" * 10**7, "a text of 10000000 characters, and 4096 are taken"),
         ("php_settings", {"x": "1" * 5000}, "a text of 5000 characters, and 4096 are taken"),
         ("php_settings", {"x" * 5000: "1"}, "a text of 5000 characters, and 4096 are taken"),
         ("ssh_sources", ["10.0.0.1"] * 1001, "1001 values, and 1000 are taken"),
@@ -223,10 +225,7 @@ def test_oversized_setting_is_rejected_with_a_short_message(key, value, message)
 
 
 def test_setting_at_the_maximum_size_is_accepted():
-    assert (
-        find_invalid_value_problems(DEFAULTS | {"drupal_site_name": "x" * 4096, "ssh_sources": ["10.0.0.1"] * 1000})
-        == []
-    )
+    assert find_invalid_value_problems(DEFAULTS | {"site_title": "x" * 4096, "ssh_sources": ["10.0.0.1"] * 1000}) == []
 
 
 def test_size_limit_for_settings_does_not_apply_to_drush_commands_or_custom_inventory_data():

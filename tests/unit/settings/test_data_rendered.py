@@ -15,7 +15,6 @@ from webha.ground.render import render
 from webha.layers.lists import list_stack_ports
 from webha.settings import failover
 from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
-from webha.site.cron import DEFAULT_MINUTES
 from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
@@ -64,8 +63,8 @@ def derive_variables(data):
         "innodb_buffer_pool_size": data["innodb_buffer_pool_size"],
         "provider_options": timers["wsrep_provider_options"],
         "server_name": data["server_name"],
-        "drupal_root": data["drupal_root"],
-        "root": data["drupal_root"],
+        "site_mount_point": data["site_mount_point"],
+        "root": data["site_mount_point"],
         "health_port": data["health_port"],
         "token": timers["corosync_token"],
         "crypto_cipher": data["corosync_crypto_cipher"],
@@ -74,9 +73,9 @@ def derive_variables(data):
         "volume": data["gluster_volume"],
         "options": data["gluster_mount_options"],
         "vip": data["vip"],
-        "minutes": data["drupal_cron_minutes"] or DEFAULT_MINUTES,
-        "database": data["drupal_db"],
-        "user": data["drupal_db_user"],
+        "minutes": data["site_cron_minutes"] or 15,
+        "database": data["site_database_name"],
+        "user": data["site_database_user"],
         "openings": (
             *build_ssh_rules((22,), data["ssh_sources"]),
             *build_allow_rules(
@@ -89,7 +88,7 @@ def derive_variables(data):
             ),
         ),
         "trusted_proxies": data["trusted_proxies"],
-        "trusted_hosts": build_trusted_host_patterns([data["vip"], data["server_name"]], data["drupal_trusted_hosts"]),
+        "trusted_hosts": build_trusted_host_patterns([data["vip"], data["server_name"]], data["site_trusted_hosts"]),
     }
 
 
@@ -138,10 +137,10 @@ HOSTILE = {
     "php_settings": {"error_log": '"; x', "session.save_path": "N;${a}", "short_open_tag": False},
     "ssh_sources": ["::ffff:1.2.3.4", "fe80::/10"],
     "firewall_open": ["udp 1-65535 from ::/0", "tcp 1"],
-    "drupal_trusted_hosts": [r"^a'\\.org{1,2}$"],
-    "drupal_site_name": "'\"$(id) {{x}} %n \\",
-    "drupal_admin": "o'brien; x",
-    "drupal_root": "/srv/-a.b_c",
+    "site_trusted_hosts": [r"^a'\\.org{1,2}$"],
+    "site_title": "'\"$(id) {{x}} %n \\",
+    "site_admin": "o'brien; x",
+    "site_mount_point": "/srv/-a.b_c",
     "wsrep_provider_options": {"socket.ssl_cipher": "AES128-SHA:@%*"},
     "gluster_mount_options": "defaults,x-systemd.a=b:c",
     "resource_defaults": {"resource-stickiness": "<&\"'>"},
@@ -163,11 +162,11 @@ def test_special_characters_in_settings_do_not_break_the_files_that_a_task_rende
 @example(("php_settings", {"memory_limit": "1'\nx"}))
 @example(("wsrep_provider_options", {"gcache.size": '1M"\nwsrep_on=OFF'}))
 @example(("wsrep_provider_options", {"gcache.size": "1M;evs.suspect_timeout=PT0S"}))
-@example(("drupal_trusted_hosts", ["}e"]))
-@example(("drupal_root", "/var/www/../../etc"))
+@example(("site_trusted_hosts", ["}e"]))
+@example(("site_mount_point", "/var/www/../../etc"))
 @example(("apache_packages", ["php-"]))
 @example(("vip", "10.0.0.٣"))
-@example(("drupal_site_name", "\udcff"))
+@example(("site_title", "\udcff"))
 def test_error_for_an_invalid_setting_names_its_key_and_value(setting):
     key, value = setting
     problems = find_invalid_value_problems(DEFAULTS | {key: value})
@@ -194,16 +193,16 @@ REFUSED = {
     "another of Galera's options": ("wsrep_provider_options", {"gcache.size": "1M;evs.suspect_timeout=PT0S"}),
     "no name in XML": ("cluster_properties", {"no quorum": "stop"}),
     "an option of gluster's command": ("gluster_options", {"--x": "1"}),
-    "the end of Drupal's pattern": ("drupal_trusted_hosts", ["a}e"]),
-    "half a pattern": ("drupal_trusted_hosts", ["(a"]),
-    "another place": ("drupal_root", "/var/www/../../etc"),
+    "the end of Drupal's pattern": ("site_trusted_hosts", ["a}e"]),
+    "half a pattern": ("site_trusted_hosts", ["(a"]),
+    "another place": ("site_mount_point", "/var/www/../../etc"),
     "the same place written otherwise": ("gluster_brick", "/./gluster"),
     "what apt removes": ("apache_packages", ["apache2", "php-"]),
     "digits of another script": ("vip", "10.0.0.٣"),
     "no address": ("floating_ip", "10.0.0.256"),
-    "bytes that are no text": ("drupal_site_name", "\udcff"),
+    "bytes that are no text": ("site_title", "\udcff"),
     "what XML cannot hold": ("resource_defaults", {"migration-threshold": "\uffff"}),
-    "a zero byte": ("drupal_admin_mail", "a\x00@b"),
+    "a zero byte": ("site_admin_mail", "a\x00@b"),
 }
 
 

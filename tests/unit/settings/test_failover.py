@@ -8,6 +8,7 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.cluster.corosync_conf import parse_dotted_keys
 from webha.settings.failover import adjust_timers_to_token, resolve_profile
 from webha.settings.folder import create_project_folder
+from webha.settings.schema import Settings
 
 from ..prepared import prepare
 from ..stubs import NAMES, ROOT
@@ -83,14 +84,13 @@ def test_default_profile_detects_a_dead_node_in_8_seconds_and_the_fast_profile_i
     )
 
 
-def test_default_failover_profile_has_a_3_second_corosync_token_and_a_20_second_vip_monitor():
-    assert DATA["failover"] == "document"
+def test_how_to_failover_profile_has_a_3_second_corosync_token_and_a_20_second_vip_monitor():
     assert tuple(PROFILES) == PROFILE_NAMES
     assert PROFILES["document"]["corosync_token"] == 3000
     assert PROFILES["document"]["vip_monitor_interval"] == "20s"
 
 
-def test_default_and_fast_failover_profiles_define_the_same_timers():
+def test_how_to_and_fast_failover_profiles_define_the_same_timers():
     assert PROFILES["document"].keys() == PROFILES["fast"].keys()
     assert PROFILES["document"][GLUSTER].keys() == PROFILES["fast"][GLUSTER].keys()
     assert PROFILES["document"][GALERA].keys() <= PROFILES["fast"][GALERA].keys()
@@ -244,6 +244,6 @@ def test_timeout_for_a_hanging_health_check_is_longer_than_a_node_pause_that_cor
     assert adjust_timers_to_token(PROFILES[name] | {"corosync_token": token}, 3)["ready_hang_timeout"] == seconds
 
 
-def test_webha_init_selects_the_balanced_failover_profile(tmp_path):
+def test_folder_from_webha_init_has_the_balanced_failover_profile(tmp_path):
     create_project_folder(tmp_path)
-    assert runpy.run_path(str(tmp_path / "group_data/all.py"))["failover"] == "balanced"
+    assert Settings(runpy.run_path(str(tmp_path / "group_data/all.py"))).failover == "balanced"

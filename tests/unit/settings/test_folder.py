@@ -8,19 +8,15 @@ import sys
 import pytest
 
 from webha.settings import folder
-from webha.settings.names import resolve_aliases
 from webha.settings.schema import Settings
 
 from ..prepared import get_cached_plan, prepare
 from ..stubs import ROOT
 
 PLACEHOLDERS = {
-    "update_checks": True,
     "domain": "cluster.internal",
     "server_name": "www.example.org",
     "floating_ip": None,
-    "failover": "balanced",
-    "client_limits": True,
 }
 
 
@@ -31,7 +27,7 @@ def project(tmp_path):
 
 
 def test_webha_init_writes_only_the_site_specific_settings_with_placeholders(project):
-    data = resolve_aliases(runpy.run_path(str(project / "group_data/all.py")))
+    data = runpy.run_path(str(project / "group_data/all.py"))
     assert "drupal_" not in (project / "group_data/all.py").read_text()
     assert {key for key in data if not key.startswith("_")} == set(folder.INITIAL_SETTINGS)
     assert {key: data[key] for key in folder.INITIAL_SETTINGS if data[key] != getattr(Settings, key)} == PLACEHOLDERS
@@ -89,9 +85,10 @@ def test_setting_in_the_project_folder_overrides_the_package_default(project):
 def test_custom_operation_can_read_a_default_setting_from_host_data(project):
     (project / "ours.py").write_text(
         "from pyinfra import host, local\nfrom pyinfra.operations import files\n\n"
-        'local.include("tasks/hosts.py")\nfiles.directory(name=f"Ours in {host.data.drupal_root}", path="/srv/ours")\n'
+        'local.include("tasks/hosts.py")\n'
+        'files.directory(name=f"Ours in {host.data.site_mount_point}", path="/srv/ours")\n'
     )
-    assert prepare("ours.py", root=project).operations[-1] == f"Ours in {Settings.drupal_root}"
+    assert prepare("ours.py", root=project).operations[-1] == f"Ours in {Settings.site_mount_point}"
 
 
 def test_webha_init_does_not_overwrite_an_existing_project_folder(project):

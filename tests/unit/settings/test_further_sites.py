@@ -5,8 +5,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyinfra.api.exceptions import PyinfraError
 
-from webha.apache.handler import WebNode, choose_web_tier
 from webha.apache.site_services import SiteServiceState, find_account_problems
+from webha.apache.state import WebNode
+from webha.apache.tier import find_removals
 from webha.ground.problem import (
     STATUS_HINT,
     build_problem,
@@ -95,24 +96,23 @@ def test_no_entry_causes_a_traceback(entry):
     assert isinstance(find_problems({"shop": {"server_name": "shop.example.org", **entry}}), str)
 
 
-def test_further_sites_need_encryption_between_the_nodes_and_php_fpm():
+def test_further_sites_need_encryption_between_the_nodes():
     assert "needs gluster_tls = True" in find_problems({"shop": SHOP}, gluster_tls=False)
-    with pytest.raises(ValueError, match="further_sites needs PHP-FPM"):
-        choose_web_tier({"a": WebNode("mod_php")}, Settings({"further_sites": {"shop": SHOP}}), "")
 
 
 def test_sites_with_accounts_cannot_return_to_apaches_user_and_removed_ones_are_named():
-    nodes = {"a": WebNode("fpm", sites=("main", "shop"))}
+    nodes = {"a": WebNode(is_deployed=True, sites=("main", "shop"))}
     with pytest.raises(ValueError, match=r"further_sites = \{\}"):
-        choose_web_tier(nodes, Settings({}), "")
-    assert choose_web_tier(nodes, Settings({"further_sites": {}}), "").removed_sites == ("shop",)
+        find_removals(nodes, Settings({}))
+    assert find_removals(nodes, Settings({"further_sites": {}})).sites == ("shop",)
 
 
 @pytest.mark.parametrize(("holders", "unsaved"), [(3, ("shop",)), (2, ("shop",)), (1, ())])
 def test_removed_site_is_not_saved_again_for_a_node_that_has_missed_its_removal(holders, unsaved):
-    nodes = {str(index): WebNode("fpm", sites=("main", "shop")[: 1 + (index < holders)]) for index in range(3)}
-    tier = choose_web_tier(nodes, Settings({"further_sites": {}}), "")
-    assert (tier.removed_sites, tier.unsaved_sites) == (("shop",), unsaved)
+    sites = [("main", "shop")] * holders + [("main",)] * (3 - holders)
+    nodes = {str(index): WebNode(is_deployed=True, sites=sites[index]) for index in range(3)}
+    removals = find_removals(nodes, Settings({"further_sites": {}}))
+    assert (removals.sites, removals.unsaved_sites) == (("shop",), unsaved)
 
 
 def test_command_line_settings_apply_to_the_named_site_only():
@@ -157,8 +157,9 @@ def test_more_sites_than_fit_into_memory_are_refused(ram_mb, most_sites):
         choose_sizes(Resources(ram_mb, 2), Settings({"further_sites": build_entries(most_sites)}))
 
 
-def test_the_sites_workers_fit_an_existing_databases_connections():
-    sizes = choose_sizes(Resources(24000, 8, "1G", 151), Settings({"further_sites": {"shop": SHOP, "test": STAGING}}))
+def test_the_sites_workers_fit_the_configured_limit_on_connections():
+    settings = {"further_sites": {"shop": SHOP, "test": STAGING}, "galera_max_connections": 151}
+    sizes = choose_sizes(Resources(24000, 8), Settings(settings))
     assert (sizes.site_workers, sizes.max_connections) == ({"main": 59, "shop": 3, "test": 4}, 151)
 
 
@@ -198,7 +199,7 @@ def test_status_hints_name_the_site_for_tasks_that_need_it():
 def test_deploy_summary_names_the_admin_password_only_for_sites_that_it_installs(is_installed, monkeypatch):
     for name in ("WEBHA_DRUPAL_ADMIN_PASSWORD", "WEBHA_DRUPAL_ADMIN_PASSWORD_SHOP"):
         monkeypatch.setenv(name, "secret")
-    setting = {"drupal_install": is_installed}
+    setting = {"site_install": is_installed}
     rows = build_site_rows(Settings({**setting, "further_sites": {"shop": SHOP | setting}}))
     for site, row in (("main", rows["log_in"]), ("shop", rows["page"])):
         assert ("drupal_admin_password" in row.lower()) == is_installed

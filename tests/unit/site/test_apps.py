@@ -85,8 +85,8 @@ def test_archive_that_does_not_match_the_app_setting_is_refused_with_the_detecte
 def test_wordpress_is_installed_from_debians_package_if_no_archive_is_configured(tmp_path):
     release = choose_release(RELEASE_SETTINGS, 13, None, False, PackageCandidate("6.8.3+dfsg1-0+deb13u1", fresh=True))
     assert release.package_version == "6.8.3+dfsg1-0+deb13u1"
-    assert resolve_release(release, False).name.startswith("6.8.3+dfsg1-0+deb13u1-")
-    assert resolve_release(release, True).name.endswith("-local")
+    assert resolve_release(release).name.startswith("6.8.3+dfsg1-0+deb13u1-")
+    assert resolve_release(release).name.endswith("-local")
     assert choose_release(RELEASE_SETTINGS, 13, None, True) is None
     for unknown, message in (
         (None, "wordpress: check"),
@@ -102,9 +102,9 @@ def test_plain_php_site_without_configured_code_is_deployed_with_placeholder_cod
     monkeypatch.setattr(download, "CACHE_DIR", tmp_path)
     release = choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False)
     verify_archive(Path(release.archive), None, PHP)
-    first = resolve_release(release, False)
+    first = resolve_release(release)
     assert first.name.startswith("site-")
-    assert resolve_release(choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False), False) == first
+    assert resolve_release(choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, False)) == first
     with pytest.raises(ReleaseError, match="your own application has no default release to download: set site_source"):
         choose_release(replace(RELEASE_SETTINGS, app=PHP), 13, None, None)
 

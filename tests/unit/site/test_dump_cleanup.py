@@ -11,8 +11,7 @@ assert prepare_dump(*map(pathlib.Path, sys.argv[1:])).path.exists()
 """
 
 
-def test_run_leaves_neither_its_own_dump_nor_those_of_earlier_versions_in_the_cache(tmp_path):
-    (tmp_path / "dump-0123456789abcdef.sql.gz").touch()
+def test_run_leaves_no_dump_in_the_cache(tmp_path):
     (tmp_path / "drupal.tar.gz").touch()
     subprocess.run([sys.executable, "-c", PREPARE, Path(__file__).with_name("mysql8.sql"), tmp_path], check=True)
     assert [path.name for path in tmp_path.iterdir()] == ["drupal.tar.gz"]

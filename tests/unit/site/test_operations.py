@@ -26,7 +26,7 @@ from .test_release_decisions import ACTIVE, FLAT, NEW, OLD, SITE, build_node_sta
 
 LOCATION = Site("/srv/www", "10.0.0.250", "drupal", "drupal")
 DEBIAN_12 = {Distribution: SimpleNamespace(name="debian", release=12)}
-REQUESTED = RequestedRelease(Release("/srv/new.tar", None), NEW, "sha256:bbbbbbbb")
+REQUESTED = RequestedRelease(Release("/srv/new.tar", None), NEW)
 
 
 @pytest.fixture(autouse=True)
@@ -41,8 +41,8 @@ def unpack_release(volume, release: RequestedRelease):
 
 def test_site_archive_is_not_uploaded_or_unpacked_again_if_it_is_already_unpacked(tmp_path: Path):
     path = write_release(tmp_path / "drupal-11.2.10.tar.gz")
-    release = resolve_release(Release(str(path), None), local=False)
-    assert release.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}"
+    release = resolve_release(Release(str(path), None))
+    assert release.name == f"site-{compute_file_checksum(path).partition(':')[2][:8]}-local"
     outcome = unpack_release(FLAT, release)
     request = json.loads(get_stdin(outcome.commands[-1]))
     assert (request["do"], request["release"], request["what"]["checksum"]) == (
@@ -57,7 +57,7 @@ def test_site_archive_is_not_uploaded_or_unpacked_again_if_it_is_already_unpacke
 
 def test_site_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_path: Path):
     path = write_release(tmp_path / "d.tar.gz")
-    outcome = unpack_release(FLAT, RequestedRelease(Release(str(path), "sha256:" + "0" * 64), NEW, None))
+    outcome = unpack_release(FLAT, RequestedRelease(Release(str(path), "sha256:" + "0" * 64), NEW))
     assert "has the checksum" in outcome.texts[-1]
     assert len(outcome.commands) == 2
 
@@ -70,8 +70,7 @@ def test_site_archive_with_a_wrong_checksum_is_not_uploaded_to_any_node(tmp_path
     ],
 )
 def test_site_release_is_named_from_its_url_and_checksum_without_downloading_it(url, checksum, name):
-    assert resolve_release(Release(url, checksum), local=False).name == name
-    assert resolve_release(Release(url, checksum), local=True).name == f"{name}-local"
+    assert resolve_release(Release(url, checksum)).name == f"{name}-local"
 
 
 SITES = {SiteInstallation: SITE}
@@ -175,7 +174,7 @@ def test_site_release_for_local_disks_is_unpacked_on_all_nodes_before_the_update
     monkeypatch: pytest.MonkeyPatch,
 ):
     cluster = FakeCluster(monkeypatch, {"running": f"{NEW}-local", "before": OLD, "why": ""})
-    local = RequestedRelease(REQUESTED.release, f"{NEW}-local", None)
+    local = RequestedRelease(REQUESTED.release, f"{NEW}-local")
     run_operation(site.activate_release, build_node_states(ACTIVE), local, NAMES, LOCATION)
     assert sorted(cluster.requests[:3]) == [(name, {"do": "spread", "release": f"{NEW}-local"}) for name in NAMES]
     assert cluster.requests[3][1]["do"] == "update"
@@ -185,7 +184,7 @@ def test_first_site_release_for_local_disks_is_unpacked_on_all_nodes_before_it_g
     monkeypatch: pytest.MonkeyPatch,
 ):
     cluster = FakeCluster(monkeypatch, {})
-    local = RequestedRelease(REQUESTED.release, f"{NEW}-local", None)
+    local = RequestedRelease(REQUESTED.release, f"{NEW}-local")
     monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
     run_operation(site.activate_first_release, build_node_states(FLAT), local, NAMES, LOCATION)
     assert sorted(cluster.requests[:3]) == [(name, {"do": "spread", "release": f"{NEW}-local"}) for name in NAMES]
@@ -196,17 +195,16 @@ def test_first_site_release_for_local_disks_is_unpacked_on_all_nodes_before_it_g
     assert run_operation(site.activate_first_release, build_node_states(FLAT), None, NAMES, LOCATION) == []
 
 
-@pytest.mark.parametrize("release", [NEW, f"{NEW}-local"])
 def test_first_site_release_can_go_live_on_one_node_and_the_others_switch_to_it_in_a_later_step(
-    monkeypatch: pytest.MonkeyPatch, release
+    monkeypatch: pytest.MonkeyPatch,
 ):
     cluster = FakeCluster(monkeypatch, {})
-    requested = RequestedRelease(REQUESTED.release, release, None)
+    requested = RequestedRelease(REQUESTED.release, f"{NEW}-local")
     monkeypatch.setitem(SITES, SiteInstallation, drupal(code="none"))
     run_operation(site.activate_first_release, build_node_states(FLAT), requested, NAMES, LOCATION, wait=False)
     actions = [(name, request["do"]) for name, request in cluster.requests]
     unpacked = [("nodoha", "spread"), ("nodoha", "begin"), ("nodoha2", "spread"), ("nodoha3", "spread")]
-    assert actions == (unpacked if requested.is_local else [("nodoha", "begin")])
+    assert actions == unpacked
     cluster.requests.clear()
     run_operation(site.sync_release, build_node_states(ACTIVE), requested, NAMES)
     assert sorted(cluster.requests) == [(name, {"do": "follow"}) for name in NAMES]

@@ -37,9 +37,8 @@ def build_node_states(state: ReleaseState, **first):
     ("version", "checksum", "name"),
     [("11.2.10", "sha256:bbbbbbbb12", NEW), (None, "md5:0123456789", "site-01234567")],
 )
-def test_site_release_is_named_by_version_and_checksum_plus_a_suffix_if_stored_on_local_disks(version, checksum, name):
+def test_site_release_is_named_by_version_and_checksum(version, checksum, name):
     assert build_release_name(version, checksum) == name
-    assert build_release_name(version, checksum, local=True) == f"{name}-local"
 
 
 @pytest.mark.parametrize(
@@ -78,12 +77,7 @@ def test_initial_site_code_is_unpacked_only_if_the_volume_has_no_code_or_a_half_
 def test_site_update_is_unpacked_only_if_the_deploy_has_fully_installed_the_site(
     volume: ReleaseState, site: SiteState, action: str
 ):
-    assert decide_unpack_update(volume, site, NEW, "sha256:bbbbbbbb").action == action
-
-
-def test_site_update_does_nothing_if_the_same_code_is_already_installed_directly_in_the_docroot():
-    assert decide_unpack_update(FLAT, SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
-    assert decide_activation(build_node_states(FLAT), SITE, OLD, "sha256:aaaaaaaa").action == "nothing"
+    assert decide_unpack_update(volume, site, NEW).action == action
 
 
 @pytest.mark.parametrize(
@@ -113,7 +107,7 @@ def test_switching_to_a_site_release_is_done_skipped_or_refused_based_on_what_ea
     volumes, action, message
 ):
     local = any(state is not None and state.running == ACTIVE_LOCAL.running for state in volumes.values())
-    verdict = decide_activation(volumes, SITE, ACTIVE_LOCAL.running if local else NEW, "sha256:bbbbbbbb")
+    verdict = decide_activation(volumes, SITE, ACTIVE_LOCAL.running if local else NEW)
     assert verdict.action == action
     assert message in verdict.reason
 

@@ -2,7 +2,6 @@
 
 import pytest
 
-from webha.apache.folder_guards import describe_open_guards
 from webha.ground.problem import list_messages
 from webha.settings.schema import Settings
 from webha.site.served_files import ServedFiles, SiteFiles, describe_code_files, list_served_writable_folders
@@ -54,8 +53,3 @@ def test_scan_of_a_plain_php_site_warns_about_admin_scripts_like_adminer_but_not
         describe_code_files(ServedFiles(scripts=("contact.php", "index.php", "adminer-5.php")), PHP)
     )
     assert "can run adminer-5.php at" in note
-
-
-def test_deny_rule_in_a_plugins_htaccess_is_reported_if_apache_ignores_it():
-    files = {"wp-content/plugins/a/data": b"RewriteRule . - [F]", "wp-content/plugins/b": b"deny from all"}
-    assert describe_open_guards(files, WORDPRESS).endswith('"all" and deploy: wp-content/plugins/a/data')

@@ -25,7 +25,7 @@ DATA = {"vip": VIP, "backup_target": "/srv/backup", "cluster_properties": {}, "g
 
 def build_expected_stack(**data):
     """Return the expected stack for these settings."""
-    return ExpectedStack(NAMES, Settings(DATA | data))
+    return ExpectedStack(NAMES, Settings(DATA | {"update_checks": False} | data))
 
 
 EXPECTED = build_expected_stack()

@@ -1,6 +1,5 @@
 """The checks before an upgrade to the next Debian release, and their messages."""
 
-import json
 from dataclasses import replace
 
 import pytest
@@ -9,7 +8,6 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.ground.problem import list_messages
 from webha.machine.decisions import describe_unfinished_upgrade
 from webha.upkeep import decisions, release_checks
-from webha.upkeep.facts import ReleaseUpgradeReadiness
 from webha.upkeep.release_checks import NodeUpgradeState
 
 from ..captured_facts import parse_capture
@@ -129,13 +127,3 @@ def test_debian_release_upgrade_checks_nodes_then_writes_php_settings_then_upgra
         "Upgrade: PHP settings for Debian 13",
         "Upgrade: Debian 13, one node after the other",
     ]
-
-
-@pytest.mark.parametrize("disks", [[], ["/dev/sdx"]])
-def test_debian_upgrade_precheck_understands_the_answer_of_a_node_with_the_previous_webha_version(disks):
-    answer = {"release": "bookworm", "begun": False, "free": 9000, "boot": 900, "no_disks": disks}
-    answer |= {"held": [], "newer": [], "hour": 0, "kept": 1}
-    state = ReleaseUpgradeReadiness().process(
-        ["@@webha-begin examine", f"done {json.dumps(answer)}", "@@webha-end examine 0"]
-    )
-    assert ("/dev/sdx" in state.boot_loader) == bool(disks)

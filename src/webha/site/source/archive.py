@@ -71,7 +71,7 @@ def build_configured_release(archive: str, checksum: str | None, app: App = apps
     release = Release(archive, checksum, app)
     if release.is_url and checksum is None:
         raise ReleaseError(
-            f"drupal_archive {archive} is a URL, so it needs a checksum: set drupal_checksum (sha512:… or sha256:…) too"
+            f"drupal_archive {archive} is a URL, so it needs a checksum: set site_checksum (sha512:… or sha256:…) too"
         )
     return release
 
@@ -93,7 +93,7 @@ def verify_archive(path: Path, checksum: str | None, app: App = apps.DRUPAL) -> 
         raise ReleaseError(f"{path}: no such file on the control machine")
     algorithm = (checksum or "sha256:").split(":", 1)[0]
     if algorithm not in ("md5", "sha256", "sha512"):  # drupal.org's feed provides only MD5
-        raise ReleaseError(f"drupal_checksum {checksum!r}: expected sha256:… or sha512:…")
+        raise ReleaseError(f"site_checksum {checksum!r}: expected sha256:… or sha512:…")
     actual = compute_file_checksum(path, algorithm)
     if checksum is not None and actual != checksum.lower():
         raise ReleaseError(f"{path} has the checksum {actual}, expected {checksum}: download the archive again")

@@ -196,7 +196,7 @@ def _resolve_offline_release(request: ReleaseSettings, reason: str, today: date)
     if request.version is not None and request.version != default_version:
         if request.checksum is None:
             raise ReleaseError(
-                f"{reason}, so cannot check Drupal {request.version}: set drupal_checksum (sha512:… or sha256:…) too, "
+                f"{reason}, so cannot check Drupal {request.version}: set site_checksum (sha512:… or sha256:…) too, "
                 "or drupal_archive to a file that you fetched"
             )
         warning = f"{reason}, so cannot tell whether Drupal {request.version} is insecure: see drupal.org/security"
@@ -204,7 +204,7 @@ def _resolve_offline_release(request: ReleaseSettings, reason: str, today: date)
     if not archive:
         raise ReleaseError(
             f"{reason}, so the newest release of Drupal is unknown: let this machine reach {FEED_HOST}, or fetch a "
-            "release and set drupal_archive to the file (a URL also needs drupal_checksum)"
+            "release and set drupal_archive to the file (a URL also needs site_checksum)"
         )
     age = f", the newest on {day[0]}, {(today - date.fromisoformat(day[0])).days} days ago" if day else ""
     return (
@@ -262,7 +262,7 @@ def choose_from_feed(feed: Feed, request: ReleaseSettings, debian: int) -> tuple
 def _build_release(published: PublishedRelease, request: ReleaseSettings) -> Release:
     checksum = (request.version and request.checksum) or (f"md5:{published.md5}" if published.md5 else None)
     if checksum is None:
-        raise ReleaseError(f"{FEED_HOST} names no checksum of Drupal {published.version}: set drupal_checksum")
+        raise ReleaseError(f"{FEED_HOST} names no checksum of Drupal {published.version}: set site_checksum")
     return Release(published.url, checksum)
 
 

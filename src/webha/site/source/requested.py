@@ -12,66 +12,32 @@ from webha.site.source.archive import (
     find_application_root,
     read_archive_version,
 )
-from webha.site.state import ReleaseState
-from webha_node.site import layout
+from webha_node.site.layout import LOCAL_SUFFIX
 
 
 @dataclass(frozen=True)
 class RequestedRelease:
-    """A requested release with its ``name`` on the volume.
-
-    ``checksum`` is its SHA-256. It is set only if it is known before the download and the release may be stored at the
-    top of the volume.
-    """
+    """A requested release with its ``name`` on the volume."""
 
     release: Release
     name: str
-    checksum: str | None
-
-    @property
-    def is_local(self) -> bool:
-        """True if the release is stored on each node's local disk."""
-        return self.name.endswith(layout.LOCAL_SUFFIX)
 
 
-def resolve_release(release: Release, local: bool) -> RequestedRelease:
-    """Return the requested release together with its name on the volume.
+def resolve_release(release: Release) -> RequestedRelease:
+    """Return the requested release together with its name on the volume. Raises ReleaseError if its file is missing."""
+    return RequestedRelease(release, build_release_name(*_identify_release(release)) + LOCAL_SUFFIX)
 
-    With ``local`` the release is stored on each node's local disk. Raises ReleaseError if its file is missing.
-    """
+
+def _identify_release(release: Release) -> tuple[str | None, str]:
+    """Return the version and the checksum that name a release."""
     if release.origin:  # a build need not be reproducible, so its result cannot name the release
-        inputs = compute_text_checksum(
-            f"{release.origin.commit} {release.app.name} {release.origin.build}{release.origin.variant}"
-        )
-        return RequestedRelease(release, build_release_name(f"git-{release.origin.commit[:10]}", inputs, local), None)
+        inputs = f"{release.origin.commit} {release.app.name} {release.origin.build}{release.origin.variant}"
+        return f"git-{release.origin.commit[:10]}", compute_text_checksum(inputs)
     if release.package_version is not None:
-        return RequestedRelease(
-            release, build_release_name(release.package_version, compute_text_checksum(release.archive), local), None
-        )
+        return release.package_version, compute_text_checksum(release.archive)
     if release.is_url:
         version = re.search(r"-(\d+\.\d+\.\d+)\.tar", release.archive)
-        configured_checksum = release.checksum or ""
-        sha256 = configured_checksum if configured_checksum.startswith("sha256:") else None
-        return RequestedRelease(
-            release,
-            build_release_name(version[1] if version else None, configured_checksum, local),
-            None if local else sha256,
-        )
+        return version[1] if version else None, release.checksum or ""
     path = Path(release.archive).expanduser()
     find_application_root(path, release.app)  # reject an invalid archive before anything is changed
-    checksum = compute_file_checksum(path)
-    return RequestedRelease(
-        release,
-        build_release_name(read_archive_version(path, release.app), checksum, local),
-        None if local else checksum,
-    )
-
-
-def is_stored_locally(site_code: str | None, volume: ReleaseState | None) -> bool:
-    """Return True if the next release is to be stored on each node's local disk.
-
-    If ``site_code`` is None, it is stored like the active release. A new cluster uses the local disks.
-    """
-    if site_code is not None or volume is None:
-        return site_code != "volume"
-    return not volume.flat and (volume.running is None or volume.running.endswith(layout.LOCAL_SUFFIX))
+    return read_archive_version(path, release.app), compute_file_checksum(path)

@@ -59,5 +59,4 @@ def prepare_upload(
         return Upload(difference.path, True, metadata, base, difference.unpacked_bytes, difference.unpacked_bytes)
     path = normalized_tar.normalize_archive(contents, CACHE_DIR, name, upload_links)
     unpacked_bytes = normalized_tar.compute_unpacked_size(contents)
-    disk_bytes, volume_bytes = (unpacked_bytes, path.stat().st_size) if requested.is_local else (0, unpacked_bytes)
-    return Upload(path, path != archive, metadata, "", disk_bytes, volume_bytes)
+    return Upload(path, path != archive, metadata, "", unpacked_bytes, path.stat().st_size)

@@ -23,11 +23,6 @@ class TablePrefixSettings(Probe[str]):
     """The lines of the owner's settings files that set WordPress's table prefix.
 
     + folder: the directory on the volume that all releases share
-
-    Example::
-
-        host.get_fact(TablePrefixSettings, folder="/var/www/html/drupal/.webha-site")
-        # "$table_prefix = 'shop_'"
     """
 
     lasting: ClassVar = False

@@ -18,11 +18,6 @@ class EmptyFiles(Probe[frozenset[str] | None]):
     """The relative paths of the empty files below a folder, or None if the search failed or took too long.
 
     + folder: the folder to search
-
-    Example::
-
-        host.get_fact(EmptyFiles, folder="/var/www/html/drupal/sites/default/files")
-        # frozenset({"2026-11/photo.jpg"})
     """
 
     statuses: ClassVar = {"paths": ANY_EXIT_STATUS}

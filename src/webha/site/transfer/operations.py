@@ -66,15 +66,6 @@ def import_data(
     + where: location of the site
     + salts: with a dump of WordPress, the constants of its old server on which cookies and encrypted values depend
     + accepts_damage: import a dump although values change, or views and triggers fail
-
-    Example::
-
-        import_data(
-            what="database",
-            path=prepare_dump(Path("site.sql.gz"), CACHE_DIR),
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     if path is None:
         host.noop(f"no {what} given")
@@ -136,15 +127,6 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     + name_of: name of the cluster, used in the default directory name
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        export_site(
-            into="~/site-export",
-            name_of="webha",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     active_node = find_active_node(volumes)
@@ -185,14 +167,6 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     + line: the arguments for drush, as one shell-quoted string; None is refused
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        drush(
-            line="cache:rebuild",
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     if line is None:
         raise shell.RefusedError('no drush command was given; say what to run: --data run="status"')

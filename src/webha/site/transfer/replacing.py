@@ -120,10 +120,6 @@ def require_no_other_uploads(
     + uploads: the public (``files``) and the private files to import
     + nodes: names of all nodes in the cluster
     + where: the site
-
-    Example::
-
-        require_no_other_uploads(uploads={"files": archive}, nodes=["web1", "web2", "web3"], where=settings.site)
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     volume = volumes.get(host.name)
@@ -175,14 +171,6 @@ def replace_site_data(plan: ReplacementPlan, nodes: Iterable[str], where: Site) 
     + plan: the inputs, as ``plan_replacement`` has checked them
     + nodes: names of all nodes in the cluster
     + where: location of the site
-
-    Example::
-
-        replace_site_data(
-            plan=plan_replacement(settings, names, prepare_dump(Path("site.sql.gz"), CACHE_DIR), {}, {}),
-            nodes=["web1", "web2", "web3"],
-            where=Site("/var/www/html/drupal", "192.0.2.10", "drupal", "drupal"),
-        )
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
     node, all_nodes = find_active_node(volumes), NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)

@@ -34,7 +34,6 @@ def find_failure_time(
     is_working: bool = False,
     peer_stall: tuple[float, float] = (0, 0),
     is_active: bool = True,
-    has_fpm: bool = True,
 ) -> float | None:
     """Return how long after its start the last of the ``stuck`` checks fails, or None if not within a minute.
 
@@ -52,7 +51,6 @@ def find_failure_time(
     monkeypatch.setattr(hangs.attributes, "set_private_attribute", lambda *_: True)
     monkeypatch.setattr(hangs.attributes, "query_all_nodes", query_peers)
     monkeypatch.setattr(ready, "is_vip_local", lambda _vip: is_active)
-    monkeypatch.setattr(ready.fpm, "HEALTH_SOCKET", __file__ if has_fpm else f"{__file__}.missing")
     statuses = {check: ready.CheckStatus(VALUES.patience) for check in CHECKS}
     policy = ready.TimeoutPolicy(VALUES, statuses)
     for check in stuck:
@@ -74,10 +72,6 @@ def test_unresponsive_database_or_apache_fails_the_health_check_sooner_when_idle
 
 def test_unresponsive_apache_gets_20_seconds_before_it_counts_as_hung_while_gluster_is_stalled(monkeypatch):
     assert find_failure_time(monkeypatch, ("volume", "web server")) == 20.5
-
-
-def test_unresponsive_apache_with_mod_php_gets_20_seconds_before_it_counts_as_hung(monkeypatch):
-    assert find_failure_time(monkeypatch, ("web server",), has_fpm=False) == 20.5
 
 
 @pytest.mark.parametrize("stuck", [("volume",), ("volume", "web server")])

@@ -175,18 +175,6 @@ def test_first_site_deploy_is_refused_if_it_would_overwrite_a_users_file_in_the_
     assert not os.path.lexists(empty_volume / layout.CURRENT_LINK)
 
 
-def test_site_left_half_installed_by_webha_0_3_is_installed_again(empty_volume):
-    """Version 0.3 unpacked into the staging folder, marked it complete, and moved the entries one by one."""
-    add_release(empty_volume)
-    staging = empty_volume / first_release.STAGING_DIR
-    write_tree(staging, "former", ("index.php", "vendor/autoload.php", ".complete"))
-    write_tree(empty_volume, "former", ("core/lib/Drupal.php", "robots.txt", "autoload.php"))
-    first_release.activate_first_release(empty_volume, LOCAL)
-    assert (empty_volume / "core/lib/Drupal.php").read_text() == f"{LOCAL} core/lib/Drupal.php"
-    assert (empty_volume / "robots.txt").is_symlink()
-    assert not staging.exists()
-
-
 def test_site_code_on_the_local_disk_is_world_readable_even_if_unpacked_with_a_strict_umask(root):
     add_release(root)
     clear_local_disk()

@@ -31,7 +31,7 @@ def test_drupal_archive_setting_accepts_a_local_file_or_a_url_with_a_checksum(ar
 
 @pytest.mark.parametrize("archive", ["https://x/d.tar.gz", "http://x/d.tar.gz"])
 def test_drupal_archive_url_without_a_checksum_is_refused(archive):
-    with pytest.raises(ReleaseError, match="set drupal_checksum"):
+    with pytest.raises(ReleaseError, match="set site_checksum"):
         build_configured_release(archive, None)
 
 

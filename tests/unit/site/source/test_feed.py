@@ -120,7 +120,7 @@ def test_drupal_release_without_a_checksum_in_the_feed_is_refused():
     begin = text.index("<mdhash>", text.index("<version>11.4.7<"))
     end = text.index("</release>", begin)
     without = text[:begin] + text[begin:end].replace("mdhash>", "x>").replace("md5>", "x>") + text[end:]
-    with pytest.raises(ReleaseError, match=r"names no checksum of Drupal 11\.4\.7: set drupal_checksum"):
+    with pytest.raises(ReleaseError, match=r"names no checksum of Drupal 11\.4\.7: set site_checksum"):
         feed.choose_from_feed(feed.parse_feed(without.encode()), build_settings(), 13)
 
 
@@ -161,7 +161,7 @@ def test_custom_fallback_drupal_archive_is_accepted_without_a_release_date():
 
 
 def test_drupal_version_needs_a_configured_checksum_if_the_release_feed_is_unavailable():
-    with pytest.raises(ReleaseError, match=r"no, so cannot check Drupal 11\.4\.16: set drupal_checksum"):
+    with pytest.raises(ReleaseError, match=r"no, so cannot check Drupal 11\.4\.16: set site_checksum"):
         feed.choose_fallback_release(build_settings("11.4.16"), "no", TODAY)
     release, notes = feed.choose_fallback_release(build_settings("11.4.16", CHECKSUM), "no", TODAY)
     assert release == Release("https://ftp.drupal.org/files/projects/drupal-11.4.16.tar.gz", CHECKSUM)

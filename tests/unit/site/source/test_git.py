@@ -126,7 +126,7 @@ def test_access_token_in_the_git_urls_user_name_is_not_recorded(tmp_path):
 
 def test_site_release_from_git_is_renamed_only_by_another_commit_or_build_command():
     def name_release(archive="a", url="u", commit="a" * 40, build=""):
-        return resolve_release(Release(archive, None, origin=GitOrigin(url, commit, build)), local=True).name
+        return resolve_release(Release(archive, None, origin=GitOrigin(url, commit, build))).name
 
     assert name_release().startswith("git-aaaaaaaaaa-")
     assert name_release() == name_release(archive="b", url="v")
@@ -245,10 +245,10 @@ def test_update_is_refused_only_if_its_commit_is_an_ancestor_of_the_running_one(
 
     def is_refused(commit, running):
         data = Settings({"app": "php", "site_source": repository.path.as_uri(), "site_ref": commit})
-        stored = resolve_release(Release("", None, data.site.app, GitOrigin("", commit, "")), True).name
+        stored = resolve_release(Release("", None, data.site.app, GitOrigin("", commit, ""))).name
         volume = SimpleNamespace(running=f"git-{running[:10]}-0a1b2c3d-local", placed=[stored])
         with patch.object(deploy_plan, "refuse_run") as refusal:
-            deploy_plan._build_git_release(data, True, volume)
+            deploy_plan._build_git_release(data, volume)
         return refusal.called
 
     assert is_refused(first, second)
@@ -278,4 +278,4 @@ def test_https_url_is_a_repository_unless_it_has_a_checksum_or_names_an_archive(
     url = "https://git.example.org/team/site"
     assert Settings({"site_source": url}).site.is_from_git
     assert not Settings({"site_source": f"{url}.ZIP"}).site.is_from_git
-    assert not Settings({"site_source": url, "drupal_checksum": "sha256:" + "0" * 64}).site.is_from_git
+    assert not Settings({"site_source": url, "site_checksum": "sha256:" + "0" * 64}).site.is_from_git

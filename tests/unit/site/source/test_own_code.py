@@ -103,7 +103,7 @@ def build(tmp_path):
 def test_site_folder_selects_a_part_of_a_repository_and_names_another_release(build):
     shop = build(site_folder="shop/")
     assert list_files(shop) == {"index.php", "cart.php"}
-    assert resolve_release(shop, True).name != resolve_release(build(), True).name
+    assert resolve_release(shop).name != resolve_release(build()).name
     with pytest.raises(ReleaseError, match="has no folder wiki: correct site_folder"):
         build(site_folder="wiki")
 

@@ -93,5 +93,5 @@ def test_downloaded_code_for_a_newer_php_is_not_uploaded(tmp_path, monkeypatch):
     path = write_tar(tmp_path / "site.tar", prefix_names("site/", build_drupal("8.3.0")))
     monkeypatch.setattr(upload, "download_release", lambda _: path)
     release = Release("https://example.org/site.tar", compute_file_checksum(path))
-    _, refusal = unpack_release(FLAT, resolve_release(release, local=False)).texts
+    _, refusal = unpack_release(FLAT, resolve_release(release)).texts
     assert "needs PHP 8.3 or newer" in refusal

@@ -1,36 +1,17 @@
-"""The two names of a site's settings, and settings that are written as people write them."""
+"""Settings that are written as people write them."""
 
 from contextlib import nullcontext
 
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from tests.unit.prepared import prepare
 from tests.unit.publisher import write_files
 from webha.apache.state import read_owner_rules
 from webha.settings.conflicts import find_setting_conflicts
 from webha.settings.folder import require_no_project
 from webha.settings.ignored_names import find_ignored_assignments
-from webha.settings.names import ALIASES, resolve_aliases
-from webha.settings.schema import VALIDATORS, Settings, find_invalid_value_problems
+from webha.settings.schema import Settings, find_invalid_value_problems
 from webha.site.update_commands import read_update_commands
-
-
-def test_both_names_of_a_setting_render_the_same_files():
-    def render(**settings):
-        return [text for *_, text in prepare("tasks/drupal.py", **settings).rendered]
-
-    assert set(ALIASES.values()) <= set(VALIDATORS)
-    assert (
-        render(site_cron_minutes=7, site_database_name="shop")
-        == render(drupal_cron_minutes=7, drupal_db="shop")
-        != render()
-    )
-
-
-def test_further_sites_take_both_names():
-    resolved = resolve_aliases({"further_sites": {"shop": {"site_title": "Shop", "drupal_admin": "owner"}}})
-    assert resolved == {"further_sites": {"shop": {"drupal_site_name": "Shop", "drupal_admin": "owner"}}}
 
 
 @pytest.mark.parametrize(
