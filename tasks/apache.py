@@ -16,8 +16,8 @@ from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
 from webha.run import context, summary
-from webha.site import preflight, upload_links, writable_folders
-from webha.steps import https, object_cache, php, php_version, proxy
+from webha.site import preflight, upload_links
+from webha.steps import https, object_cache, php, php_version, proxy, site_folders
 
 if context.is_cluster_node():
     nodes = deployment.start_step("apache")
@@ -25,15 +25,19 @@ if context.is_cluster_node():
     debian = context.get_debian_release()
     context.get_run().includes_apache_step = True
 
+    # Compare the settings with what the nodes have. These checks change nothing.
     for settings in context.iterate_sites():
         preflight.require_same_application(settings)
 
     removals = read_removals(data)
     if context.is_first_node():
         upload_links.announce_foreign_links(data)
+
+    # Choose the numbers of threads and workers from the node's memory and cores.
     sizes = read_sizes(data)
     summary.report_sizes(host.name, describe_sizes(sizes))
 
+    # If render_on_all_nodes was turned off, the active node takes those pages back before PHP changes.
     proxy.stop_unwanted_sharing(data, removals)
 
     # §2.2.1: install Apache and PHP. Pacemaker starts Apache later, in tasks/vip.py.
@@ -46,21 +50,13 @@ if context.is_cluster_node():
     certificate = files.load_site_certificate(data)
     custom_chain = https.read_custom_chain(data, certificate)
 
-    # Everything that the virtual hosts refer to must exist before they do.
+    # Provide what the virtual hosts refer to: PHP-FPM, the optional proxy to it, the certificate and the web roots.
     php.start_php(data, removals, sizes, debian)
     proxy.run_proxy(data, nodes, sizes)
     https.install_credentials(data, certificate)
+    site_folders.prepare_web_roots()
 
-    for settings in context.iterate_sites():
-        site = settings.site
-        apache.webroot(name=f"{site.name_step('Apache')}: web root", docroot=site.root)
-
-        writable_folders.unlink_removed_folders(
-            name=f"{site.name_step('Apache')}: removed writable folders unlinked",
-            folders=site.writable_folders,
-            root=site.root,
-        )
-
+    # Write the virtual hosts.
     configuration = virtual_hosts.build_sites_arguments(data, nodes, sizes, custom_chain)
     apache.sites(name="Apache: virtual hosts and modules", **configuration)
 
@@ -70,6 +66,7 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
+    # Apache now runs the new configuration. Finish what had to wait for it, and remove what only the old one used.
     proxy.remove_unused_proxy(removals)
     object_cache.run_servers(data, sizes, debian)
 
@@ -78,12 +75,6 @@ if context.is_cluster_node():
         php_version.switch_versions(debian)
 
     php.remove_unused_blocks(data)
-
-    # The nodes link these folders only now that Apache protects them.
-    machine.managed_files(
-        name="Apache: list of writable folders",
-        files=[writable_folders.render_folder_list(site.writable_folders, site.root) for site in data.sites],
-    )
-
+    site_folders.publish_writable_folders(data)
     https.configure_acme(data, nodes)
     php.remove_unused_files(data)

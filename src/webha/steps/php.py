@@ -43,7 +43,7 @@ def start_php(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> 
         name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
     )
 
-    # Earlier versions of the programs would know neither the accounts nor how to reload PHP-FPM.
+    # The operations below call the node programs, so those must be of this version.
     install_programs("Apache", context.load_inventory_nodes())
 
     if data.has_site_accounts:
