@@ -120,3 +120,13 @@ def test_only_the_settings_package_reads_the_raw_drupal_and_site_settings():
     site_setting = re.compile(r"\b(?:data|settings(?:\(\))?)\.(?:drupal_\w+|site_(?:source|code|keep)|app)\b")
     readers = {path.parent.name for path in paths if site_setting.search(path.read_text())}
     assert readers == {"settings"}
+
+
+def test_only_the_run_package_and_the_entry_point_import_gevent_or_paramiko():
+    source = ROOT / "src/webha"
+    importers = [
+        path.relative_to(source).as_posix()
+        for path in source.rglob("*.py")
+        if re.search(r"^\s*(import|from) (gevent|paramiko)\b", path.read_text(), re.MULTILINE)
+    ]
+    assert [name for name in importers if not name.startswith("run/")] == ["cli/runner.py"]

@@ -3,6 +3,8 @@
 import re
 from collections.abc import Mapping
 
+from webha.ground.conversions import parse_size_bytes
+
 # Response headers that can exceed mod_proxy_fcgi's line length and must not gain a comma. PHP sends them in parts that
 # end in HEADER_JOINT (templates/apache/prepend.php.j2).
 LONG_HEADERS = (
@@ -10,7 +12,7 @@ LONG_HEADERS = (
     *("Content-Security-Policy", "Content-Security-Policy-Report-Only", "Location"),
 )
 HEADER_JOINT = "~webha~"
-_BYTES_PER_UNIT = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
+_APACHE_BODY_LIMIT = 1 << 30
 _PHP_DEFAULTS = {"upload_max_filesize": "2M", "post_max_size": "8M"}  # used if php.ini sets nothing (main/main.c)
 # The maximum time that a request waits for a worker.
 FPM_WAIT_SECONDS = 5
@@ -33,7 +35,7 @@ def find_size_problems(settings: Mapping[str, str | float | None]) -> list[str]:
 def upload_limit_warning(settings: Mapping[str, str | float | None]) -> str:
     """Return a warning if upload_max_filesize exceeds post_max_size, or else an empty string."""
     upload, post = (str(settings.get(name, default)) for name, default in _PHP_DEFAULTS.items())
-    upload_bytes, post_bytes = _parse_size_bytes(upload), _parse_size_bytes(post)
+    upload_bytes, post_bytes = parse_size_bytes(upload), parse_size_bytes(post)
     if upload_bytes is None or not post_bytes or upload_bytes <= post_bytes:  # a post_max_size of 0 means no limit
         return ""
     return (
@@ -47,8 +49,8 @@ def choose_body_limit(settings: Mapping[str, str | float | None]) -> int:
 
     A result of 0 means no limit.
     """
-    post = _parse_size_bytes(str(settings.get("post_max_size", _PHP_DEFAULTS["post_max_size"])))
-    return 0 if post == 0 else max(_BYTES_PER_UNIT["g"], post or 0)
+    post = parse_size_bytes(str(settings.get("post_max_size", _PHP_DEFAULTS["post_max_size"])))
+    return 0 if post == 0 else max(_APACHE_BODY_LIMIT, post or 0)
 
 
 def choose_overdue_seconds(settings: Mapping[str, str | float | None]) -> int:
@@ -66,8 +68,3 @@ def choose_request_timeout(settings: Mapping[str, str | float | None]) -> int:
     """Return the seconds after which PHP-FPM ends any request. It comes early if prepend.php cannot end hung ones."""
     is_unable = re.search(r"\b(posix_kill|fpm_get_status)\b", str(settings.get("disable_functions", "")))
     return max(choose_overdue_seconds(settings), 0 if is_unable else MAX_REQUEST_SECONDS)
-
-
-def _parse_size_bytes(text: str) -> int | None:
-    match = re.fullmatch(r"\s*(\d+)\s*([kmg]?)\s*", text.lower())
-    return int(match[1]) * _BYTES_PER_UNIT[match[2]] if match else None

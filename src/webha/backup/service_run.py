@@ -3,15 +3,16 @@
 import json
 import time
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
-import gevent
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host, inventory
 
 from webha.backup.manifest import BACKUP_SERVICE
 from webha.ground import shell
+from webha.run import concurrency
 from webha.run.node_progress import build_progress_script
 from webha.run.progress import Progress
 from webha.run.remote import (
@@ -52,7 +53,7 @@ def start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) 
     poll_command = shell.build_script(poll_script, folder)
     deadline, idle_polls, responding_nodes = time.monotonic() + BACKUP_TIMEOUT_SECONDS, 0, names
     while time.monotonic() < deadline:
-        gevent.sleep(_POLL_SECONDS)
+        concurrency.sleep(_POLL_SECONDS)
         answers = _poll_nodes(responding_nodes, poll_command, all_nodes)
         responding_nodes = list(answers)
         Progress.detail = max("".join(lines[1:-1]) for lines in answers.values())
@@ -91,12 +92,11 @@ def _poll_nodes(names: Iterable[str], command: StringCommand, all_nodes: NodeRun
 
     A node that no longer answers is left out, because another node takes over its work.
     """
-    jobs = {
-        name: gevent.spawn(run_or_none, inventory.get_host(name), command, 120, all_nodes.privileges) for name in names
-    }
-    gevent.joinall(list(jobs.values()))
-    answers = {name: job.value for name, job in jobs.items() if job.value}
-    if lost := sorted(jobs.keys() - answers.keys()):
+    outputs = concurrency.call_in_parallel(
+        {name: partial(run_or_none, inventory.get_host(name), command, 120, all_nodes.privileges) for name in names}
+    )
+    answers = {name: lines for name, lines in outputs.items() if lines}
+    if lost := sorted(outputs.keys() - answers.keys()):
         add_final_note(f"{', '.join(lost)} no longer answered while the restore point was made")
     if not answers:
         raise PyinfraError(f"no node answers any more while the restore point is made: run {TaskHint('status')}")

@@ -1,9 +1,9 @@
 """Read and write the record, and read the secrets in use, on all nodes of a run."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TypeVar
 
-import gevent
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import inventory, state
@@ -11,7 +11,7 @@ from pyinfra.context import inventory, state
 from webha.deployment import live_secrets, node_files
 from webha.deployment.node_files import NodeDeployment
 from webha.deployment.secret_check import merge_node_secrets
-from webha.run import fact_cache
+from webha.run import concurrency, fact_cache
 from webha.run.remote import CommandError, NodeRunner
 from webha.settings.schema import Settings
 from webha_node.system.hints import TaskHint
@@ -36,10 +36,10 @@ class Nodes:
         """Return the answers of the quickest nodes."""
         command = StringCommand(node_files.DEPLOYMENT_QUERY)
         jobs = self._start(dict.fromkeys(self.names, command), node_files.parse_deployment, READ_SECONDS)
-        gevent.wait(list(jobs.values()), _STATUS_SECONDS, count=1)
-        gevent.wait(list(jobs.values()), _STATUS_GRACE_SECONDS)
+        concurrency.wait_for_jobs(jobs.values(), _STATUS_SECONDS, count=1)
+        concurrency.wait_for_jobs(jobs.values(), _STATUS_GRACE_SECONDS)
         answers = {name: job.value for name, job in jobs.items() if isinstance(job.value, NodeDeployment)}
-        gevent.killall(list(jobs.values()), block=False)
+        concurrency.cancel_jobs(jobs.values())
         return answers
 
     def read_secrets(self, settings: Settings, skipped: tuple[str, ...] = ()) -> dict[str, str]:
@@ -68,7 +68,7 @@ class Nodes:
 
     def _start(
         self, commands: Mapping[str, StringCommand], parse: Callable[[str], object], seconds: float
-    ) -> "dict[str, gevent.Greenlet]":
+    ) -> dict[str, concurrency.Job]:
         """Start the commands. The value of each job is the parsed output, or a PyinfraError."""
 
         def run(name: str) -> object:
@@ -82,4 +82,4 @@ class Nodes:
             except ValueError as error:
                 return PyinfraError(f"{name}: {error}. Run {TaskHint('status')}")
 
-        return {name: gevent.spawn(run, name) for name in commands}
+        return {name: concurrency.start_job(partial(run, name)) for name in commands}

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from gevent.lock import RLock
 from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host, inventory, state
@@ -24,7 +23,7 @@ from webha.ground import shell
 from webha.ground.inventory import Node
 from webha.ground.version import get_package_version
 from webha.lock.state import JournalEntry
-from webha.run import arguments, changes, context, summary
+from webha.run import arguments, changes, concurrency, context, summary
 from webha.run.refusal import refuse_run
 from webha.secrets import credentials, keys
 from webha_node.system import behind
@@ -168,7 +167,7 @@ class _RecordKeeper:
         self.bans: list[behind.Ban] = []  # of the nodes that are down
         self.new_ban_ids: list[str] = []
         self._results: dict[str, PyinfraError | None] = {}
-        self._mutex = RLock()
+        self._mutex = concurrency.create_mutex()
         credentials.DEPLOYED.clear()
 
     def call_once(self, method: Callable[[], None]) -> None:

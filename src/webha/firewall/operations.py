@@ -2,7 +2,6 @@
 
 from collections.abc import Generator, Iterable
 
-import gevent
 from pyinfra.api.command import FunctionCommand, PyinfraCommand
 from pyinfra.api.host import Host
 from pyinfra.api.state import State
@@ -16,7 +15,7 @@ from webha.ground.manifest import MANAGED_HEADER, RUNTIME_DIR, UNIT_DIR
 from webha.ground.ports import STORAGE_PORTS, Port
 from webha.ground.scripts import load_script
 from webha.machine.operations import Commands, File, build_write_command
-from webha.run import summary
+from webha.run import concurrency, summary
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.system.files import is_blank
 from webha_node.system.hints import TaskHint
@@ -56,7 +55,7 @@ def _test_new_connection(state: State, host: Host, errors: list[str]) -> bool:
     Always return True, so that the operation continues and can roll the rules back.
     """
     try:
-        with gevent.Timeout(CONNECT_TIMEOUT_SECONDS, TimeoutError(f"not within {CONNECT_TIMEOUT_SECONDS} s")):
+        with concurrency.limit_time(CONNECT_TIMEOUT_SECONDS):
             connector = type(host.connector)(state, host)
             connector.connect()
             succeeded, output = connector.run_shell_command(

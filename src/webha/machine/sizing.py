@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from math import ceil
 
-from webha.ground.conversions import JsonSerializable
+from webha.ground.conversions import JsonSerializable, parse_size_bytes
 from webha.settings.schema import Settings
 
 AUTO = "auto"
@@ -76,7 +76,8 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
     pool = data.innodb_buffer_pool_size or AUTO
     if pool == AUTO:
         pool = f"{_POOL_STEP_MB * (1 + max(0, node.ram_mb - 1536) // 4 // _POOL_STEP_MB)}M"
-    free_mb = node.ram_mb - _BASE_MB - max(0, _parse_megabytes(str(pool)) - _POOL_STEP_MB)
+    pool_mb = (parse_size_bytes(str(pool)) or 0) >> 20
+    free_mb = node.ram_mb - _BASE_MB - max(0, pool_mb - _POOL_STEP_MB)
     cache_share = min(512, max(32, node.ram_mb // 32 // max(1, len(data.cached_sites))))
     caches = {settings.site_name: settings.object_cache_mb or cache_share for settings in data.cached_sites}
     free_mb -= sum(caches.values())
@@ -129,10 +130,3 @@ def describe_sizes(sizes: Sizes) -> str:
         f"{sizes.php_workers} PHP workers{shares and f' ({shares})'}, {sizes.apache_threads} Apache threads, "
         f"{sizes.max_connections} database connections, buffer pool {sizes.buffer_pool}"
     ) + (f", object cache {sum(sizes.object_cache_mb.values())}M" if sizes.object_cache_mb else "")
-
-
-def _parse_megabytes(size: str) -> int:
-    """Parse a size in MariaDB's notation. An unknown notation counts as 0."""
-    digits = size.rstrip("KMGTkmgt")
-    exponent = " KMGT".find(size[len(digits) :].upper() or " ")
-    return int(digits) * 1024**exponent >> 20 if digits.isdigit() and exponent >= 0 else 0

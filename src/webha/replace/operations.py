@@ -2,12 +2,12 @@
 
 import time
 
-import gevent
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host, inventory
 
 from webha.machine.operations import Commands
 from webha.replace.facts import HealthPage, Readiness
+from webha.run import concurrency
 from webha.run.fact_cache import operation
 from webha.run.progress import Progress
 from webha.run.remote import NodeRunner, query_fact, run_or_refuse
@@ -49,4 +49,4 @@ def _poll_until_ready(nodes: NodeRunner, name: str, health_port: int, seconds: i
                 f"{name} is not ready to serve the site in time: {Progress.detail} "
                 f"(journalctl -u webha-ready -u {FETCH_UNIT})"
             )
-        gevent.sleep(_POLL_SECONDS)
+        concurrency.sleep(_POLL_SECONDS)

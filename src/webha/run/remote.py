@@ -21,7 +21,7 @@ from webha.ground.conversions import to_tuple
 from webha.ground.fact import Probe, set_fact_source
 from webha.ground.manifest import NODE_ARCHIVE, build_archive_check
 from webha.ground.verdict import Action, Verdict
-from webha.run import fact_cache
+from webha.run import concurrency, fact_cache
 from webha_node.protocol import OneSiteRequest, Request
 from webha_node.system import hints
 from webha_node.system.disk_space import NoSpaceError
@@ -132,7 +132,7 @@ def run_or_raise(
     """
     arguments = get_host_privileges(node) | dict(extra_privileges or {}) | command.connector_arguments
     try:
-        with gevent.Timeout(seconds, TimeoutError(f"not within {seconds:.0f} s")):
+        with concurrency.limit_time(seconds):
             succeeded, output = node.run_shell_command(
                 _add_output_marker(command), print_output=False, print_input=False, **arguments
             )

@@ -2,10 +2,10 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from shlex import quote
 from typing import ClassVar
 
-import gevent
 from pyinfra.api.command import StringCommand
 from pyinfra.context import inventory
 
@@ -14,6 +14,7 @@ from webha.galera.facts import SQL_COMMAND
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, parse_nested_fact
 from webha.ground.manifest import build_program_command
+from webha.run import concurrency
 from webha.run.current import get_run
 from webha.run.remote import query_fact, run_or_none
 from webha.run.survey import TRANSFER_MARGIN_SECONDS
@@ -112,7 +113,7 @@ class FurtherSite(ParallelProbe[FurtherSiteStatus]):
         )
 
 
-class _FurtherSiteJobs(dict[str, "gevent.Greenlet"]):
+class _FurtherSiteJobs(dict[str, concurrency.Job]):
     """The background queries of a run, by node."""
 
 
@@ -137,7 +138,7 @@ def start_further_site_queries(node: str, data: Settings) -> None:
         return statuses
 
     jobs = get_run().get_part(_FurtherSiteJobs)
-    jobs[node] = gevent.spawn_later(_HEAD_START_SECONDS if data.further_sites else 0, query_sites)
+    jobs[node] = concurrency.start_job(query_sites, _HEAD_START_SECONDS if data.further_sites else 0)
 
 
 def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, NodeStatus | None]:
@@ -147,7 +148,7 @@ def add_further_sites(statuses: Mapping[str, NodeStatus | None]) -> dict[str, No
     """
     jobs = get_run().get_part(_FurtherSiteJobs)
     updated = _update_statuses(statuses, lambda name, status: replace(status, further=jobs[name].get()))
-    gevent.killall(list(jobs.values()), block=False)
+    concurrency.cancel_jobs(jobs.values())
     return updated
 
 
@@ -184,9 +185,9 @@ def _update_statuses(
     statuses: Mapping[str, NodeStatus | None], query_node: Callable[[str, NodeStatus], NodeStatus]
 ) -> dict[str, NodeStatus | None]:
     """Query the nodes in parallel, except those that could not read the first site, or wait for a faulty node."""
-    jobs = {
-        name: gevent.spawn(query_node, name, status)
+    queries = {
+        name: partial(query_node, name, status)
         for name, status in statuses.items()
         if status and status.site.drupal and not status.recorded.slow_node
     }
-    return {**statuses, **{name: job.get() for name, job in jobs.items()}}
+    return {**statuses, **concurrency.call_in_parallel(queries)}

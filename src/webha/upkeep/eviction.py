@@ -5,13 +5,13 @@ import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
-import gevent
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.machine.operations import Commands
+from webha.run import concurrency
 from webha.run.evicted_node import EvictedNode
 from webha.run.fact_cache import operation
 from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
@@ -82,4 +82,4 @@ def _require_complete_copies(all_nodes: NodeRunner, names: Sequence[str], node: 
                 f"{node} is not evicted, because the other nodes could not go on alone: {'; '.join(obstacles)}. Run "
                 f"{TaskHint('status')}"
             )
-        gevent.sleep(1)
+        concurrency.sleep(1)

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-import gevent
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -17,6 +16,7 @@ from pyinfra.context import inventory
 
 from webha.ground import probe, shell
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
+from webha.run import concurrency
 from webha.run.remote import NodeRefusedError, NodeRunner, run_or_none
 from webha_node.protocol import UpkeepRequest
 from webha_node.system.hints import STYLE_VARIABLE, build_style_assignment
@@ -97,7 +97,7 @@ def _follow_job_output(nodes: NodeRunner, name: str) -> list[str]:
 
 def pause_after_poll(started: float, minimum: float) -> None:
     """Sleep as long as the poll took, so that polling leaves a slow node CPU time for its job."""
-    gevent.sleep(min(max(minimum, time.monotonic() - started), MAX_POLL_PAUSE_SECONDS))
+    concurrency.sleep(min(max(minimum, time.monotonic() - started), MAX_POLL_PAUSE_SECONDS))
 
 
 def reboot_node(nodes: NodeRunner, name: str) -> None:
@@ -107,7 +107,7 @@ def reboot_node(nodes: NodeRunner, name: str) -> None:
     host, deadline = inventory.get_host(name), time.monotonic() + REBOOT_TIMEOUT_SECONDS
     run_or_none(host, shell.build_script("systemctl --no-block reboot"), POLL_TIMEOUT_SECONDS, nodes.privileges)
     while True:
-        gevent.sleep(2)
+        concurrency.sleep(2)
         lines = run_or_none(host, shell.build_script(boot_id_command), POLL_TIMEOUT_SECONDS, nodes.privileges)
         if lines and old_boot_id not in lines:
             return
@@ -128,7 +128,7 @@ def _reconnect_host(host: Host) -> None:
     """
     connector: Any = host.connector
     old_client = getattr(connector, "client", None)
-    with suppress(Exception), gevent.Timeout(POLL_TIMEOUT_SECONDS, False):  # the connection may already be dead
+    with suppress(Exception), concurrency.limit_time(POLL_TIMEOUT_SECONDS):  # the connection may already be dead
         host.disconnect()
     host.connected = False
     host.connect(show_errors=False)
@@ -154,4 +154,4 @@ def _poll_job(nodes: NodeRunner, name: str) -> tuple[bool, list[str]]:
                 "run this again"
             )
         _reconnect_host(host)
-        gevent.sleep(1)
+        concurrency.sleep(1)

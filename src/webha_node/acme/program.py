@@ -5,7 +5,6 @@ writable only with quorum and is part of every restore point. Each node keeps a 
 starts without the volume. The newer of the two copies replaces the other.
 """
 
-import fcntl
 import json
 import time
 from collections.abc import Generator
@@ -18,6 +17,7 @@ from webha_node.acme.bundle import Bundle, OpensslError, format_bundle, parse_bu
 from webha_node.acme.schedule import OrderState
 from webha_node.system import files, vip
 from webha_node.system.commands import run
+from webha_node.system.files import hold_local_lock
 from webha_node.system.hints import TaskHint
 from webha_node.web import apache
 
@@ -190,9 +190,7 @@ def _lock_certificate() -> Generator[None]:
     """Keep the service and a forced renewal on this node from ordering at the same time."""
     path = LOCAL_BUNDLE_PATH.with_name("lock")
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    path.touch(0o600)
-    with path.open() as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
+    with hold_local_lock(path):
         yield
 
 

@@ -30,6 +30,7 @@ from webha_node.sql import database, dumping
 from webha_node.system import sites
 from webha_node.system.commands import run
 from webha_node.system.disk_space import require_free_space
+from webha_node.system.files import hold_local_lock
 from webha_node.system.sql import build_client_command
 from webha_node.trees.comparison import Comparison
 from webha_node.trees.copying import copy_from_brick
@@ -96,8 +97,7 @@ def remove_abandoned_scratch() -> None:
 def use_scratch_dir(folder: Path, lock_options: int = 0) -> Iterator[None]:
     """Claim a folder for the block, and remove it afterwards."""
     folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with folder.with_suffix(".lock").open("a") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX | lock_options)
+    with hold_local_lock(folder.with_suffix(".lock"), lock_options):
         try:
             yield
         finally:

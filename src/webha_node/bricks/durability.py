@@ -14,6 +14,7 @@ from pathlib import Path
 from webha_node.gluster.verification import BRICK_STATE_DIR
 from webha_node.system import files
 from webha_node.system.commands import capture_stdout
+from webha_node.system.files import hold_local_lock
 from webha_node.trees.paths import TOP, join_path, scan_folder
 
 MARKER_NAME = f"{BRICK_STATE_DIR}/synchronous"  # written after the last attribute; it inherits the attribute too
@@ -34,8 +35,7 @@ def make_synchronous(brick: Path) -> None:
     """Set the attribute on everything in the brick, or record that the file system lacks it. Raises OSError."""
     marker = brick / MARKER_NAME
     marker.parent.mkdir(mode=0o700, exist_ok=True)
-    with marker.with_suffix(".lock").open("a") as lock:  # a deploy and the docroot keeper may both begin
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with hold_local_lock(marker.with_suffix(".lock")):  # a deploy and the docroot keeper may both begin
         if not needs_attribute(brick):
             return
         marker.unlink(missing_ok=True)

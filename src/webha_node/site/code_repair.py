@@ -1,6 +1,5 @@
 """Repair of this node's copy of the current release after files were changed or added by hand."""
 
-import fcntl
 import os
 import shutil
 import subprocess
@@ -45,8 +44,7 @@ def repair_current_release(root: Path) -> Path | None:
     """
     release = layout.get_current_release(root) or ""
     set_aside_dir = get_site_path(SET_ASIDE_DIR / time.strftime("%Y%m%d-%H%M%S"), root)
-    with files.open_lock_file(layout.get_local_dir(root) / ".lock") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with files.hold_local_lock(layout.get_local_dir(root) / ".lock"):
         script = build_changed_files_script(str(root))
         listing = subprocess.run(("sh", "-c", script), capture_output=True, check=False).stdout
         changed = {Path(os.fsdecode(path)) for path in listing.split(b"\0") if path}

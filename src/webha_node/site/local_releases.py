@@ -9,7 +9,6 @@ therefore gets the current release without the control machine, and all nodes ha
   release's archive, and this one has everything that differs from it. No release depends on another one's files.
 """
 
-import fcntl
 import hashlib
 import json
 import os
@@ -155,8 +154,7 @@ def lock_local_disk(root: Path) -> Generator[None]:
     """Hold the lock for adding a release to the local disk. What this or earlier work leaves incomplete is removed."""
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
     layout.get_local_dir(root).mkdir(parents=True, exist_ok=True)
-    with files.open_lock_file(layout.get_local_dir(root) / ".lock") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with files.hold_local_lock(layout.get_local_dir(root) / ".lock"):
         _remove_incomplete_directories(root)
         try:
             yield

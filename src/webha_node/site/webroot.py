@@ -8,14 +8,13 @@ on the volume, the DocumentRoot points to the docroot itself.
 The top-level .htaccess of a local release is linked to an adapted copy (:mod:`webha_node.site.htaccess`).
 """
 
-import fcntl
 import os
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import brick_root, closure, former_releases, htaccess, layout, php_sources, writable
-from webha_node.system.files import open_lock_file, write_atomically
+from webha_node.system.files import hold_local_lock, write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
 LINK_DIRS_NAME = ".www"  # next to that symlink; holds one directory of symlinks per release
@@ -36,8 +35,7 @@ def update_document_root(root: Path) -> None:
     os.umask(0o022)  # a daemon may have a stricter umask, but the web server must read these files
     link_dirs = layout.get_local_dir(root) / LINK_DIRS_NAME
     link_dirs.mkdir(parents=True, exist_ok=True)
-    with open_lock_file(layout.get_local_dir(root) / ".lock") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with hold_local_lock(layout.get_local_dir(root) / ".lock"):
         closure.follow_marker(root)
         target, app = root, None
         if release is not None and release.endswith(layout.LOCAL_SUFFIX):

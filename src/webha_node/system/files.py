@@ -5,6 +5,7 @@ A reader sees either the old or the new content of an atomically written file, e
 
 import ctypes
 import errno
+import fcntl
 import hashlib
 import os
 import pwd
@@ -42,6 +43,14 @@ def open_lock_file(path: Path) -> BinaryIO:
     """Open a lock file, or create a private one: any account that can read a file can also lock it."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
     return os.fdopen(descriptor, "wb")
+
+
+@contextmanager
+def hold_local_lock(path: Path, options: int = 0) -> Iterator[None]:
+    """Hold a lock among this node's processes. With LOCK_NB, raise BlockingIOError if another one holds it."""
+    with open_lock_file(path) as file:
+        fcntl.flock(file, fcntl.LOCK_EX | options)
+        yield
 
 
 def rename_durably(source: Path, target: Path) -> None:

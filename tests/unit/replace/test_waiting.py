@@ -27,7 +27,7 @@ def wait(monkeypatch):
             shown.append(Progress.detail)
 
         monkeypatch.setattr(operations, "time", SimpleNamespace(monotonic=lambda: clock.now))
-        monkeypatch.setattr(operations, "gevent", SimpleNamespace(sleep=sleep))
+        monkeypatch.setattr(operations.concurrency, "sleep", sleep)
         monkeypatch.setattr(operations, "inventory", SimpleNamespace(get_host=str))
         monkeypatch.setattr(operations, "NodeRunner", lambda: SimpleNamespace(privileges={}))
         monkeypatch.setattr(operations, "query_fact", lambda *_, **__: get_state(clock.now))

@@ -13,6 +13,6 @@ def test_polling_a_node_pauses_as_long_as_the_last_poll_took_between_a_minimum_a
 ):
     pauses = []
     monkeypatch.setattr(time, "monotonic", lambda: poll_seconds)
-    monkeypatch.setattr(jobs.gevent, "sleep", pauses.append)
+    monkeypatch.setattr(jobs.concurrency, "sleep", pauses.append)
     jobs.pause_after_poll(0, 1)
     assert pauses == [pause]
