@@ -162,6 +162,7 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
         wait(lambda: not (nodes.find_health_problem() or nodes.find_gluster_problem()), RECOVERY_SECONDS, "health", 2)
         stopped = time.monotonic()
     late_pages = [page.begin - struck for page in pages if not page.good or page.end - page.begin > 2]
+    failed_pages = sorted(round(page.begin - struck, 1) for page in pages if not page.good)
     findings = audit(site.latest)
     return result | {
         **measure.summarize_requests(requests, struck, stopped),
@@ -170,7 +171,8 @@ def run_fault(site: Site, kind: str, role: str, seconds: float) -> dict[str, Any
             for request in requests
         ),
         "write_gaps_at_s": _list_write_gaps(requests, struck),
-        "pages_failed": sum(not page.good for page in pages),
+        "pages_failed": len(failed_pages),
+        "pages_failed_from_to_s": failed_pages[:1] + failed_pages[-1:],
         "pages_late_from_to_s": [round(late_pages[index], 1) for index in (0, -1)] if late_pages else [],
         "two_owners_s": round(measure.compute_overlap({node: found.held for node, found in recorders.items()}), 2),
         "healthy_after_s": round(stopped - lifted),
