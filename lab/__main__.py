@@ -293,7 +293,7 @@ def _parse_milliseconds(text: str) -> float:
     return float(text)
 
 
-def _add_network_parser(subparsers: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+def _add_network_parser(subparsers: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     subparser = subparsers.add_parser(
         "network", help="add delay, jitter or a smaller MTU; without options, remove them"
     )
@@ -316,7 +316,7 @@ def _select_nodes(names: list[str]) -> list[Node]:
     return [lab_node for name, lab_node in _NODES_BY_NAME.items() if name in names]
 
 
-def _add_disk_parsers(subparsers: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
+def _add_disk_parsers(subparsers: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     subparser = subparsers.add_parser("disks", help="give nodes their own disks, so that a cut loses unsynced data")
     subparser.add_argument("file_system", choices=disk.FILE_SYSTEMS)
     subparser.add_argument("nodes", nargs="*", metavar="NODE", help="default: all three")

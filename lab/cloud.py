@@ -16,6 +16,7 @@ from lab.access import CLOUDS_YAML
 from lab.layout import CLOUD, RUN_DIR, STATE_DIR, VIP, LabError, run_command
 from lab.network import build_hub_command
 from lab.patience import wait_for_condition
+lazy from lab import tenant
 
 _SUITE = "trixie"
 _INSTALL_SCRIPT = Path(__file__).with_name("cloud.sh")
@@ -72,8 +73,6 @@ def _boot_from_layers(*layers: Path) -> None:
 
 
 def _write_clouds_yaml() -> None:
-    from lab import tenant  # noqa: PLC0415  # openstacksdk would delay every subcommand by half a second
-
     CLOUDS_YAML.write_text(tenant.render_clouds_yaml())
     CLOUDS_YAML.chmod(0o600)
 
@@ -90,8 +89,6 @@ def _ensure_cloud_image() -> Path:
 
 def _build_cloud_image(base: Path, cloud_image: Path) -> None:
     """Install and populate OpenStack on a bare node, and keep the node's writable layer as the image."""
-    from lab import tenant  # noqa: PLC0415  # openstacksdk is slow to import
-
     _boot_from_layers(base)
     log = RUN_DIR / "cloud.log"
     with log.open("ab") as log_file, _INSTALL_SCRIPT.open("rb") as script:

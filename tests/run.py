@@ -143,7 +143,7 @@ def order_suites(entries: Mapping[str, history.Entry]) -> list[tuple[str, ...]]:
 
 
 @contextmanager
-def start_background_checks(log: Path) -> Iterator["BackgroundChecks"]:
+def start_background_checks(log: Path) -> Iterator[BackgroundChecks]:
     """Run the checks that need no lab in the background, and kill them when the block ends."""
     with log.open("w") as out:
         process = subprocess.Popen(
@@ -161,7 +161,7 @@ def start_background_checks(log: Path) -> Iterator["BackgroundChecks"]:
 class BackgroundChecks:
     """The background checks. Calling the object waits for them, prints their output and returns their exit code."""
 
-    def __init__(self, process: "subprocess.Popen[bytes]", log: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
         self.process, self._log = process, log
 
     def __call__(self) -> int:

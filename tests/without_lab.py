@@ -11,7 +11,13 @@ from tests.lab import change_distance
 
 BIN = Path(sys.executable).parent
 UNIT = change_distance.ROOT / "tests/unit"
-CHECKS = (("ruff", "check", "."), ("ruff", "format", "--check", "."), ("mypy",), ("shellcheck",))
+CHECKS = (
+    ("ruff", "check", "."),
+    ("ruff", "format", "--check", "."),
+    ("mypy",),
+    ("mypy", "--python-version=3.11", "src/webha_node"),  # the nodes run these programs with Debian's Python
+    ("shellcheck",),
+)
 SHELL_SCRIPTS = ("*.sh", "script/*", ".ci/run")  # git pathspecs
 FAST_SHARE = 0.25  # the part of the unit tests' total duration that --fast spends on the quickest files
 MAX_IMPORT_DISTANCE = 2  # imports between a slow test and an edited file

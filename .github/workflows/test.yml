@@ -17,13 +17,8 @@ concurrency:
 
 jobs:
   no-lab:
-    name: Python ${{ matrix.python }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.13"] # the versions in Debian 12 and Debian 13
     steps:
       - uses: actions/checkout@v5
         with:
@@ -31,9 +26,8 @@ jobs:
           persist-credentials: false
 
       - uses: actions/setup-python@v6
-        id: python
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
           cache: pip
           cache-dependency-path: constraints.txt
 
@@ -47,5 +41,3 @@ jobs:
 
       - name: Run the tests
         run: script/test --no-lab
-        env:
-          WEBHA_PYTHON: ${{ steps.python.outputs.python-path }}

@@ -10,7 +10,11 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import Any
 
+lazy from pyinfra.api.deploy import deploy as decorate
+
 from webha.ground.package_data import TASKS_DIR
+lazy from webha.run import pyinfra_patches
+lazy from webha.run.folder import task
 
 _in_packaged_deploy: ContextVar[bool] = ContextVar("in_packaged_deploy", default=False)
 
@@ -25,10 +29,6 @@ def create_task_deploy(name: str) -> Callable[..., None]:
         the deploy on a line of its own, not in a loop. If the task rejects the machines or the settings, it raises
         PyinfraError before any change.
         """
-        from pyinfra.api.deploy import deploy as decorate  # noqa: PLC0415  # imported late, see the module docstring
-
-        from webha.run.folder import task  # noqa: PLC0415  # imports pyinfra
-
         _patch_local_include()
         token = _in_packaged_deploy.set(True)
         try:
@@ -44,7 +44,6 @@ def _patch_local_include() -> None:
 
     By default pyinfra looks for included files in the directory where it was started.
     """
-    from webha.run import pyinfra_patches  # noqa: PLC0415  # imports pyinfra
 
     def include_task(include: Callable[..., None], filename: str, data: dict[str, Any] | None = None) -> None:
         path = Path(filename)

@@ -47,7 +47,7 @@ def send_request(address: str, host: str, kind: str, number: int, source: str) -
         if status == 200 and words[:1] != ["ok"]:
             status = 0  # another page's response does not confirm the write
         node = words[1] if status == 200 and len(words) > 1 else ""
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         status = 0
     finally:
         connection.close()

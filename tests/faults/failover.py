@@ -117,7 +117,7 @@ def request_path(kind: str, path: str, source: str) -> Request:
             connection.request("GET", path)
             answer = connection.getresponse()
             status = answer.status if answer.read() else 0
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         pass
     return Request(kind, 0, begin, time.monotonic(), status, "")
 

@@ -4,7 +4,6 @@ import os
 import subprocess
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 from lab import access, topology
 from lab.layout import NODES
@@ -13,7 +12,6 @@ from tests.lab.nodes import ROOT
 
 BY_NAME = {node.name: node for node in NODES}
 PROFILES = ("balanced", "document", "fast")
-Answer = TypeVar("Answer")
 
 
 def _run(name: str, command: str, seconds: float) -> subprocess.CompletedProcess[str] | None:
@@ -59,14 +57,14 @@ def try_lab_command(*arguments: str, seconds: float = 120) -> str:
     return "" if result.returncode == 0 else f"script/lab {' '.join(arguments)}: {result.stderr.strip()[-300:]}"
 
 
-def map_nodes(names: Iterable[str], query: Callable[[str], Answer]) -> dict[str, Answer]:
+def map_nodes[Answer](names: Iterable[str], query: Callable[[str], Answer]) -> dict[str, Answer]:
     """Call ``query`` for all nodes in parallel."""
     node_names = list(names)
     with ThreadPoolExecutor(max(1, len(node_names))) as pool:
         return dict(zip(node_names, pool.map(query, node_names), strict=True))
 
 
-def start_task(task: str, *options: str) -> "subprocess.Popen[str]":
+def start_task(task: str, *options: str) -> subprocess.Popen[str]:
     """Start a task on the lab's cluster. All its output goes to ``stdout``."""
     return subprocess.Popen(
         _build_task_command(task, *options),

@@ -75,7 +75,7 @@ def _request(path: str, host: str) -> tuple[int, str]:
         connection.request("GET", path, headers={"Host": host or VIP})
         response = connection.getresponse()
         return response.status, response.read().decode("utf-8", "replace")
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return 0, ""
     finally:
         connection.close()

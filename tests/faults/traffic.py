@@ -101,7 +101,7 @@ class Traffic:
             response = connection.getresponse()
             text = response.read().decode("utf-8", "replace")
             return response.status, {key.lower(): value for key, value in response.getheaders()}, text
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, {}, ""
         finally:
             connection.close()

@@ -58,7 +58,7 @@ def request_version() -> str:
         connection.request("GET", f"/{PAGE}")
         response = connection.getresponse()
         body = response.read(40).decode("ascii", "replace")
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return ""
     else:
         return body if response.status == http.client.OK else ""

@@ -131,7 +131,7 @@ def _wait_until_ready(acme: Acme) -> None:
     while True:
         try:
             assert acme.root
-        except (URLError, OSError):
+        except URLError, OSError:
             assert time.monotonic() < deadline, (acme.folder / "pebble.log").read_text()
             time.sleep(0.2)
         else:

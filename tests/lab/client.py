@@ -35,7 +35,7 @@ class Client:
         while self.sent < count and self._thread.is_alive():
             time.sleep(0.05)
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         self._thread.start()
         self._wait_for_requests(10)
         return self

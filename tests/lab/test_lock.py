@@ -55,7 +55,7 @@ def read_status(file: Path) -> tuple[dict[str, Any], str]:
     return json.loads(file.read_text()), result.stdout
 
 
-def start_locked_deploy() -> "subprocess.Popen[str]":
+def start_locked_deploy() -> subprocess.Popen[str]:
     """Start a deploy and wait until it holds the lock on every node."""
     run = start("deploy.py", "-y", "--json")
     wait_until(lambda: on("nodoha3", READ_LOCK) != "" or run.poll() is not None, 60, "a deploy holds the lock")

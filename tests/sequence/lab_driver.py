@@ -42,7 +42,7 @@ _HASH_CONFIGURATION = (
 )
 
 
-def start_command(*arguments: str, folder: Path = FOLDER) -> "subprocess.Popen[str]":
+def start_command(*arguments: str, folder: Path = FOLDER) -> subprocess.Popen[str]:
     return subprocess.Popen(
         network.build_hub_command("webha", *arguments),
         cwd=folder,
@@ -55,7 +55,7 @@ def start_command(*arguments: str, folder: Path = FOLDER) -> "subprocess.Popen[s
     )
 
 
-def finish_command(process: "subprocess.Popen[str]") -> Result:
+def finish_command(process: subprocess.Popen[str]) -> Result:
     output = process.communicate(timeout=scale_timeout(1800))[0]
     with LOG.open("a") as log:
         log.write(f"$ {shlex.join(process.args[process.args.index('webha') :])}\n{output}exit {process.returncode}\n\n")

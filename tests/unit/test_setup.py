@@ -13,9 +13,9 @@ from .stubs import ROOT
 # Copies itself when it creates a virtual environment, and reports one package for each extra.
 PYTHON = """#!/bin/sh
 case "$*" in
-    "-m venv "*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
+    "-m venv "*) rm -rf "$4" && mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
     "-m pip "*) shift 4; echo "$@" >> "$ASKED"; sleep 0.2 ;;
-    *"import pip"*) [ ! -e "$ASKED.old" ] ;;
+    *version_info*) [ ! -e "$0.old" ] ;;
     *requires*) shift 2; echo "tool-of-$1" ;;
 esac
 """
@@ -30,7 +30,7 @@ def setup(tmp_path):
     """Run script/setup in a temporary folder, and return the arguments of each pip call, without the constraints."""
     (tmp_path / "script").mkdir()
     (tmp_path / "bin").mkdir()
-    for name in ("script/setup", "pyproject.toml", "constraints.txt"):
+    for name in ("script/setup", "pyproject.toml", "constraints.txt", ".python-version"):
         shutil.copy(ROOT / name, tmp_path / name)
     for name, text in (("python3", PYTHON), ("dpkg-query", DPKG)):
         (tmp_path / "bin" / name).write_text(text)
@@ -68,9 +68,19 @@ def test_setup_script_installs_dependencies_on_the_first_run_only(setup, command
     assert setup(command, "") == []
 
 
-def test_setup_script_upgrades_an_old_pip_before_installing(setup):
-    (setup.root / "asked.old").touch()
-    assert setup("") == ["--upgrade pip", "-e HERE"]
+def test_setup_script_replaces_an_environment_with_an_older_python(setup):
+    setup("")
+    (setup.root / ".venv/bin/python.old").touch()
+    (setup.root / ".venv/.stamp-").write_text("of an earlier commit")
+    assert setup("") == ["-e HERE"]
+    assert not (setup.root / ".venv/bin/python.old").exists()
+
+
+def test_setup_script_refuses_an_older_python_before_it_changes_anything(setup):
+    (setup.root / "bin/python3.old").touch()
+    with pytest.raises(AssertionError, match=r"Python 3\.15 or later is needed.*WEBHA_PYTHON"):
+        setup("")
+    assert not (setup.root / ".venv").exists()
 
 
 def test_setup_script_adds_extra_tools_without_reinstalling_the_project(setup):

@@ -127,6 +127,6 @@ def test_only_the_run_package_and_the_entry_point_import_gevent_or_paramiko():
     importers = [
         path.relative_to(source).as_posix()
         for path in source.rglob("*.py")
-        if re.search(r"^\s*(import|from) (gevent|paramiko)\b", path.read_text(), re.MULTILINE)
+        if re.search(r"^\s*(lazy )?(import|from) (gevent|paramiko)\b", path.read_text(), re.MULTILINE)
     ]
     assert [name for name in importers if not name.startswith("run/")] == ["cli/runner.py"]

@@ -13,7 +13,7 @@ from webha_node.system.hints import TaskHint
 
 
 @operation()
-def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
+def renew_certificate(nodes: Iterable[str]) -> Generator[PyinfraCommand]:
     """Order a certificate with a new key now, and wait until all nodes serve it.
 
     Run it on one node only. It is not idempotent: every call counts against the CA's rate limits. It fails instead of

@@ -35,7 +35,7 @@ _HARMLESS_PARTS = (
     rf"{_RULE}\S+{_GAP}-(?:{_GAP}{_HARMLESS_FLAGS})?{_INDENT}(?:\n|\Z)",
     rf"(?!{_GUARD})(?:[^\n]+\n?|\n)",
 )
-# The lookahead prevents backtracking. A possessive quantifier would too, but those are broken in Python 3.11.2.
+# The lookahead prevents backtracking.
 HARMLESS_PATTERN = rf"(?i)\A(?=((?:{'|'.join(_HARMLESS_PARTS)})*))\1\Z"
 # A much cheaper test. A file without a match, such as Drupal's own, is harmless.
 SUSPECT_PATTERN = rf"(?im)^{_GUARD}"

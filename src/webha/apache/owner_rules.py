@@ -103,7 +103,7 @@ def find_mount_rule(rules: str, webroot: str, writable_folders: Sequence[str]) -
 def _overlaps_folder(url: str, folders: Iterable[str]) -> bool:
     """Return True if the URL is above, at or below one of the folders, in which "*" stands for any name."""
     names = [name for name in url.split("/") if name]
-    return any(all(map(fnmatchcase, names, folder.split("/"))) for folder in folders)
+    return any(all(map(fnmatchcase, names, folder.split("/"), strict=False)) for folder in folders)
 
 
 def _choose_extra_directive(section: _Section) -> str:

@@ -8,6 +8,7 @@ import click
 from webha.cli import exit_codes, options
 from webha.ground.text import escape_text
 from webha.settings.schema import Settings
+lazy from webha.site.transfer.input_check import InputCheck
 
 _SETTINGS = {
     "app": "APP",
@@ -39,8 +40,6 @@ def check(
     SOURCE is what you would set as site_source: a folder, an archive, a hosting provider's backup or a git repository.
     A dump and uploads in it are checked too, unless you name others. The exit code is 3 if anything would be refused.
     """
-    from webha.site.transfer.input_check import InputCheck  # noqa: PLC0415 (it would slow down every other command)
-
     if not (source or database or files or private):
         raise click.UsageError("name a SOURCE, a dump with --database, or uploads with --files")
     values = {key: value for key, value in {**given, "site_source": source}.items() if value is not None}

@@ -15,6 +15,7 @@ from webha.console.cluster import Cluster, load_cluster
 from webha_node.monitor.logs import KINDS
 from webha_node.protocol import ReadLogs
 from webha_node.system import hints, task_commands
+lazy from webha.console.points import format_restore_points
 
 _PASS_ARGUMENTS = {"ignore_unknown_options": True, "allow_interspersed_args": False, "help_option_names": ["--help"]}
 _TOOL_HELP = """
@@ -62,7 +63,7 @@ def _show_logs(
 ) -> None:
     try:
         start = logs.parse_since(since or ("1m" if follow else "1h"), time.time())
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise click.BadParameter(
             'expected an age such as 30m, 2h or 7d, or a time such as "2026-11-25 12:00"', param_hint="--since"
         ) from None
@@ -76,8 +77,6 @@ def _show_logs(
 
 
 def _show_points(site: str | None, as_json: bool, **values: Any) -> None:
-    from webha.console.points import format_restore_points  # noqa: PLC0415 (it would slow down every other command)
-
     def print_points(cluster: Cluster) -> int:
         click.echo(format_restore_points(cluster, site, as_json=as_json))
         return exit_codes.SUCCESS

@@ -19,6 +19,7 @@ from webha.settings import folder
 from webha.settings.folder import InventoryEntry
 from webha.settings.schema import Settings
 from webha_node.system.hints import DEFAULT_INVENTORY
+lazy from webha.console import pull as sources
 
 _HOST_FORMAT = "[USER@]HOST[:PORT]"
 _EXAMPLE = """\b
@@ -85,8 +86,6 @@ def pull(directory: Path, host: _Host | None, nodes: list[InventoryEntry], inven
     It shows what it has found, and asks before it writes the folder. In an existing folder and without options, it
     fetches the secrets that the nodes use, and shows the settings that differ. See docs/team.md.
     """
-    from webha.console import pull as sources  # noqa: PLC0415 (it would slow down every other command)
-
     ssh_user, confirm = values.pop("ssh_user"), partial(_confirm, values.pop("yes"))
     given = _read_repository_options(host, nodes, values)
     if not (host or given or (directory / inventory).is_file()):

@@ -59,7 +59,7 @@ def find_quoting_problems(cloud: str, paths: Iterable[str]) -> list[str]:
     try:
         values = _get_auth_section(_load_clouds(path), cloud)
         literals = _get_auth_section(_load_clouds(path, _LiteralLoader), cloud)
-    except (OSError, ValueError, yaml.YAMLError):
+    except OSError, ValueError, yaml.YAMLError:
         return []  # openstacksdk skips such a file
     return [
         f'{path}: {key} under auth is not a YAML string: put it in quotes: {key}: "…"'

@@ -88,7 +88,7 @@ class NeutronRequest:
     path: str
     body: Mapping[str, Any] | None = None
     revision: int | None = None  # expected revision; Neutron rejects the request if the object has changed
-    then: tuple["NeutronRequest", ...] = ()  # follow-up requests; ``{id}`` in them is the ID of the created object
+    then: tuple[NeutronRequest, ...] = ()  # follow-up requests; ``{id}`` in them is the ID of the created object
 
     def to_json(self) -> dict[str, Any]:
         """Return the request as the dictionary that :mod:`webha.cloud.neutron` expects."""

@@ -106,7 +106,7 @@ def _describe_http_error(error: sdk.HttpException, message: str) -> str:
     try:
         details = error.response.json()["NeutronError"] if error.response is not None else {}
         error_type, message = details["type"], " ".join(details["message"].split())
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         pass
     if (error.status_code or 0) >= 500:  # noqa: PLR2004 (HTTP's server errors)
         return f"has a server error ({message}): run this again when it has recovered"

@@ -104,7 +104,7 @@ def copy_authkey(nodes: Iterable[str]) -> Commands:
 
 
 @operation()
-def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand, None, None]:
+def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand]:
     """Replace the Corosync key on all nodes while the cluster is running.
 
     Run it on one node only. It is not idempotent: every call generates a new key.

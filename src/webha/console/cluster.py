@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from webha.console.ssh import InvalidSetupError, Login, UnsupportedNodeError
 from webha.run.user_files import describe_file_problem, find_data_files
 from webha.settings import conflicts, schema
+lazy from webha.run.pyinfra_patches import load_inventory
 
 _PYINFRA_ONLY_DATA = ("ssh_password", "_sudo_password", "_doas", "_su_user")
 
@@ -35,9 +36,6 @@ class Cluster:
 
 def load_cluster(inventory_file: str, assignments: Sequence[str]) -> Cluster:
     """Load the inventory and group_data as pyinfra does, with ``--data`` assignments. Raises ConsoleError."""
-    # Imported late, because importing pyinfra would slow down every other command.
-    from webha.run.pyinfra_patches import load_inventory  # noqa: PLC0415
-
     texts = dict(assignment.split("=", 1) for assignment in assignments)
     if mistakes := list(filter(None, map(describe_file_problem, find_data_files(inventory_file, ())))):
         raise InvalidSetupError("; ".join(mistakes))

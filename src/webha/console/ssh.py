@@ -132,7 +132,7 @@ def find_active_node(
     raise ConsoleError(f"no node that answers is the active one: run {TaskHint('status')}{reasons}")
 
 
-def start(login: Login, script: str, stdin: bytes = b"") -> "subprocess.Popen[bytes]":
+def start(login: Login, script: str, stdin: bytes = b"") -> subprocess.Popen[bytes]:
     """Start a script on a node, with pipes for its output."""
     pipe = subprocess.PIPE
     command = login.build_command(script)

@@ -13,12 +13,11 @@ from webha.formats.errors import ReleaseError
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha_node.protocol import RunTool
 from webha_node.system.hints import TaskHint, build_style_assignment
+lazy from webha.site import wp_cli
 
 
 def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = None) -> int:
     """Run ``wp``, ``drush`` or ``sql`` with its arguments, and return its exit code. Raises ConsoleError."""
-    from webha.site import wp_cli  # noqa: PLC0415 (its imports would slow down every other command)
-
     settings = cluster.select_site(site_name)
     site = settings.site
     tests = {"program": ssh.build_program_test(RunTool.program)}

@@ -125,7 +125,7 @@ class Comparison:
         own = self.list_steps(path)
         return any(step in steps for step in own if step in (own[0], scopes.UPDATE_STEP))
 
-    def include_progress(self) -> "Comparison":
+    def include_progress(self) -> Comparison:
         return replace(self, record=self.record.include_progress())
 
     def has_begun_value(self, path: str) -> bool:

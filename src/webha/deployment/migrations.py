@@ -6,14 +6,12 @@ deploy lists them as changes, other commands keep them, and ``webha pull`` write
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from webha.deployment import values as flat
 from webha.deployment.record import FORMAT, Record
 from webha.settings.retired import FORMER_DEFAULTS, RETIRED_SETTINGS
 from webha.settings.schema import Settings
-
-T = TypeVar("T")
 
 
 def migrate_record(record: Record) -> Record:
@@ -38,7 +36,7 @@ def migrate_record(record: Record) -> Record:
     )
 
 
-def _rename_paths(entries: Mapping[str, T]) -> dict[str, T]:
+def _rename_paths[T](entries: Mapping[str, T]) -> dict[str, T]:
     """Return the entries under the settings' new names, without those of removed settings."""
     renamed = {}
     for path, entry in entries.items():

@@ -83,6 +83,6 @@ def _load_value(path: str, values: Values) -> Any:
 
 
 @cache
-def _get_scratch_directory() -> "TemporaryDirectory[str]":
+def _get_scratch_directory() -> TemporaryDirectory[str]:
     """Return a private directory that is removed when the process ends."""
     return TemporaryDirectory(prefix="webha-")

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TypeVar
 
 from pyinfra.api.command import StringCommand
 from pyinfra.api.exceptions import PyinfraError
@@ -16,7 +15,6 @@ from webha.run.remote import CommandError, NodeRunner
 from webha.settings.schema import Settings
 from webha_node.system.hints import TaskHint
 
-T = TypeVar("T")
 READ_SECONDS = 60
 CLOSING_SECONDS = 15  # at the end of a run, when a node may be dead
 _STATUS_SECONDS, _STATUS_GRACE_SECONDS = 3.0, 0.3  # for the first answer, and then for the others
@@ -57,7 +55,7 @@ class Nodes:
         """Run a command on the first node, and return its output. Raises PyinfraError."""
         return self._runner.run(self.names[0], command, READ_SECONDS)
 
-    def _read(self, scripts: Mapping[str, str], parse: Callable[[str], T]) -> dict[str, T]:
+    def _read[T](self, scripts: Mapping[str, str], parse: Callable[[str], T]) -> dict[str, T]:
         jobs = self._start({name: StringCommand(script) for name, script in scripts.items()}, parse, READ_SECONDS)
         answers = {name: job.get() for name, job in jobs.items()}
         for name, answer in answers.items():

@@ -29,7 +29,7 @@ class Author:
     def __str__(self) -> str:
         return f"{self.who} from {self.folder} on {format_utc_time(self.time)}"
 
-    def has_same_folder(self, other: "Author") -> bool:
+    def has_same_folder(self, other: Author) -> bool:
         return (self.who, self.folder) == (other.who, other.folder)
 
 
@@ -68,7 +68,7 @@ class Record:
         later = list(history.values())[list(history).index(digest) :]
         return next((author for author in reversed(later) if not author.has_same_folder(reader)), None)
 
-    def include_progress(self) -> "Record":
+    def include_progress(self) -> Record:
         """Return the record with the partly applied values that are in effect. No command may take those back."""
         record = self
         for path, progress in self.progress.items():
@@ -77,11 +77,11 @@ class Record:
                 record = record.change_values({**values, **progress.values}, progress.author)
         return record
 
-    def change_values(self, values: Values, author: Author) -> "Record":
+    def change_values(self, values: Values, author: Author) -> Record:
         authors = {**self.authors, **dict.fromkeys(flat.list_differences(self.values, values), author)}
         return replace(self.add_history(self.values, values, author), values=values, authors=authors)
 
-    def add_history(self, before: Values, after: Values, author: Author) -> "Record":
+    def add_history(self, before: Values, after: Values, author: Author) -> Record:
         """Note that ``author`` has replaced the values or secrets ``before``."""
         histories = dict(self.history)
         for path in flat.list_differences(before, after):

@@ -140,7 +140,7 @@ def remove_record_on_success() -> None:
     _get_keeper().removes_record = True
 
 
-def _get_keeper() -> "_RecordKeeper":
+def _get_keeper() -> _RecordKeeper:
     return context.get_run().get_part(_RecordKeeper)
 
 

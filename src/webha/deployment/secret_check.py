@@ -193,7 +193,7 @@ def _parse_pair(pair: str) -> certificates.Certificate | None:
     """Return the certificate in a PEM text, or None unless the text also has the matching key."""
     try:
         return certificates.parse_pem_certificates(certificates.split_key_and_certificate(pair)[1])[0]
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
 
 

@@ -83,7 +83,7 @@ def _convert_value(path: str, value: Any) -> Any:
     if has_key(path, FILE_KEYS) and value is not None:
         try:
             return Path(value).expanduser().read_bytes().decode(errors="surrogateescape")
-        except (OSError, RuntimeError):  # the step that needs the file reports this
+        except OSError, RuntimeError:  # the step that needs the file reports this
             return ""
     plain = json.loads(json.dumps(value, default=lambda item: dict(item) if isinstance(item, Mapping) else str(item)))
     return hide_secrets(get_key(path), plain) if has_key(path, CONTROL_KEYS) else plain

@@ -84,7 +84,7 @@ def firewall_rules(
     *,
     site_uids: Iterable[int] = (),
     nodes: Iterable[str] = (),
-) -> Generator[PyinfraCommand, None, None]:
+) -> Generator[PyinfraCommand]:
     """Install nftables rules that block all incoming traffic except ``openings`` and SSH.
 
     The operation manages the table ``inet webha`` and its rules file, and touches no other table. It does nothing if

@@ -10,13 +10,11 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import TypeVar
 
 from webha.formats.member import ArchiveMember
 
 _READ_CHUNK_BYTES = 1 << 13
 _PROGRESS_INTERVAL_SECONDS = 10.0  # between two progress lines
-_Item = TypeVar("_Item")
 
 
 class Listing:
@@ -40,9 +38,9 @@ class Listing:
                 yield ArchiveMember(*fields)
 
 
-def iter_with_progress(
-    items: Iterable[_Item], get_size: Callable[[_Item], int], path: Path, template: str
-) -> Iterator[_Item]:
+def iter_with_progress[Item](
+    items: Iterable[Item], get_size: Callable[[Item], int], path: Path, template: str
+) -> Iterator[Item]:
     """Yield the items and periodically print how much of ``path`` has been read.
 
     Reading gigabytes takes minutes. ``template`` may contain ``{count}`` and ``{mb}``.

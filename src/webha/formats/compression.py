@@ -34,7 +34,7 @@ class _NamelessStream(io.RawIOBase):
 
 
 @contextmanager
-def open_decompressed(path: Path) -> Generator["io.BufferedReader[Any]"]:
+def open_decompressed(path: Path) -> Generator[io.BufferedReader[Any]]:
     """Open a plain file, one in gzip, bzip2, xz or zstd, or the only dump in a zip archive.
 
     Raises ReleaseError for a zip archive that cannot be used. A damaged file raises OSError, possibly only while it is

@@ -114,7 +114,7 @@ class ArchiveContents:
                 return
             yield top.removesuffix("/")
 
-    def descend_into(self, top: str) -> "ArchiveContents":
+    def descend_into(self, top: str) -> ArchiveContents:
         """Return a view of the contents below the subdirectory ``top``, with paths relative to it."""
         return replace(self, top=f"{self.top}{top}/") if top else self
 
@@ -304,7 +304,7 @@ def _is_normalized(archive_contents: ArchiveContents) -> bool:
     """
     try:
         tarfile.open(archive_contents.path).close()
-    except (tarfile.TarError, IsADirectoryError):
+    except tarfile.TarError, IsADirectoryError:
         return False
     return read_magic_bytes(archive_contents.path) not in MAGIC_UNSUPPORTED_ON_NODES and all(
         path is not None

@@ -102,7 +102,7 @@ def volume_tls(
     options: Mapping[str, str],
     tls: bool,
     begun: bool = False,
-) -> Generator[PyinfraCommand, None, None]:
+) -> Generator[PyinfraCommand]:
     """Switch glusterd, bricks and clients on all nodes to TLS or back, while the volume stays in use.
 
     Run it on one node only. It restarts one brick at a time, remounts all clients after each, and waits for healing in
@@ -152,7 +152,7 @@ def volume_tls(
 @operation()
 def activate_tls_keys(
     *, volume: str, nodes: Iterable[str], brick: str, unit: str, root: str, vip: str
-) -> Generator[PyinfraCommand, None, None]:
+) -> Generator[PyinfraCommand]:
     """Restart the Gluster processes, on all nodes, that were started before their TLS keys changed.
 
     Run it on one node only. It handles one node at a time and waits for healing before the next. Does nothing if all

@@ -152,7 +152,7 @@ def remove_departed_peers(
     brick: str,
     root: str,
     options: Mapping[str, str],
-) -> Generator[PyinfraCommand, None, None]:
+) -> Generator[PyinfraCommand]:
     """Remove the peers that are no longer in the cluster from the pool, and their bricks from the volume.
 
     Run it on one node only. The brick of a departed node moves to a node that has none. If every node already has one,

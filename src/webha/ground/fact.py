@@ -7,7 +7,7 @@ from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from textwrap import shorten
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 from pyinfra.api.exceptions import FactProcessError
 from pyinfra.api.facts import FactBase
@@ -15,7 +15,6 @@ from pyinfra.api.facts import FactBase
 from webha.ground import probe
 from webha.ground.text import split_lines
 
-T = TypeVar("T")
 ANY_EXIT_STATUS = range(256)
 NOT_FOUND_STATUSES = (1, 127)  # exit statuses of ``command -v`` for a missing program, depending on the shell
 # The exceptions that a parser raises on output in an unexpected format.
@@ -38,7 +37,7 @@ def set_fact_source(node: str, script: str) -> Iterator[None]:
         _source.reset(token)
 
 
-class Probe(FactBase[Any], Generic[T]):
+class Probe[T](FactBase[Any]):
     """The base class for facts whose command is a :func:`webha.ground.probe.build_script`.
 
     :meth:`answer` turns the script's output into one typed value. A value of None means unknown: the node did not
@@ -103,7 +102,7 @@ class Probe(FactBase[Any], Generic[T]):
             raise UnreadableFactError(_describe_error(type(self).__name__, answers, error)) from None
 
 
-class ParallelProbe(Probe[T]):
+class ParallelProbe[T](Probe[T]):
     """The base class for facts whose queries run in parallel, so that a failed one affects no other.
 
     The fact's command is a :func:`webha.ground.probe.build_parallel_script`.
@@ -131,7 +130,7 @@ def _describe_error(fact: str, answers: probe.Answers, error: Exception) -> str:
     )
 
 
-def parse_nested_fact(fact: Probe[T], answer: probe.Answer) -> T | None:
+def parse_nested_fact[T](fact: Probe[T], answer: probe.Answer) -> T | None:
     """Parse an answer that holds the output of another fact; return None if it is cut off or malformed."""
     try:
         return fact.parse_output(split_lines(answer.text))

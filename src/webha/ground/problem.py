@@ -43,7 +43,7 @@ class Problem(JsonSerializable):
     def __str__(self) -> str:
         return f"{self.cause}: {self.advice}" if self.advice else self.cause
 
-    def found_on(self, node: str) -> "Problem":
+    def found_on(self, node: str) -> Problem:
         """Return the problem as found by ``node``. It concerns that node, unless it names others."""
         return replace(self, reporters=(node,), nodes=self.nodes or (node,))
 

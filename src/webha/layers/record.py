@@ -29,7 +29,7 @@ class Layer(Step):
     boot_units: tuple[str, ...] = ()  # units that must start at boot; the layer's own check knows if they work
     has_status: bool = True  # a layer without a check in webha.status.decisions is judged by its daemons
     # Optional layers that this layer's task installs. The status and a reset count them under this layer's name.
-    sublayers: tuple["Layer", ...] = ()
+    sublayers: tuple[Layer, ...] = ()
 
     def list_packages(self, data: Settings) -> tuple[str, ...]:
         """Return the packages of this layer and of its enabled sublayers."""

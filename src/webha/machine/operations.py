@@ -37,7 +37,7 @@ from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.summary import add_deploy_note
 from webha_node.launcher import BYTECODE_CACHE_DIR
 
-Commands = Generator[StringCommand, None, None]
+Commands = Generator[StringCommand]
 # Reloads systemd, unless it reports that the unit $1 is unchanged on disk.
 RELOAD_IF_STALE_SCRIPT = '[ "$(systemctl show -p NeedDaemonReload --value "$1")" = no ] || systemctl daemon-reload'
 _CHECK_FILES_ADVICE = "check with 'ls -ld' there that each path is a regular file or absent"

@@ -49,7 +49,7 @@ class Sizes:
     cores: int = 1
     sites_mb: int = 0  # the memory for all sites' processes and object caches, if there are several sites
 
-    def for_site(self, name: str) -> "Sizes":
+    def for_site(self, name: str) -> Sizes:
         return replace(self, php_workers=self.site_workers.get(name, self.php_workers))
 
     @property

@@ -46,7 +46,7 @@ def mtu_probing() -> Commands:
 @operation()
 def require_working_paths(
     nodes: Sequence[str], joining: Sequence[str], corosync_port: int, render_port: int = 0
-) -> Generator[Any, None, None]:
+) -> Generator[Any]:
     """Refuse if a path from or to a joining node blocks a cluster port, or loses full-size packets.
 
     A long round trip only causes a note. Run this on one node, once all have their programs and firewall rules.

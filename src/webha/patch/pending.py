@@ -22,12 +22,12 @@ class PendingPatch:
     checksums: dict[str, dict[str, str]] = field(default_factory=dict)  # of the source's paths that will be replaced
 
     @classmethod
-    def read(cls, folder: Path) -> "PendingPatch":
+    def read(cls, folder: Path) -> PendingPatch:
         """Return the stored patch, or an empty one."""
         try:
             fields = json.loads((folder / _FILE_NAME).read_text(encoding="utf-8"))
             return cls(**fields | {"folder": folder, "packages": [Package(**entry) for entry in fields["packages"]]})
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return cls(folder)
 
     def save(self) -> None:

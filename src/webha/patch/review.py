@@ -28,7 +28,7 @@ class Review:
     accepted: dict[Package, str] = field(default_factory=dict)  # each with the line that announces it
 
     @classmethod
-    def parse(cls, result: Any, selection: Selection) -> "Review":
+    def parse(cls, result: Any, selection: Selection) -> Review:
         """Read the result of templates/wordpress/update-downloads.part. Raises ReleaseError."""
         try:
             packages = [Package(**entry) for entry in result["packages"]]

@@ -27,7 +27,7 @@ class Selection:
     keep_going: bool = False
 
     @classmethod
-    def parse(cls, options: Mapping[str, object]) -> "Selection":
+    def parse(cls, options: Mapping[str, object]) -> Selection:
         """Read the command line's options. Raises ReleaseError."""
         values: dict[str, Any] = {}
         for key in options.keys() & {entry.name for entry in fields(cls)}:

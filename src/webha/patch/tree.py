@@ -25,7 +25,7 @@ class SourceTree:
     has_core: bool
 
     @classmethod
-    def locate(cls, folder: Path) -> "SourceTree":
+    def locate(cls, folder: Path) -> SourceTree:
         """Find the site in ``folder``. Raises ReleaseError."""
         if content := wp_content.find_lone_content(folder):
             return cls(folder, content, has_core=False)
@@ -33,7 +33,7 @@ class SourceTree:
         _, docroot = detect_app_in_directory(root) or (None, "")
         return cls(root, root / docroot / "wp-content", has_core=True)
 
-    def copy_to(self, folder: Path) -> "SourceTree":
+    def copy_to(self, folder: Path) -> SourceTree:
         wp_content.copy_code(self.root, folder, self.content)
         return SourceTree(folder, folder / self.content.relative_to(self.root), self.has_core)
 

@@ -18,5 +18,5 @@ class ProgramValues(Probe[dict[str, Any]]):
         text = answers["program values"].text
         try:
             return {program: values for program, values in json.loads(text).items() if isinstance(values, dict)}
-        except (ValueError, AttributeError):
+        except ValueError, AttributeError:
             return {}

@@ -26,7 +26,7 @@ def create_run_record(tasks: Iterable[str], nodes: tuple[str, ...]) -> LockHolde
     """Return the record that identifies this run of ``tasks``; under sudo it names the invoking user."""
     try:
         user = os.environ.get("SUDO_USER") or getuser()
-    except (KeyError, OSError):  # the user ID has no account
+    except KeyError, OSError:  # the user ID has no account
         user = str(os.getuid())
     return LockHolder(
         id=uuid4().hex,

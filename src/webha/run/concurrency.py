@@ -5,13 +5,12 @@ pyinfra works on its hosts in gevent's greenlets. Only this package knows that; 
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, cast
 
 import gevent
 from gevent.lock import RLock
 
-T = TypeVar("T")
-Job: TypeAlias = "gevent.Greenlet"  # get() waits for the result; value is None until there is one
+type Job = gevent.Greenlet  # get() waits for the result; value is None until there is one
 
 
 def sleep(seconds: float) -> None:
@@ -42,7 +41,7 @@ def cancel_jobs(jobs: Iterable[Job]) -> None:
     gevent.killall(list(jobs), block=False)
 
 
-def call_in_parallel(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
+def call_in_parallel[T](calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     """Run ``calls`` at the same time, and return their results by name."""
     jobs = {name: start_job(call) for name, call in calls.items()}
     return {name: job.get() for name, job in jobs.items()}

@@ -8,7 +8,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import gevent
 from paramiko import SSHException, Transport
@@ -16,7 +16,6 @@ from pyinfra.api.host import Host
 
 from webha.run.current import get_run
 
-T = TypeVar("T")
 CONNECTION_ENDED_MESSAGE = "the connection ended: the node is off or out of reach. When it answers, run this again"
 PING_INTERVAL_SECONDS = 10.0
 PING_TIMEOUT_SECONDS = 60.0  # a ping queues behind up to 2 MB of an upload
@@ -58,7 +57,7 @@ def get_ssh_transport(connector: object) -> Transport | None:
     return client.get_transport() if client is not None else None
 
 
-def send_or_report_loss(host: Host, send: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
+def send_or_report_loss[T](host: Host, send: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
     """Send a command or a file to ``host``; raise ConnectionError with a sentence for the user if the node is gone."""
     running, key = get_run().get_part(_RunningCommands), object()
     running[key] = host, time.monotonic()
@@ -90,7 +89,7 @@ def ignore_abandoned_channels() -> None:
     """
     report = sys.unraisablehook
 
-    def report_other_errors(error: "sys.UnraisableHookArgs") -> None:
+    def report_other_errors(error: sys.UnraisableHookArgs) -> None:
         if "BufferedFile.__del__" not in f"{error.object} {error.err_msg}":
             report(error)
 

@@ -1,13 +1,11 @@
 """The run object, which holds everything that the hosts and tasks of one run share."""
 
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from pyinfra.context import ctx_state
 
 from webha.lock.state import JournalEntry
-
-T = TypeVar("T")
 
 
 class RecordKeeper(Protocol):
@@ -36,7 +34,7 @@ class Run:
     deployed_settings: dict[str, dict[str, Any]] = field(default_factory=dict)  # by node; they replace the folder's
     _parts: dict[type, Any] = field(default_factory=dict)
 
-    def get_part(self, part_class: type[T]) -> T:
+    def get_part[T](self, part_class: type[T]) -> T:
         """Return this run's only instance of a class, in which another module keeps its state."""
         if part_class not in self._parts:
             self._parts[part_class] = part_class()

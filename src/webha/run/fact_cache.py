@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial, wraps
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 from pyinfra.api.arguments import CONNECTOR_ARGUMENT_KEYS, pop_global_arguments
 from pyinfra.api.arguments_typed import PyinfraOperation
@@ -30,9 +30,7 @@ from webha.ground.fact import Probe, set_fact_source
 from webha.run import connection, pyinfra_patches
 from webha.run.current import get_run
 
-P = ParamSpec("P")
-T = TypeVar("T")
-Commands = Generator[PyinfraCommand, None, None]
+Commands = Generator[PyinfraCommand]
 
 CACHE_TTL_SECONDS = 60.0  # the user may take long to confirm a run, and nodes also change on their own
 
@@ -149,7 +147,7 @@ class FactCache:
         """A number that grows whenever the cache is cleared."""
         return self._change_count
 
-    def get_or_fetch(self, query: FactQuery, fetch: Callable[[], T]) -> T:
+    def get_or_fetch[T](self, query: FactQuery, fetch: Callable[[], T]) -> T:
         """Return the cached value if the current evaluation may use it; otherwise call ``fetch``."""
         evaluation = _current_evaluation.get()
         # Deploy files only read, so they may use the cache. An operation that has started to make changes needs current
@@ -207,7 +205,7 @@ class FactCache:
             )
         return defaults
 
-    def send_and_invalidate(self, host: Host, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
+    def send_and_invalidate[T](self, host: Host, original: Callable[..., T], *arguments: Any, **kwargs: Any) -> T:
         """Send a command or file with ``original``, and clear the whole cache unless it is read-only.
 
         The cache is cleared both before and after the call.
@@ -229,7 +227,7 @@ class FactCache:
         self.unreadable_queries.clear()
 
 
-def _read_uncached(read: Callable[[], T]) -> T:
+def _read_uncached[T](read: Callable[[], T]) -> T:
     _raise_if_cache_only()
     with read_only():
         return read()
@@ -260,7 +258,7 @@ def install_cache(hosts: list[Host]) -> FactCache:
     return cache
 
 
-def call_each(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
+def call_each[T](calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     """Run all ``calls`` and return their results by name.
 
     A :class:`CacheMiss` is raised only after the last call, so that a cache-only evaluation records every missing query
@@ -277,13 +275,13 @@ def call_each(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     return results
 
 
-def operation() -> Callable[[Callable[P, Generator[Any, None, None]]], PyinfraOperation[P]]:
+def operation[**P]() -> Callable[[Callable[P, Generator[Any]]], PyinfraOperation[P]]:
     """Define an operation like pyinfra's ``@operation``, but one that can use the fact cache.
 
     The code before the operation's first command must only read, because it may run several times.
     """
 
-    def decorate(function: Callable[P, Generator[Any, None, None]]) -> PyinfraOperation[P]:
+    def decorate(function: Callable[P, Generator[Any]]) -> PyinfraOperation[P]:
         @wraps(function)
         def run_operation(*arguments: P.args, **kwargs: P.kwargs) -> Commands:
             # An iterator can be consumed only once, so such an operation is not evaluated twice.
@@ -313,7 +311,7 @@ def is_prefetchable(meta: OperationMeta) -> bool:
     return meta in get_run().get_part(_PrefetchableOperations)
 
 
-def read_or_refuse(fact: type[Probe[T]], message: str, **arguments: Any) -> T:
+def read_or_refuse[T](fact: type[Probe[T]], message: str, **arguments: Any) -> T:
     """Return a fact of the current host; raise RefusedError with ``message`` if it cannot be read."""
     value = host.get_fact(fact, **arguments)
     if value is None:

@@ -10,7 +10,7 @@ from webha.ground.package_data import TASKS_DIR
 from webha.run import pyinfra_patches
 from webha.settings.schema import VALIDATORS, Settings
 
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 def task(name: str) -> None:

@@ -4,7 +4,7 @@ import os
 import sys
 from collections.abc import Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.api.host import Host
@@ -19,7 +19,6 @@ from webha.run.refusal import RunRefusedError, refuse_run
 from webha.settings import conflicts, further_sites, schema
 from webha.settings.tables import SITE_KEYS
 
-T = TypeVar("T")
 _IMPORT_TASK_FILE = "import_site.py"
 _UNSUPPORTED_OPTIONS = {  # pyinfra command-line option to the reason why it is rejected
     "--no-wait": (
@@ -169,7 +168,7 @@ def _require_import_files(data: schema.Settings) -> None:
         refuse_run(*(f"{path}: no such file or folder on this machine" for path in dict.fromkeys(missing)))
 
 
-def call_or_abort(function: Callable[..., T], *arguments: Any) -> T:
+def call_or_abort[T](function: Callable[..., T], *arguments: Any) -> T:
     """Return ``function(*arguments)``; if it raises ValueError, stop the run before any change."""
     try:
         return function(*arguments)

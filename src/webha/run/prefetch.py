@@ -131,7 +131,7 @@ def _preview_operation(host: Host, generate: CommandGenerator) -> _Preview:
         commands: Any = generate()
         try:
             return _Preview([], has_command=next(commands, None) is not None)
-        except (CacheMiss, Exception):  # the operation reports the error itself when it runs
+        except CacheMiss, Exception:  # the operation reports the error itself when it runs
             return _Preview(evaluation.missing)
         finally:
             commands.close()
@@ -155,7 +155,7 @@ def _fetch_host_queries(host: Host, queries: list[FactQuery], cache: FactCache) 
                 print_input=False,
                 **{**queries[0].arguments, "_stdin": script},
             )
-        except (PyinfraError, SSHException, OSError, EOFError):
+        except PyinfraError, SSHException, OSError, EOFError:
             return
         for index, lines in probe.split_batch_output(output.stdout_lines).items():
             try:

@@ -40,7 +40,7 @@ def _get_attribute(owner: Any, name: str) -> Any:
     """Return an attribute of an object, or of the module with that name. Raises PyinfraError if it is missing."""
     try:
         return getattr(import_module(owner) if isinstance(owner, str) else owner, name)
-    except (AttributeError, ImportError):
+    except AttributeError, ImportError:
         owner_name = owner if isinstance(owner, str) else getattr(owner, "__name__", type(owner).__name__)
         raise PyinfraError(
             f"pyinfra {version('pyinfra')} has no {owner_name}.{name}, which pyinfra-webha relies on: "

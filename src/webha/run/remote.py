@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import dropwhile
 from shlex import quote
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import gevent
 from paramiko import SSHException
@@ -28,7 +28,6 @@ from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.refusal import REFUSED_PREFIX
 from webha_node.system.sites import get_further_name
 
-T = TypeVar("T")
 _OUTPUT_MARKER = "@@webha-output"  # anything before it comes from the login shell, such as a greeting in .bashrc
 
 
@@ -117,7 +116,7 @@ def run_or_none(
             _, output = node.run_shell_command(
                 _add_output_marker(command), print_output=False, print_input=False, **arguments
             )
-        except (PyinfraError, SSHException, OSError, EOFError):
+        except PyinfraError, SSHException, OSError, EOFError:
             return None
         return list(dropwhile(lambda line: not line.endswith(_OUTPUT_MARKER), output.stdout_lines))[1:]
     return None
@@ -265,7 +264,7 @@ def _merge_node_errors(messages: Iterable[str]) -> str:
     return "; ".join(f"{', '.join(nodes)}{reason}" for reason, nodes in nodes_by_reason.items())
 
 
-def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:
+def parse_or_warn[T](node: Host, fact: Probe[T], command: str, lines: list[str]) -> T | None:
     """Parse the output of a fact's ``command``; on failure, log the reason and return None.
 
     The caller decides how to handle the missing value.
@@ -278,7 +277,7 @@ def parse_or_warn(node: Host, fact: Probe[T], command: str, lines: list[str]) ->
         return None
 
 
-def query_fact(
+def query_fact[T](
     node: Host, fact: Probe[T], seconds: float, extra_privileges: Mapping[str, Any] | None = None, **arguments: Any
 ) -> T | None:
     """Read ``fact`` on ``node``; return None if no valid answer arrives within ``seconds``.

@@ -6,7 +6,7 @@ They run while pyinfra loads a deploy file.
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import gevent
 from paramiko import SSHException
@@ -22,7 +22,6 @@ from webha.run.current import get_run
 from webha.run.refusal import HEADING, refuse_run
 from webha.run.remote import parse_or_warn, query_fact, run_or_none
 
-T = TypeVar("T")
 FACT_TIMEOUT_SECONDS = 60  # for a fact that the run depends on
 TRANSFER_MARGIN_SECONDS = 3  # added to the node's own time limit, for the output to arrive
 _SLOW_NODE_FACTOR = 6
@@ -43,7 +42,7 @@ def _get_survey() -> _Survey:
     return get_run().get_part(_Survey)
 
 
-def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
+def collect_from_nodes[T](fact: Probe[T], seconds: float, **arguments: Any) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all nodes' values to the last host that calls.
 
     Earlier callers get None, and a host that is not a node reads nothing. A node's value is None if it was unreachable,
@@ -64,7 +63,7 @@ def collect_from_nodes(fact: Probe[T], seconds: float, **arguments: Any) -> dict
     return answers
 
 
-def run_preflight_check(
+def run_preflight_check[T](
     find_problems: Callable[[dict[str, T | None]], list[str]],
     fact: Probe[T],
     heading: str = HEADING,
@@ -94,12 +93,12 @@ def run_preflight_check(
         refuse_run(*problems, heading=heading)
 
 
-def query_all_nodes(fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
+def query_all_nodes[T](fact: Probe[T], **arguments: Any) -> dict[str, T | None]:
     """Return each node's value of ``fact``, or None where it is unknown, for use in a deploy file."""
     return {node.name: query_fact(node, fact, FACT_TIMEOUT_SECONDS, **arguments) for node in get_run_hosts()}
 
 
-def _collect_answer(
+def _collect_answer[T](
     fact: Probe[T], purpose: str, seconds: float, arguments: dict[str, Any], excluded: set[str]
 ) -> dict[str, T | None] | None:
     """Read ``fact`` on the current host; return all values once every host not ``excluded`` has called."""
@@ -113,7 +112,7 @@ def _collect_answer(
     return {name: answers.get(name) for name in names} if set(answers) >= expected - excluded else None
 
 
-def _query_with_retries(node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
+def _query_with_retries[T](node: Host, fact: Probe[T], seconds: float, **arguments: Any) -> T | None:
     """Read ``fact`` on ``node``; if the node is merely slow, wait longer and retry the missing parts."""
     script = str(fact.command(**arguments))
     lines = _run_with_adaptive_timeout(node, StringCommand(script), seconds)

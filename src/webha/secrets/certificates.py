@@ -184,7 +184,7 @@ def describe_renewal_reason(
         _, certificate = _load_key_and_certificate(pair)
         _, ca_certificate = _load_key_and_certificate(ca_pair)
         certificate.verify_directly_issued_by(ca_certificate)
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return "it is not of this authority"
     parsed = parse_pem_certificates(pair)[0]
     if parsed.names != {name.lower() for name in names}:
@@ -285,7 +285,7 @@ def is_signed_by(certificate: x509.Certificate, issuer: x509.Certificate) -> boo
     """Return True if ``certificate`` was signed directly by ``issuer``."""
     try:
         certificate.verify_directly_issued_by(issuer)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+    except ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm:
         return False
     return True
 

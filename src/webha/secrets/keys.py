@@ -84,7 +84,7 @@ def is_ca_expired(directory: Path) -> bool:
         return False
     try:
         return certificates.parse_pem_certificates(read_current_ca(directory))[0].ends <= datetime.now(UTC).timestamp()
-    except (TypeError, ValueError):  # the attempt to sign explains a damaged file
+    except TypeError, ValueError:  # the attempt to sign explains a damaged file
         return False
 
 

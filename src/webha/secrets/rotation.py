@@ -173,7 +173,7 @@ def _plan_stage_changes(part: str, base: Path, cluster: str) -> tuple[Callable[[
 
 
 @operation()
-def commit_stage(stage: Path) -> Generator[PyinfraCommand, None, None]:
+def commit_stage(stage: Path) -> Generator[PyinfraCommand]:
     """Replace the files in secrets/ with those of a rotation stage that all nodes have received.
 
     This operation is not idempotent: it always acts. Run it for one node only.

@@ -7,6 +7,8 @@ from functools import cached_property
 from typing import Annotated, Any, Literal, NoReturn
 from zlib import crc32
 
+lazy from pyinfra.connectors.ssh import ConnectorData
+
 from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
 from webha.settings import further_sites, types
 from webha.settings.commands import list_option_names
@@ -114,7 +116,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             vars(self)["php_settings"] = {key: value for key, value in merged.items() if value is not None}
 
     @cached_property
-    def by_site(self) -> Mapping[str, "Settings"]:
+    def by_site(self) -> Mapping[str, Settings]:
         """The settings of each site by its name, beginning with the first site."""
         sites = {FIRST_SITE: self}
         for name in self.further_sites or ():
@@ -138,12 +140,12 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         return self.further_sites is not None
 
     @property
-    def cached_sites(self) -> list["Settings"]:
+    def cached_sites(self) -> list[Settings]:
         """The settings of the sites that have an object cache."""
         return [settings for settings in self.by_site.values() if settings.object_cache]
 
     @property
-    def shared_sites(self) -> list["Settings"]:
+    def shared_sites(self) -> list[Settings]:
         """The settings of the sites whose anonymous pages all nodes render."""
         return [settings for settings in self.by_site.values() if settings.render_on_all_nodes]
 
@@ -162,7 +164,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         """True if HAProxy runs between Apache and PHP-FPM."""
         return self.client_limits or bool(self.shared_sites)
 
-    def select_sites(self, requested: object, *, allow_all: bool = False) -> list["Settings"]:
+    def select_sites(self, requested: object, *, allow_all: bool = False) -> list[Settings]:
         """Return the settings of the site that the option ``site`` names. Raises ValueError rather than guess."""
         if (allow_all and requested == further_sites.ALL_SITES) or (requested is None and len(self.by_site) == 1):
             return list(self.by_site.values())
@@ -363,8 +365,6 @@ def find_unknown_key_problems(command_line_keys: Iterable[str], inventory_keys: 
     user's inventory and group_data. Users may keep data of their own there, so such a key is reported only if it is
     spelled almost like a setting that they have not set.
     """
-    from pyinfra.connectors.ssh import ConnectorData  # noqa: PLC0415  # imported late: the decision modules import the settings and must not depend on pyinfra
-
     user_keys = set(inventory_keys)
     known = {*VALIDATORS, *RETIRED_SETTINGS, *TASK_OPTION_NAMES, "address", *ConnectorData.__annotations__, *user_keys}
     problems = []

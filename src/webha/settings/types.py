@@ -108,7 +108,7 @@ def _is_valid_host_pattern(value: Any) -> bool:
         return False
     try:
         re.compile(value)
-    except (re.error, OverflowError, RecursionError):
+    except re.error, OverflowError, RecursionError:
         return False
     depths = list(accumulate({"{": 1, "}": -1}.get(character, 0) for character in re.sub(r"\\.", "", value)))
     return not depths or (min(depths) >= 0 and depths[-1] == 0)

@@ -145,7 +145,7 @@ def _fetch_file_list(root: str, release: str, all_nodes: NodeRunner) -> FileList
     command = shell.build_script('[ ! -e "$1" ] || base64 -w 65536 "$1"', str(get_list_path(Path(root), release)))
     try:
         return decode_list(base64.b64decode(all_nodes.run(host.name, command, RELEASE_CHANGE_TIMEOUT_SECONDS)))
-    except (LayoutError, PyinfraError):
+    except LayoutError, PyinfraError:
         return {}
 
 

@@ -5,7 +5,7 @@ A parser of plain text raises one of ``PARSE_ERRORS`` if the output has an unexp
 
 import json
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 from xml.etree import ElementTree as ET
 
 from webha.cluster.state import PageResponse, parse_page
@@ -16,10 +16,8 @@ from webha_node.gluster.heal_info import parse_heal_counts
 from webha_node.monitor.codes import KINDS
 from webha_node.monitor.state import Problem as NodeProblem
 
-T = TypeVar("T")
 
-
-def parse_or_none(parse: Callable[[str], T], answer: probe.Answer) -> T | None:
+def parse_or_none[T](parse: Callable[[str], T], answer: probe.Answer) -> T | None:
     """Return the parsed output of a command, or None if it failed or its output is malformed."""
     try:
         return parse(f"{answer.text}\n") if answer.ok else None

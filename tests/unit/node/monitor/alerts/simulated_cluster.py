@@ -130,7 +130,7 @@ class SimulatedCluster:
             # The others learn of it from this node's next report, after one more check of their own.
             self.known_marks[name] = merge_marks(self.known_marks[name], self.sent[-1].update.marks)
 
-    def run(self, seconds: float) -> "SimulatedCluster":
+    def run(self, seconds: float) -> SimulatedCluster:
         for _ in range(int(seconds / STEP_SECONDS)):
             self.step()
         return self
