@@ -19,7 +19,7 @@ from lab import access, network
 from lab.layout import RUN_DIR, LabError
 from lab.patience import scale_timeout
 from tests.faults.site import Site
-from tests.lab.nodes import DOCROOT, ROOT, VIP, on
+from tests.lab.nodes import DOCROOT, ROOT, VIP
 from webha_node.system.sites import FIRST_SITE, get_site_root
 
 COMMAND_LOG = RUN_DIR / "commands.log"
@@ -51,8 +51,7 @@ class HostedSite:
 
     def create_probe(self, folder_name: str, rate: float) -> Site:
         """Install the probe page, which writes to a new folder among the uploads."""
-        user = on("nodoha", f"stat -c %U {self.uploads}/")
-        probe = Site(rate, root=self.root, folder=f"{self.uploads}/{folder_name}", host=self.host, user=user)
+        probe = Site(rate, root=self.root, folder=f"{self.uploads}/{folder_name}", host=self.host)
         probe.prepare()
         return probe
 

@@ -276,6 +276,10 @@ def main() -> None:
     visitor.connect_guest()
     try:
         site.prepare()
+        with site.client() as requests:
+            time.sleep(3)
+        if not any(request.good for request in requests):
+            raise LabError("the probe page fails without any fault: see the site's PHP log")
         print_result(setting | {arguments.kind: BENCHMARKS[arguments.kind](site, arguments)}, arguments.json)
     finally:
         site.clear()

@@ -199,7 +199,7 @@ def prepare_site(rate: float) -> Iterator[Site]:
     """Give the nodes their own disks, and add the client's page to the first site."""
     nodes.use_own_disks()
     visitor.connect_guest()
-    site = Site(rate, user=nodes.on("nodoha", f"stat -Lc %U {nodes.DOCROOT}/sites/default/files/"))
+    site = Site(rate)
     try:
         site.prepare()
         yield site

@@ -61,9 +61,9 @@ def impair_network(conditions: paths.Conditions) -> Iterator[None]:
 
 
 @contextmanager
-def install_probe(cluster: ClusterFolder) -> Iterator[Site]:
+def install_probe() -> Iterator[Site]:
     """Provide the client of the fault benchmarks."""
-    probe = Site(REQUESTS_PER_SECOND, user=nodes.on("nodoha", f"stat -c %U {cluster.sites[0].uploads}/"))
+    probe = Site(REQUESTS_PER_SECOND)
     visitor.connect_guest()
     try:
         probe.prepare()
@@ -125,11 +125,11 @@ def measure_distance(cluster: ClusterFolder, arguments: argparse.Namespace) -> R
     return result
 
 
-def measure_failover(cluster: ClusterFolder, _arguments: argparse.Namespace) -> Result:
+def measure_failover(_cluster: ClusterFolder, _arguments: argparse.Namespace) -> Result:
     """Cut the active node's power at each delay, with jitter, and audit the data."""
     nodes.use_own_disks()
     result = {}
-    with install_probe(cluster) as probe:
+    with install_probe() as probe:
         for delay in DELAYS:
             with impair_network(paths.Conditions(delay, jitter=0.3 * delay)):
                 run = run_fault(FAULTS["power-cut-active"], probe, node_commands.detect_failover_profile())
@@ -139,10 +139,10 @@ def measure_failover(cluster: ClusterFolder, _arguments: argparse.Namespace) -> 
     return result
 
 
-def measure_soak(cluster: ClusterFolder, arguments: argparse.Namespace) -> Result:
+def measure_soak(_cluster: ClusterFolder, arguments: argparse.Namespace) -> Result:
     """Keep the cluster under load at the supported distance. Every alert begins as a problem in a node's state file."""
     problems = set()
-    with install_probe(cluster) as probe, impair_network(paths.Conditions(DELAYS[-1], jitter=5)):
+    with install_probe() as probe, impair_network(paths.Conditions(DELAYS[-1], jitter=5)):
         started_at, read_events = time.monotonic(), _EVENTS.format(time.time())
         with probe.client() as requests:
             while time.monotonic() < started_at + 60 * arguments.minutes:

@@ -58,14 +58,12 @@ def install_page(root: str, name: str, code: str) -> None:
 class Site:
     """The probe page and its client. Every number is written once."""
 
-    def __init__(
-        self, rate: float = RATE, *, root: str = DOCROOT, folder: str = FOLDER, host: str = VIP, user: str = "www-data"
-    ) -> None:
+    def __init__(self, rate: float = RATE, *, root: str = DOCROOT, folder: str = FOLDER, host: str = VIP) -> None:
         """``rate`` is the client's requests per second. Writes made while a node is down must be healed later.
 
-        The page is added to the site in ``root``, runs as ``user``, and writes its files to ``folder``.
+        The page is added to the site in ``root``, and writes its files to ``folder``.
         """
-        self._rate, self._root, self.host, self._user = rate, root, host, user
+        self._rate, self._root, self.host = rate, root, host
         self.table = "writes" if root == DOCROOT else f"writes_{Path(root).name.replace('-', '_')}"
         self.ledger = Ledger(folder)
         self.next_number = NUMBERS_PER_FOLDER
@@ -74,7 +72,9 @@ class Site:
 
     def prepare(self) -> None:
         """Put the page, its table and its folder on the site."""
-        folder, user = self.ledger.folder, self._user
+        folder = self.ledger.folder
+        uploads = f"{self._root}/sites/default/files/ {self._root}/.webha-site/uploads/ {Path(folder).parent}/"
+        user = on("nodoha", f"stat -Lc %U {uploads} 2>/dev/null | head -n 1")  # the account that runs the site's PHP
         on("nodoha", f'mariadb -e "{_CREATE_TABLE.format(table=self.table, user=user)}"')
         on("nodoha", f"set -e; rm -rf {folder}; mkdir {folder}; echo 0 > {folder}/read; chown -R {user}: {folder}")
         page = (HERE / "probe.php").read_text()
