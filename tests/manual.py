@@ -147,6 +147,7 @@ def follow_readme(reader: Reader) -> None:
 def follow_install_page(reader: Reader) -> None:
     reader.types("docs/install.md", "2. Deploy", reader.folder)
     reader.types("docs/command-line.md", "Run one step", reader.folder)
+    reader.types("docs/upgrade-webha.md", "From an older Python", reader.clone)
     reader.types("docs/upgrade-webha.md", "Upgrade this package", reader.clone)
 
 

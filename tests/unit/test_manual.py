@@ -30,7 +30,7 @@ webha() {{
     [ "$1" != export ] || {{ mkdir -p "$3/site/wp-content/plugins" && tar -C "$3" -czf "$3/code.tar.gz" site; }}
 }}
 unzip() {{ {sys.executable} -m zipfile -e "$1" "$3"; }}
-python3() {{ mkdir -p .venv/bin && touch .venv/bin/activate; }}
+python3.15() {{ mkdir -p .venv/bin && touch .venv/bin/activate; }}
 pip() {{ [ "$2" != . ] || [ -f pyproject.toml ]; }}
 curl() {{ :; }}
 nano() {{ ls "$@"; }}

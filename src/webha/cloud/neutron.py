@@ -37,7 +37,8 @@ else:
     SDK_INSTALLED = True
 
 SDK_MISSING_MESSAGE = (
-    "openstacksdk is not installed on this machine, and the OpenStack step needs it: pip install 'openstacksdk>=4.0,<5'"
+    "openstacksdk is not installed on this machine, and the OpenStack step needs it: "
+    "pip install 'openstacksdk>=4.27,<5'"
 )
 PASSWORD_MISSING_MESSAGE = (
     "cloud {!r} has no password in clouds.yaml (the dashboard gives the file without one): add it there, below auth, "

@@ -42,6 +42,8 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
 def open_lock_file(path: Path) -> BinaryIO:
     """Open a lock file, or create a private one: any account that can read a file can also lock it."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    if os.fstat(descriptor).st_mode & 0o077:  # an upgraded cluster may still have a readable one
+        os.fchmod(descriptor, 0o600)
     return os.fdopen(descriptor, "wb")
 
 

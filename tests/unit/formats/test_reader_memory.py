@@ -94,6 +94,6 @@ def test_memory_use_of_archive_and_dump_readers_barely_grows_with_the_number_of_
 
 
 if __name__ == "__main__":
-    # Each file that waits for a writer takes 3 KB, and their number depends on the scheduler.
-    unpacking._MAX_BUFFERED_FILES = 5
+    # Each running writer has a buffer, and the number of those that overlap depends on the scheduler.
+    unpacking._MAX_BUFFERED_FILES = 1
     print(*(measure_least_peak(sys.argv[1], Path(sys.argv[2]), count) for count in (FEW, MANY)))

@@ -1,5 +1,6 @@
 """Apache may read the local brick only while it runs, receives all writes and lacks nothing."""
 
+import ctypes
 import os
 import subprocess
 import time
@@ -70,7 +71,11 @@ def test_mount_is_asked_only_about_an_overdue_heartbeat_and_must_answer(watcher:
     assert watcher.has_missed_heartbeat("web1")
 
 
-def test_marker_is_removed_when_the_brick_process_ends(watcher: freshness.BrickWatcher) -> None:
+def test_marker_is_removed_when_the_brick_process_ends(
+    watcher: freshness.BrickWatcher, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if not hasattr(os, "pidfd_open"):  # Debian's Python has it, but portable builds for older kernels do not
+        monkeypatch.setattr(os, "pidfd_open", lambda pid: ctypes.CDLL(None).syscall(434, pid, 0), raising=False)
     write_heartbeat(watcher.brick)
     with subprocess.Popen(["sleep", "60"]) as process:
         thread = Thread(target=watcher.follow_brick_process, args=(process.pid,))

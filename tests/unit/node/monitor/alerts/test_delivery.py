@@ -68,7 +68,7 @@ def test_alert_is_delivered_by_both_mail_and_webhook(receivers):
     queue.enqueue_message(MESSAGE, ("mail", "url"))
     deliveries = wait_for_deliveries(receivers, 2)
     assert deliveries["mail"]["subject"] == "[hacloud] nodoha2 is off"
-    assert deliveries["mail"]["envelope"][1:] == ["mail FROM:<site@example.org>", "rcpt TO:<ops@example.org>"]
+    assert deliveries["mail"]["envelope"][1:] == ["mail from:<site@example.org>", "rcpt to:<ops@example.org>"]
     assert deliveries["url"]["body"]["summary"] == "nodoha2 is off"
     wait_until_all_sent()
     assert queue.sent_marks == {"nodoha2": (1, True)}
@@ -83,8 +83,8 @@ def test_alert_mail_encodes_international_domains_and_needs_smtputf8_for_non_asc
     receivers.offers = "SMTPUTF8"
     assert "250" in receivers.channels.send("mail", MESSAGE)
     assert [delivery["envelope"][2] for delivery in receivers.got] == [
-        "rcpt TO:<wache@xn--mller-kva.example>",
-        "rcpt TO:<jörg@xn--mller-kva.example>",
+        "rcpt to:<wache@xn--mller-kva.example>",
+        "rcpt to:<jörg@xn--mller-kva.example>",
     ]
     assert "To: jörg@xn--mller-kva.example" in receivers.got[1]["raw"]
 

@@ -6,6 +6,7 @@ import ssl
 import subprocess
 import threading
 import time
+from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
@@ -108,7 +109,7 @@ def test_certificate_expiry_is_read_from_the_certificate_that_the_server_present
 
         def serve():
             plain, _ = server.accept()
-            with context.wrap_socket(plain, server_side=True) as connection:
+            with suppress(ConnectionError), context.wrap_socket(plain, server_side=True) as connection:
                 connection.recv(1)
 
         threading.Thread(target=serve, daemon=True).start()
