@@ -186,7 +186,7 @@ def _is_generated(name: str, value: str) -> bool:
 
 def _read_file(name: str) -> str:
     path = keys.SECRETS_DIR / name
-    return path.read_text(encoding="utf-8-sig", errors="replace").strip() if path.is_file() else ""
+    return path.read_text(encoding="utf-8-sig", errors="replace").strip() if credentials.has_secret_file(path) else ""
 
 
 def _parse_pair(pair: str) -> certificates.Certificate | None:

@@ -40,11 +40,19 @@ def get_secret_from_env(name: str) -> str | None:
     return os.environ.get(_make_env_variable_name(name)) or None
 
 
+def has_secret_file(path: Path) -> bool:
+    """Return whether the file exists. Raises ValueError if this user may not read it, which ``is_file`` would hide."""
+    for existing, mode in ((path.parent, os.X_OK), (path, os.R_OK)):
+        if existing.exists() and not os.access(existing, mode):
+            raise ValueError(f"{existing} cannot be read: run this as its owner, or take it over with sudo chown -R")
+    return path.is_file()
+
+
 def find_secret(name: str, directory: Path | None = None) -> str | None:
     """Return the secret ``name``, or None if it does not exist. Raises ValueError if its file is unusable."""
     folder = directory or STAGE_DIR.get() or SECRETS_DIR
     secret = DEPLOYED.get(name, get_secret_from_env(name))
-    if secret is None and (folder / name).is_file() and (folder / name).read_bytes().strip():
+    if secret is None and has_secret_file(folder / name) and (folder / name).read_bytes().strip():
         return read_or_create_secret_file(name, str, folder)
     return secret
 
@@ -79,7 +87,7 @@ def read_or_create_secret_file(name: str, generate: Callable[[], str], directory
     Raise ValueError if the file is empty or is not UTF-8 text.
     """
     path = directory / name
-    if not path.exists():
+    if not has_secret_file(path):
         temp_path = _write_private_temp_file(path, generate())
         try:
             os.link(temp_path, path)  # fails if another process was first; its secret is then used
