@@ -295,7 +295,7 @@ apache_packages = [
 php_extensions = []
 
 # The PHP version of the site's pages, cron and tools, such as "8.5". None: use Debian's version. Any other version
-# needs php_repository, and further_sites, which can be {}. See docs/php.md.
+# needs php_repository. See docs/php.md.
 php_version = None
 
 # The URL of an apt repository with further PHP versions, such as "https://packages.sury.org/php". Debian's own
@@ -700,11 +700,10 @@ site_quiet = False
 
 # Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains
 # settings such as server_name and site_source. The site that you configure outside further_sites is named "main".
-# If further_sites is set, each site runs under its own Unix account. See docs/several-sites.md.
+# See docs/several-sites.md.
 further_sites = None
 
-# The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
-# and 59999 from the site's name.
+# The ID of the site's Unix user and group. None: calculate an ID between 50000 and 59999 from the site's name.
 site_uid = None
 
 # --- Restore points -----------------------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 """Install and configure Apache and PHP (§2.2 of the how-to).
 
-Sets up the site's virtual host, and a second one on the loopback interface for health checks. Pacemaker starts Apache.
-With further_sites, each site gets its own virtual host, Unix account and PHP-FPM.
+Each site gets its own virtual host, Unix account and PHP-FPM. Another virtual host, on the loopback interface, answers
+health checks. Pacemaker starts Apache.
 """
 
 from pyinfra.context import host
@@ -70,11 +70,9 @@ if context.is_cluster_node():
     proxy.remove_unused_proxy(removals)
     object_cache.run_servers(data, sizes, debian)
 
-    if data.has_site_accounts:
-        php.finish_site_services(data, sizes, debian)
-        php_version.switch_versions(debian)
-
-    php.remove_unused_blocks(data)
+    php.finish_site_services(data, debian)
+    php_version.switch_versions(debian)
+    php.remove_unused_blocks()
     site_folders.publish_writable_folders(data)
     https.configure_acme(data, nodes)
     php.remove_unused_files(data)

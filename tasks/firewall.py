@@ -12,7 +12,6 @@ from webha.machine import operations as machine
 from webha.programs import rights
 from webha.programs.values import build_program_files
 from webha.run import context, summary
-from webha_node.web.account import WEB_SERVER_UID
 
 if context.is_cluster_node():
     nodes = deployment.start_step("firewall")
@@ -27,7 +26,7 @@ if context.is_cluster_node():
             vip=data.active_address,
             ssh_sources=data.ssh_sources,
             private_sources=[node.address for node in nodes] if data.vip_interface else (),
-            site_uids=[site.uid for site in data.sites] if data.has_site_accounts else [WEB_SERVER_UID],
+            site_uids=[site.uid for site in data.sites],
             nodes=[node.address for node in nodes],
         )
 

@@ -48,7 +48,7 @@ if context.is_cluster_node():
     context.call_or_abort(decisions.require_backup_target, data.repository)
     names = context.list_run_names()
     context.get_run().restored_site = requested_site = context.get_site_option()
-    if data.has_site_accounts:
+    if data.has_several_sites:
         preflight.require_clear_restore(data, requested_site, is_partial=bool(selection.keys() - {"until"}))
     if context.is_first_node():
         restore_plan.plan_restore(data, requested_site, options)
@@ -74,7 +74,7 @@ if context.is_cluster_node():
                 _if=context.is_first_node,
             )
 
-    if requested_site in (None, ALL_SITES) and len(data.sites) > 1 and data.repository:
+    if requested_site in (None, ALL_SITES) and data.has_several_sites and data.repository:
         operations.require_restore_points(
             name="Restore: every site has a restore point",
             sites=data.sites,

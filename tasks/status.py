@@ -31,7 +31,7 @@ from webha.status.state import ExpectedStack
 from webha_node.monitor.page.markup import render_status_page
 
 data = context.get_settings()
-if data.has_site_accounts:
+if data.further_sites is not None:
     context.validate_settings()
 require_writable_files(data.report, data.html)
 if context.is_cluster_node():

@@ -16,7 +16,6 @@ from webha.deployment import run as deployment
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION
 from webha.machine import operations as machine
 from webha.machine.releases import is_new_upgrade
-from webha.machine.resources import read_sizes
 from webha.programs.values import install_programs
 from webha.run import context
 from webha.upkeep import decisions, next_debian, release_checks, rolling
@@ -43,8 +42,6 @@ if context.is_cluster_node():
         target_version = release_checks.VERSION_BY_CODENAME[target_codename]
         location = data.site
         require_debian_php(data)
-
-        sizes = read_sizes(data)
 
         next_debian.repair_python(name="Upgrade: Python runs on the nodes")
 
@@ -74,7 +71,7 @@ if context.is_cluster_node():
 
             machine.managed_files(
                 name=f"Upgrade: PHP settings for Debian {target_version}",
-                files=context.call_or_abort(php.render_versioned_php_files, data, target_version, sizes),
+                files=context.call_or_abort(php.render_versioned_php_files, data, target_version),
             )
 
             next_debian.upgrade_debian_release(

@@ -193,6 +193,12 @@ class CreateWritableFolders(SiteRequest, verb="writable"):
     """Create the current release's writable folders."""
 
 
+class ShareFiles(SiteRequest, verb="share"):
+    """Let both Apache's user and the first site's own use the site's uploads and PHP sessions."""
+
+    app: str
+
+
 class HandOverFiles(SiteRequest, verb="hand-over"):
     """Give the first site's files to its own user."""
 

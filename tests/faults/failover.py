@@ -45,7 +45,7 @@ echo corosync $(grep -c 'Members left' /run/webha-corosync.log)
 echo galera $(mariadb -NBe "SHOW STATUS LIKE 'wsrep_cluster_conf_id'")
 echo gluster $(cat /var/log/glusterfs/var-www*.log | grep -c 'disconnected from')
 echo address $(journalctl -q -u pacemaker -u webha-guard | grep -Ec 'Result of (start|stop) operation|released')
-echo daemons $(cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; pgrep -x mariadbd)
+echo daemons $(cat /run/apache2/apache2.pid /run/php/*.pid; pgrep -x mariadbd)
 """
 _LOAD_CPU = "for i in $(seq $((2 * $(nproc)))); do timeout 60 sha256sum /dev/zero & done; wait"
 CLIENT_PIDS = "pgrep -f '^/usr/sbin/glusterfs '"

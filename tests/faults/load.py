@@ -31,7 +31,7 @@ FOLDER = "/run/webha-crowd"
 IDLE_MB = 850  # of a VM, with its kernel (docs/performance.md)
 CACHED_PORT, UNCACHED_PORT, PREFORK_PORT = 8090, 8091, 8092
 # The output changes if Apache or PHP-FPM restarts, or if the kernel kills any process for lack of memory.
-_INCIDENTS = "cat /run/apache2/apache2.pid /run/php/php*-fpm.pid; grep oom_kill /proc/vmstat"
+_INCIDENTS = "cat /run/apache2/apache2.pid /run/php/*.pid; grep oom_kill /proc/vmstat"
 _FASTCGI = f"""include /etc/nginx/fastcgi_params; fastcgi_param SCRIPT_FILENAME {get_document_root()}/index.php;
 fastcgi_param SCRIPT_NAME /index.php; fastcgi_param WEBHA_CACHE_SECONDS 5; fastcgi_pass unix:{FOLDER}/php.sock;"""
 # gzip_vary and the access log match what Apache does here.
@@ -53,8 +53,8 @@ Include /etc/apache2/mods-enabled/dir.*
 Include /etc/apache2/mods-enabled/mime.*
 ServerName localhost
 Listen {PREFORK_PORT}
-User www-data
-Group www-data
+User webha-main
+Group webha-main
 PidFile {FOLDER}/prefork.pid
 ErrorLog {FOLDER}/prefork.log
 TransferLog /var/log/nginx/access.log
@@ -65,10 +65,12 @@ AllowOverride None
 """
 _START_PEER = f"""set -e; mkdir -p {FOLDER}; cd {FOLDER}; printf %s {shlex.quote(_NGINX)} > nginx.conf
 printf %s {shlex.quote(_PREFORK)} > prefork.conf
-systemd-run -q --collect -u crowd-prefork apache2 -D FOREGROUND -f {FOLDER}/prefork.conf
-printf '%s\\n' '[global]' 'error_log = {FOLDER}/php.log' '[peer]' 'user = www-data' 'listen = {FOLDER}/php.sock' \\
-  'listen.owner = www-data' 'pm = static' "$(grep -m1 ^pm.max_children /etc/php/*/fpm/pool.d/webha.conf)" > php.conf
-systemd-run -q --collect -u crowd-php /usr/sbin/php-fpm* -F -y {FOLDER}/php.conf
+systemd-run -q --collect -E PHP_INI_SCAN_DIR=:/etc/webha/sites/main/web -u crowd-prefork \\
+  apache2 -D FOREGROUND -f {FOLDER}/prefork.conf
+printf '%s\\n' '[global]' 'error_log = {FOLDER}/php.log' '[peer]' 'user = webha-main' 'listen = {FOLDER}/php.sock' \\
+  'listen.owner = www-data' 'pm = static' "$(grep -m1 ^pm.max_children /etc/webha/sites/main/fpm.conf)" > php.conf
+systemd-run -q --collect -E PHP_INI_SCAN_DIR=:/etc/webha/sites/main/web -u crowd-php \\
+  /usr/sbin/php-fpm* -F -y {FOLDER}/php.conf
 systemd-run -q --collect -u crowd-nginx nginx -c {FOLDER}/nginx.conf; sleep 2"""
 _INSTALL = """command -v wrk >/dev/null || { systemctl -q mask nginx.service; apt-get -q update;
 DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends wrk nginx-light libapache2-mod-php; }"""
@@ -170,7 +172,7 @@ def limit_memory(name: str, megabytes: int | None) -> Iterator[None]:
     try:
         if megabytes:
             limits.limit_memory(node, megabytes - IDLE_MB)
-            on(name, "systemctl reload 'php*-fpm.service' apache2.service; sleep 5")  # new processes count in full
+            on(name, "systemctl reload webha-php@main apache2.service; sleep 5")  # new processes count in full
         yield
     finally:
         limits.remove_memory_limit(node)

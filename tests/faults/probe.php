@@ -27,7 +27,7 @@ try {
     if (isset($_GET['operation'])) {
         change_file($folder, $_GET['operation'], $_GET['name']) || throw new RuntimeException('the file was not changed');
     }
-    $db = new mysqli('localhost', '@user@', '', 'webha_faults');
+    $db = new mysqli('localhost', posix_getpwuid(posix_geteuid())['name'], '', 'webha_faults');
     if (isset($_GET['write'])) {
         $number = (int) $_GET['write'];
         $part = intdiv($number, 1000); // a folder of all files would be slow to list

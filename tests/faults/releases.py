@@ -26,6 +26,7 @@ from tests.faults.fault_series import run_faults
 from tests.faults.pages import Way, log_in, pages
 from tests.faults.report import describe_machine, print_result
 from tests.lab.nodes import (
+    AS_SITE,
     DOCROOT,
     ROOT,
     VIP,
@@ -103,7 +104,7 @@ def install_old_release(old: Path) -> dict[str, Any]:
     wait_for_healthy_cluster(300)
     active_node = find_vip_node()
     lab("ssh", active_node, f"cat > /var/tmp/content.php <<'END'\n{CONTENT.read_text()}\nEND")
-    on(active_node, f"runuser -u www-data -- php /var/tmp/content.php {DOCROOT} {VIP} {ARTICLES}", timeout=1200)
+    on(active_node, f"{AS_SITE} php /var/tmp/content.php {DOCROOT} {VIP} {ARTICLES}", timeout=1200)
     rates = {}
     for role, cookie in (("anonymous", ""), ("logged in", _log_in())):
         way = ("--cookie", cookie) if cookie else ()

@@ -53,7 +53,7 @@ def fill_site(files: int, megabytes: int) -> None:
     """Add this many 4 KB files and megabytes of rows to the site."""
     on(
         "nodoha",
-        f"mkdir -p {MANY}; python3 - {MANY} {files} <<'END'\n{_FILL}\nEND\nchown -R www-data:www-data {MANY}",
+        f"mkdir -p {MANY}; python3 - {MANY} {files} <<'END'\n{_FILL}\nEND\nchown -R webha-main: {MANY}",
         timeout=3000,
     )
     on(

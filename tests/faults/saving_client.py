@@ -106,7 +106,8 @@ def prepare() -> None:
         "nodoha",
         (
             "mariadb drupal -e 'CREATE OR REPLACE TABLE saving (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(64) "
-            f"UNIQUE)'; rm -rf {FOLDER}; install -d -o www-data -g www-data {FOLDER}; cat > {DOCROOT}/{PAGE} <<'PAGE'\n"
+            f"UNIQUE)'; rm -rf {FOLDER}; install -d -o webha-main -g webha-main {FOLDER}; "
+            f"cat > {DOCROOT}/{PAGE} <<'PAGE'\n"
             f"{page}\nPAGE"
         ),
     )

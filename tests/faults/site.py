@@ -14,7 +14,7 @@ from tests.faults import measure
 from tests.faults.audit import FOLDER, NUMBERS_PER_FOLDER
 from tests.faults.ledger import Ledger
 from tests.faults.node_commands import query_node
-from tests.lab.nodes import DOCROOT, VIP, everywhere, on, wait_until
+from tests.lab.nodes import DOCROOT, SITE_USER, VIP, everywhere, on, wait_until
 from webha_node.site.webroot import get_document_root
 
 HERE = Path(__file__).parent
@@ -75,10 +75,11 @@ class Site:
         folder = self.ledger.folder
         uploads = f"{self._root}/sites/default/files/ {self._root}/.webha-site/uploads/ {Path(folder).parent}/"
         user = on("nodoha", f"stat -Lc %U {uploads} 2>/dev/null | head -n 1")  # the account that runs the site's PHP
-        on("nodoha", f'mariadb -e "{_CREATE_TABLE.format(table=self.table, user=user)}"')
+        for account in {user, SITE_USER} if self._root == DOCROOT else {user}:  # an upgrade changes the account
+            on("nodoha", f'mariadb -e "{_CREATE_TABLE.format(table=self.table, user=account)}"')
         on("nodoha", f"set -e; rm -rf {folder}; mkdir {folder}; echo 0 > {folder}/read; chown -R {user}: {folder}")
         page = (HERE / "probe.php").read_text()
-        for key, value in {"folder": folder, "user": user, "table": self.table}.items():
+        for key, value in {"folder": folder, "table": self.table}.items():
             page = page.replace(f"@{key}@", value)
         install_page(self._root, "webha-probe.php", page)
         disk.sync_disks(*NODES)

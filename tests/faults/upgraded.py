@@ -112,7 +112,7 @@ def main() -> None:
     parser.add_argument("--times", type=int, default=3, help="rounds of pages, and second runs")
     parser.add_argument("--json", type=Path, help="keep the result there, from the first part on")
     arguments = parser.parse_args()
-    other, site = prepare_checkout(arguments.against), Site()
+    other, site = prepare_checkout(arguments.against), Site(folder=f"{DOCROOT}/sites/default/files/probe")
     result: dict[str, Any] = {"machine": describe_machine(), "release": get_release_archive().name}
     if not arguments.deployed:
         lab("up", timeout=1800)

@@ -12,6 +12,7 @@ class Client:
 
     def __init__(self, scheme: str = "http", path: str = "/") -> None:
         self.sent, self.failed, self._stopped = 0, 0, threading.Event()
+        self.statuses: set[str] = set()
         self._url = f"{scheme}://{VIP}{path}"
         self._thread = threading.Thread(target=self._send_requests)
 
@@ -28,6 +29,7 @@ class Client:
                 check=False,
             )
             self.sent += 10
+            self.statuses.update(output.split())
             self.failed += 10 - sum("200" <= status < "500" for status in output.split())
 
     def _wait_for_requests(self, count: int) -> None:

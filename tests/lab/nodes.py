@@ -23,7 +23,9 @@ from lab.layout import CLOUD, NODES, SPARES
 from lab.patience import scale_timeout
 from lab.variant import PACKAGED, get_current_variant
 from webha_node.system.attributes import MAX_READY_SCORE
+from webha_node.system.sites import FIRST_SITE
 from webha_node.system.vip import MARKER_ADDRESS
+from webha_node.web.account import Account
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
 
 ROOT = Path(__file__).parents[2]
@@ -31,6 +33,8 @@ ADDRESSES = {node.name: node.address for node in NODES}
 _BY_NAME = {node.name: node for node in (*NODES, *SPARES, CLOUD)}
 VIP = "10.0.0.250"
 DOCROOT = "/var/www/html/drupal"
+SITE_USER = Account(FIRST_SITE).user
+AS_SITE = " ".join(Account(FIRST_SITE).switch_user)  # runs a command with the first site's user and settings for PHP
 STEPS = ("hosts", "firewall", "network", "galera", "apache", "cluster", "gluster", "drupal", "backups", "watch", "vip")
 NO_CLIENT_LIMITS = ("--data", "client_limits=False")
 MOUNT = "var-www-html-drupal.mount"

@@ -114,7 +114,7 @@ GROUPS = {
         Fault("nodoha3", "true", "nodoha3: webha-docroot.timer does not run"),
     ),
     "writable code": (
-        Fault("nodoha", f"chown www-data {DOCROOT}/sites/default/settings.php", "code in the docroot is writable"),
+        Fault("nodoha", f"chown webha-main {DOCROOT}/sites/default/settings.php", "code in the docroot is writable"),
     ),
     "replication off": (Fault("nodoha3", _SET("wsrep_on=OFF"), "wsrep_on is OFF"),),
     "emptied brick": (

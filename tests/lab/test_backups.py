@@ -10,6 +10,7 @@ from tests.faults.restore_points import TARGET, TARGET_OPTIONS, read_point_conte
 from tests.faults.saving_client import FOLDER, run_saving_client
 from tests.lab.nodes import (
     ADDRESSES,
+    AS_SITE,
     DOCROOT,
     VIP,
     converge,
@@ -29,6 +30,7 @@ from tests.lab.restorepoints import (
 )
 from webha.ground.manifest import NODE_ARCHIVE
 from webha_node.backup import gate
+from webha_node.system.sites import add_label
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.any_release]
 
@@ -54,9 +56,8 @@ def test_backup_taken_during_writes_has_matching_database_rows_and_files() -> No
     client: dict[str, Any] = {}
     with run_saving_client(client):
         point_ids = [parse_restore_point_id(converge("tasks/backup.py", *TARGET_OPTIONS)) for _ in range(2)]
-    assert set(everywhere(f"runuser -u www-data -- cat {gate.GATE_LOCK_FILE} > /dev/null && echo open").values()) == {
-        "open"
-    }
+    open_gate = f"{AS_SITE} cat {add_label(gate.GATE_LOCK_FILE, 'main')} > /dev/null && echo open"
+    assert set(everywhere(open_gate).values()) == {"open"}
     assert client["failed"] == 0
     assert client["longest_s"] < 2
     backdate_backup_schedule()

@@ -129,7 +129,7 @@ def test_webha_sql_and_ssh_pass_on_arguments_standard_input_and_the_exit_code() 
 
 def test_program_on_the_node_is_stopped_when_webha_sql_is_terminated() -> None:
     process, active = start_webha("sql", "-e", "SELECT SLEEP(600) AS abandoned"), nodes.find_active_node()
-    find_client = "pgrep -u www-data -f '[A]S abandoned'"
+    find_client = "pgrep -u webha-main -f '[A]S abandoned'"
     wait_until(lambda: bool(on(active, find_client, check=False)), 30, "the client to start")
     process.terminate()
     process.communicate(timeout=scale_timeout(30))

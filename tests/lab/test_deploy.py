@@ -10,6 +10,7 @@ from tests.lab.nodes import (
     ADDRESSES,
     DOCROOT,
     MOUNT,
+    SITE_USER,
     STEPS,
     VIP,
     converge,
@@ -76,17 +77,17 @@ class TestEveryNode:
         assert (key.mode, key.user, key.size) == (0o400, "root", 256)
         assert "crypto_cipher: aes256" in node.file("/etc/corosync/corosync.conf").content_string
 
-    def test_web_server_user_can_write_uploads_but_not_code_or_settings(self, node: Host) -> None:
-        def as_www_data(command: str) -> int:
-            return int(node.run(f"runuser -u www-data -- {command}").rc)
+    def test_site_user_can_write_uploads_but_not_code_or_settings(self, node: Host) -> None:
+        def as_site(command: str) -> int:
+            return int(node.run(f"runuser -u {SITE_USER} -- {command}").rc)
 
-        assert as_www_data(f"test -w {DOCROOT}/index.php") != 0
-        assert as_www_data(f"touch {DOCROOT}/core/x") != 0
-        assert as_www_data(f"test -w {DOCROOT}/sites/default/settings.php") != 0
-        assert as_www_data(f"test -r {DOCROOT}/sites/default/settings.php") == 0
-        assert as_www_data(f"test -w {DOCROOT}/sites/default/files") == 0
+        assert as_site(f"test -w {DOCROOT}/index.php") != 0
+        assert as_site(f"touch {DOCROOT}/core/x") != 0
+        assert as_site(f"test -w {DOCROOT}/sites/default/settings.php") != 0
+        assert as_site(f"test -r {DOCROOT}/sites/default/settings.php") == 0
+        assert as_site(f"test -w {DOCROOT}/sites/default/files") == 0
         settings = node.file(f"{DOCROOT}/sites/default/settings.php")
-        assert (settings.mode, settings.user, settings.group) == (0o440, "root", "www-data")
+        assert (settings.mode, settings.user, settings.group) == (0o440, "root", SITE_USER)
 
     def test_readiness_endpoint_answers_on_localhost_but_not_on_the_virtual_ip(self, node: Host) -> None:
         assert node.check_output("curl -s http://127.0.0.1:8081/") == "ready"

@@ -30,7 +30,7 @@ def test_deploy_keeps_a_user_written_drupal_settings_php(unmanaged_settings: str
     run = converge("tasks/drupal.py", *data)
     assert on("nodoha", f"cat {SETTINGS}") == unmanaged_settings
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in run.text
-    assert on("nodoha", f"stat -c '%a %U:%G' {VALUES}") == "440 root:www-data"
+    assert on("nodoha", f"stat -c '%a %U:%G' {VALUES}") == "440 root:webha-main"
     assert converge("tasks/drupal.py", *data).converged
     on(
         "nodoha",

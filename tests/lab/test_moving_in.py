@@ -9,14 +9,14 @@ import pytest
 from lab.layout import GATEWAY
 from tests.lab import nodes
 from tests.lab.alert_recipients import AlertRecipients
-from tests.lab.nodes import DOCROOT, converge, expect_refusal, on
+from tests.lab.nodes import AS_SITE, DOCROOT, converge, expect_refusal, on
 from tests.receivers import MAIL, WEB
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
 UPLOADS = f"{DOCROOT}/sites/default/files"
 SETTINGS = ("--data", "backup_target=/srv/share/moving-in", "--data", f"site_mail_relay={GATEWAY}:{MAIL}")
 QUIET = (*SETTINGS, "--data", "site_quiet=True")
-CALL_OUT = f"""runuser -u www-data -- php -r 'mail("a@example.org", "renewal", "text");
+CALL_OUT = f"""{AS_SITE} php -r 'mail("a@example.org", "renewal", "text");
 echo @file_get_contents("http://{GATEWAY}:{WEB}/webhook") ? "called" : "blocked";'"""
 
 
@@ -54,7 +54,7 @@ def test_quiet_site_serves_pages_but_runs_no_cron_and_reaches_no_server(recipien
     converge("deploy.py", *QUIET)
     assert set(nodes.everywhere(CALL_OUT).values()) == {"blocked"}
     assert not recipients.got("mail")
-    assert "mail discarded: renewal" in on("nodoha", "journalctl -t webha-quiet")
+    assert "mail discarded: renewal" in on("nodoha", "journalctl -t webha-quiet@main")
     run_cron = "systemctl start webha-cron; systemctl show -P ConditionResult webha-cron"
     assert on(nodes.find_active_node(), run_cron) == "no"
     assert "the site main is quiet" in nodes.pyinfra("tasks/status.py", *QUIET).text

@@ -78,7 +78,7 @@ def test_move_of_the_address_stops_the_sites_jobs_and_a_late_write_on_that_node_
     former = find_active_node()
     active = next(name for name in ADDRESSES if name != former)
     on(former, "mariadb drupal -e 'CREATE OR REPLACE TABLE late (id SERIAL PRIMARY KEY)'")
-    on(former, "systemd-run --collect --unit job --uid www-data -p Type=exec php -r 'sleep(600);'")
+    on(former, "systemd-run --collect --unit job --uid webha-main -p Type=exec php -r 'sleep(600);'")
     move_address(active)
     assert on(former, "systemctl is-active job", check=False) != "active"
     wait_until(lambda: read_entry("set=kept") == "kept", 30, "the page", pause=0.1)

@@ -17,6 +17,7 @@ from tests.lab.nodes import (
     wait_for_healthy_cluster,
     wait_until,
 )
+from webha_node.system.sites import CONFIG_DIR
 
 pytestmark = pytest.mark.needs("deployed")
 SOURCE = "<?php"
@@ -86,14 +87,14 @@ def test_mail_from_php_fpm_and_php_cli_is_sent_through_the_configured_relay() ->
     converge(*deploy_with_relay)
     try:
         assert converge(*deploy_with_relay).converged
-        for kind in ("fpm", "cli"):
+        for kind in ("web", "cli"):
             on(
                 "nodoha",
                 f"rm -f /run/mail.seen; systemd-run -q --unit=theirs-{kind} python3 -c {quote(RELAY)}; sleep 1",
             )
-            folder = on("nodoha", f"echo /etc/php/*/{kind}/conf.d")
             send_mail = (
-                f'PHP_INI_SCAN_DIR={folder} runuser -u www-data -- php -r \'exit(mail("ana@example.org", "Hello", '
+                f"PHP_INI_SCAN_DIR=:{CONFIG_DIR}/main/{kind} runuser -u webha-main -- php -r "
+                f'\'exit(mail("ana@example.org", "Hello", '
                 f'"From {kind}") ? 0 : 1);\''
             )
             on("nodoha", send_mail, timeout=60)

@@ -17,7 +17,7 @@ from webha.ground.manifest import NODE_ARCHIVE
 from webha.proxy.files import ClientLimits
 from webha.proxy.manifest import CONFIG_PATH, UNIT
 from webha_node.gluster.verification import DOUBT_MARKER_PATH
-from webha_node.monitor.watch.checks import OVERLOAD_MARKER
+from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site.web_server import SERVED_RELEASE_FILE
 
 pytestmark = [pytest.mark.needs("deployed"), pytest.mark.spoils, pytest.mark.any_release]
@@ -93,7 +93,8 @@ def find_passive_node() -> str:
 
 def add_page() -> None:
     """Make the page the nodes' front controller, until the next deploy sets it aside."""
-    clear = f'python3 -c "{NODE_PYTHON}; from webha_node.web import fpm; fpm.clear_code_caches()"'
+    call = "fpm.clear_code_caches('/run/php/webha-health@main.sock')"
+    clear = f'python3 -c "{NODE_PYTHON}; from webha_node.web import fpm; {call}"'
     write = f"tee other.php new.php >/dev/null <<'EOF'\n{PAGE}\nEOF"
     everywhere(f"cd /var/lib/webha/site/www; {write}\nmv new.php index.php; {clear}")
 
@@ -142,7 +143,7 @@ def test_requests_with_a_cookie_a_body_a_password_or_a_script_stay_on_the_active
 @pytest.mark.usefixtures("page")
 def test_a_crawler_leaves_workers_for_sessions_and_its_rejected_pages_count_as_an_overload() -> None:
     active = find_active_node()
-    on(active, f"rm -f {OVERLOAD_MARKER}")
+    on(active, f"rm -f {get_overload_marker('main')}")
     with ThreadPoolExecutor() as pool:
         crawl = pool.submit(request_pages, 60, seconds=8)
         wait_for_open_requests(active, 60)
@@ -150,7 +151,7 @@ def test_a_crawler_leaves_workers_for_sessions_and_its_rejected_pages_count_as_a
     assert session.status == "200"
     assert float(session.ended) < min(float(answer.ended) for answer in crawl.result() if answer.status == "200")
     assert {answer.status for answer in crawl.result()} == {"200", "503"}
-    wait_until(lambda: on(active, f"ls {OVERLOAD_MARKER}", check=False) != "", 30, "the overload marker")
+    wait_until(lambda: on(active, f"ls {get_overload_marker('main')}", check=False) != "", 30, "the overload marker")
 
 
 def test_php_is_closed_to_clients_without_a_nodes_certificate() -> None:

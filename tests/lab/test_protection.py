@@ -57,7 +57,7 @@ def uploads() -> Iterator[None]:
             f"deep/acme.inc.pdf; do echo public > {FILES}/$f; done"
         ),
     )
-    on("nodoha", f"printf '{DENIED}' > {FILES}/a_modules_own/.htaccess; chown -R www-data: {FILES}")
+    on("nodoha", f"printf '{DENIED}' > {FILES}/a_modules_own/.htaccess; chown -R webha-main: {FILES}")
     yield
     on("nodoha", f"cd {FILES} && rm -rf {' '.join(TEST_FOLDERS)} php x.php x.phtml x.php.jpg")
 

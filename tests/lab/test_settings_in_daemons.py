@@ -83,8 +83,9 @@ def render_files(data: dict[str, Any]) -> dict[str, str]:
     texts = {}
     overrides = {key: value for key, value in data.items() if key not in RELEASE_SETTINGS}
     for name, template, _, text in prepare("deploy.py", **overrides).rendered:
-        if name == NODES[0].name:
-            texts[PurePosixPath(template).name.removesuffix(".j2")] = text
+        file_name = PurePosixPath(template).name.removesuffix(".j2")
+        if name == NODES[0].name and not (file_name.endswith(".ini") and file_name in texts):  # the site's come first
+            texts[file_name] = text
     texts[get_mount_unit_name(data["site_mount_point"])] = texts.pop("docroot.mount")
     texts.pop("webha-proxy.service", None)  # it contains no setting, and systemd rejects it on a node without HAProxy
     if unit := texts.get("block-outbound.service"):  # systemd wants its program, which only a quiet site's node has
@@ -173,7 +174,7 @@ def test_shell_metacharacters_in_setting_values_are_never_executed() -> None:
         assert PAYLOAD in on(NODES[0].name, "gluster volume get fs_ha user.webha-test")
         php_value = on(
             NODES[0].name,
-            'php -n -r \'echo parse_ini_file(glob("/etc/php/*/fpm/conf.d/90-webha.ini")[0])["webha.test"];\'',
+            'php -n -r \'echo parse_ini_file("/etc/webha/sites/main/web/webha.ini")["webha.test"];\'',
         )
         assert php_value == hostile["php_settings"]["webha.test"]
         assert set(everywhere(f"ls {MARK} 2>/dev/null || :").values()) == {""}

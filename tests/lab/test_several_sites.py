@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 import pytest
 
 from tests.faults.restore_points import TARGET
+from tests.faults.site import install_page
 from tests.lab import nodes
 from tests.lab.client import Client
 from tests.lab.nodes import ADDRESSES, DOCROOT, VIP, Run, everywhere, find_active_node, lab, on, wait_until
@@ -24,6 +25,11 @@ PAGES = Path(__file__).with_name("sites")
 HOSTS = {"main": VIP, "shop": "shop.example.org", "test": "test.example.org"}
 UPLOADS = {"main": ("sites/default/files",) * 2, "shop": (".webha-site/files", "files")}  # on the volume, and in URLs
 ALLOWED, BLOCKED = ADDRESSES["nodoha2"], ADDRESSES["nodoha3"]
+OLD_UPLOAD = "sites/default/files/old/file.txt"  # only its owner and its group may read it
+SESSION_PAGE = """<?php session_id('member'); session_start();
+isset($_GET['begin']) && $_SESSION['word'] = 'kept';
+$_SESSION['last'] = microtime();
+isset($_SESSION['word']) ? print($_SESSION['word']) : http_response_code(500);"""
 
 
 class Cluster:
@@ -88,12 +94,17 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     for socket in ("webha-health", "webha@main"):
         (source / f"elsewhere/{socket}.php").write_text("<?php echo 'ran as ', posix_geteuid();")
     on("nodoha", f"rm -rf {TARGET} {DOCROOT}/.webha-backup; mkdir {TARGET}")
-    on("nodoha", f"cd {DOCROOT}/sites/default/files; runuser -u www-data -- sh -c 'mkdir old; echo old > old/file.txt'")
+    upload = "umask 027; mkdir old; echo old > old/file.txt"
+    on("nodoha", f"cd {DOCROOT}/sites/default/files; runuser -u webha-main -- sh -c '{upload}'")
+    install_page(DOCROOT, "session.php", SESSION_PAGE)
+    assert request("main", "session.php?begin") == (200, "kept")
+    assert request("main", OLD_UPLOAD) == (200, "old\n")
     nodes.converge("tasks/backup.py", *TARGET_OPTIONS)
     result = Cluster(source)
-    with Client() as visitor:
+    with Client() as visitor, Client(path="/session.php") as member, Client(path=f"/{OLD_UPLOAD}") as reader:
         result.run("deploy.py")
-    assert visitor.failed == 0
+    assert (visitor.failed, member.statuses, reader.statuses) == (0, {"200"}, {"200"})
+    on("nodoha", f"rm {DOCROOT}/session.php")
     yield result
     on("nodoha", f"rm -rf {TARGET}")
 
@@ -102,6 +113,7 @@ def test_each_site_is_served_with_its_own_settings_and_a_second_deploy_changes_n
     shop = read_site("shop", write="first")
     assert (shop["words"], shop["memory"], shop["databases"]) == (["first"], "77M", ["information_schema", "site_shop"])
     assert on("nodoha", f"stat -c %U:%G {DOCROOT}/sites/default/files/old/file.txt") == "webha-main:webha-main"
+    assert set(everywhere("id -Gn www-data").values()) == {"www-data"}
     assert len(set(everywhere("id webha-main webha-shop webha-test").values())) == 1
     rerun = cluster.run("deploy.py")
     assert rerun.converged, rerun.changed
@@ -225,6 +237,7 @@ def test_a_restore_point_from_before_the_further_sites_restores_only_the_first_s
     on("nodoha", f"rm {old_file}")
     cluster.run("tasks/restore.py", *CONFIRM, site="main", before="False")
     assert on("nodoha", f"stat -c %U {old_file}; stat -c '%a %G' {DOCROOT}/sites") == "webha-main\n550 webha-main"
+    assert request("main", OLD_UPLOAD) == (200, "old\n")
     assert (request("main")[0], read_words("shop")) == (200, ["first"])
 
 

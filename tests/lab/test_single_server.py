@@ -14,6 +14,7 @@ from lab import access, reference
 from lab.layout import NODES
 from tests.lab.nodes import (
     ADDRESSES,
+    AS_SITE,
     DOCROOT,
     ROOT,
     VIP,
@@ -65,7 +66,7 @@ def compare_with_reference(application: str, *options: str) -> None:
 def run_in_wordpress(code: str) -> str:
     """Run PHP code in WordPress on the active node, as a plugin would."""
     script = f"<?php require realpath('{WEBROOT}/wp-load.php'); {code}"
-    return on(find_active_node(), f"printf %s {quote(script)} | runuser -u www-data -- php")
+    return on(find_active_node(), f"printf %s {quote(script)} | {AS_SITE} php")
 
 
 def fetch(path: str, *options: str) -> str:
@@ -138,11 +139,13 @@ class TestWordPress:
         response = "wp_remote_get(home_url('/'), ['timeout' => 60])"
         assert run_in_wordpress(f"echo wp_remote_retrieve_response_code({response});") == "200"
 
-    def test_wordpress_cron_defaults_to_every_minute_and_a_deploy_keeps_an_existing_interval(self) -> None:
+    def test_wordpress_cron_defaults_to_every_minute_and_returns_to_that_without_a_setting(self) -> None:
         interval = "sed -n 's/^OnUnitInactiveSec=//p' /etc/systemd/system/webha-cron.timer"
         assert on("nodoha", interval) == "1min"
         converge("tasks/drupal.py", *WORDPRESS, "--data", "site_cron_minutes=15")
-        assert converge("tasks/drupal.py", *WORDPRESS).converged
+        assert on("nodoha", interval) == "15min"
+        converge("tasks/drupal.py", *WORDPRESS)
+        assert on("nodoha", interval) == "1min"
 
     def test_wordpress_autoptimize_plugin_is_configured_to_write_static_files(self) -> None:
         assert run_in_wordpress("echo get_option('autoptimize_cache_nogzip');") == "on"
@@ -161,7 +164,8 @@ class TestWordPress:
         assert rows == dict.fromkeys(ADDRESSES, "42")
 
     def test_status_reports_a_table_that_differs_between_nodes_until_repaired(self, tmp_path: Path) -> None:
-        run_sql("CREATE TABLE split (a INT PRIMARY KEY); SET wsrep_on = OFF; INSERT INTO split VALUES (1), (2), (3)")
+        run_sql("CREATE TABLE split (a INT PRIMARY KEY)")
+        run_sql("SET wsrep_on = OFF, sql_log_bin = 0; INSERT INTO split VALUES (1), (2), (3)")
         # A table that has just changed is compared only if nothing is written meanwhile.
         (problem,) = next(filter(None, (read_layer(tmp_path, "drupal")["problems"] for _ in range(10))))
         command = problem.partition("where NODE has the right rows: ")[2]

@@ -73,7 +73,7 @@ def test_existing_site_is_imported_with_its_database_uploads_and_own_settings(up
     )
     assert settings.startswith(SETTINGS.strip())
     assert "include $app_root . '/' . $site_path . '/settings.webha.php';" in settings
-    assert settings.endswith("640:www-data")
+    assert settings.endswith("640:webha-main")
     query = (
         "SELECT value FROM drupal.state WHERE name IN ('drush', 'said', 'schema') ORDER BY name; "
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='drupal' AND engine<>'InnoDB'"

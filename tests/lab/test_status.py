@@ -35,7 +35,7 @@ pytestmark = pytest.mark.needs("deployed")
 StatusResult = tuple[int, dict[str, Any], str]  # exit code, JSON report and printed text
 StatusRunner = Callable[[], StatusResult]
 SETTINGS_FILE, INDEX = f"{DOCROOT}/sites/default/settings.php", "/var/lib/webha/site/www/index.php"
-RELOAD_PHP = "systemctl reload 'php*-fpm'; sleep 7"  # and let the page cache expire
+RELOAD_PHP = "systemctl reload webha-php@main; sleep 7"  # and let the page cache expire
 MAX_SLOWDOWN = 6  # relative to the status of a healthy cluster; about 15 s in total
 
 
@@ -247,7 +247,7 @@ def test_nodes_find_by_themselves_the_latent_faults_that_the_status_reports(tmp_
 
 @pytest.mark.any_release
 def test_recheck_finds_rows_that_differ_and_a_plain_status_sees_their_repair(tmp_path: Path) -> None:
-    diverge = "CREATE TABLE copies (id INT PRIMARY KEY); SET wsrep_on=OFF; INSERT INTO copies VALUES (1)"
+    diverge = "CREATE TABLE copies (id INT PRIMARY KEY); SET wsrep_on=OFF, sql_log_bin=0; INSERT INTO copies VALUES (1)"
     with temporary_fault("nodoha2", f"mariadb drupal -e '{diverge}'", "mariadb drupal -e 'DROP TABLE copies'"):
         _, (_, report, screen) = time_status(tmp_path / "report.json", "--data", "recheck=True")
         assert report["diagnosis"]["code"] == "table-differs", screen

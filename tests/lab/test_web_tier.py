@@ -16,6 +16,7 @@ from tests.lab.browser import needs_chromium
 from tests.lab.client import Client
 from tests.lab.nodes import (
     ADDRESSES,
+    AS_SITE,
     DOCROOT,
     VIP,
     everywhere,
@@ -59,7 +60,7 @@ def test_php_session_is_shared_by_all_nodes() -> None:
 def test_drupal_maintenance_mode_is_reported_by_status_and_does_not_fail_a_deploy(tmp_path: Path) -> None:
     def set_mode(action: str) -> None:
         request = quote(json.dumps({"root": WEBROOT, "host": VIP, "action": action}))
-        on(find_active_node(), f"echo {request} | runuser -u www-data -- php /usr/local/lib/webha/drupal-update.php")
+        on(find_active_node(), f"echo {request} | {AS_SITE} php /usr/local/lib/webha/drupal-update.php")
 
     wait_for_healthy_cluster()
     set_mode("close")
@@ -86,7 +87,7 @@ def test_drupal_cron_script_shuts_down_the_drupal_kernel_before_it_exits() -> No
     if "Stand-in" not in page():
         pytest.skip("only the stand-in logs the end of its kernel")
     assert "the kernel has terminated" in on(
-        find_active_node(), "runuser -u www-data -- php /usr/local/lib/webha/drupal-cron.php 2>&1"
+        find_active_node(), f"{AS_SITE} php /usr/local/lib/webha/drupal-cron.php 2>&1"
     )
 
 

@@ -14,7 +14,6 @@ from tests.lab.nodes import DOCROOT, VIP, on, wait_until
 from webha.apache.manifest import SITE_CERTIFICATE_PATH
 from webha_node.site.brick_root import MOUNT_REASON_FILE, get_brick_root
 from webha_node.site.webroot import get_document_root
-from webha_node.system.sites import add_label
 from webha_node.web import fpm
 
 FOLDER, NGINX_ADDRESS, VISITORS = "/run/webha-page-views", f"{VIP}:8443", 8
@@ -47,7 +46,6 @@ def install_tools(node: str) -> None:
 @contextmanager
 def run_nginx(node: str, site: HostedSite) -> Iterator[None]:
     """Serve the site with nginx as well, on the same node and with the same PHP-FPM."""
-    own_socket = add_label(fpm.SOCKET, site.name)
     configuration = _NGINX.format(
         folder=FOLDER,
         address=NGINX_ADDRESS,
@@ -55,7 +53,7 @@ def run_nginx(node: str, site: HostedSite) -> Iterator[None]:
         webroot=get_document_root(site.root),
         upload_path=site.upload_path,
         uploads=site.uploads.replace(DOCROOT, BRICK, 1),
-        socket=on(node, f"ls {own_socket} 2>/dev/null || echo {fpm.SOCKET}"),
+        socket=fpm.get_socket_path(site.name),
     )
     command = f"nginx -c {FOLDER}/nginx.conf"
     on(node, f"printf %s {shlex.quote(configuration)} > {FOLDER}/nginx.conf && {command} -t")

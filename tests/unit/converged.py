@@ -42,6 +42,9 @@ from webha.settings.schema import Settings
 from webha_node.acme.dns_check import LOCAL_SITE_ADDRESS
 from webha_node.backup.record import DEPLOYMENT_DIR
 from webha_node.bricks import durability
+from webha_node.site.apps import DRUPAL
+from webha_node.site.layout import RELEASES_DIR
+from webha_node.site.ownership import list_inner_fences
 from webha_node.system.sql import hash_native_password
 
 from .captured_facts import BARE, FACTS, read_capture
@@ -49,6 +52,7 @@ from .fast_pyinfra import speed_up_pyinfra
 from .prepared import (
     DEPLOYED_WEB_TIER,
     NO_RECORD,
+    NO_SITE_SERVICES,
     PLAIN_SITE,
     RESOURCES,
     RUNS,
@@ -64,6 +68,7 @@ SUITE = "trixie"
 INSTALL = "apt-get -q -y"
 WRITES_RECORD = ".deployment*.new"
 ADDRESSES = dict(zip(NAMES, ("10.0.0.133", "10.0.0.134", "10.0.0.135"), strict=True))
+_UID = Settings({}).site.uid
 _FRAME = re.compile(r"@@webha-begin ([^']+)'")
 
 
@@ -77,7 +82,12 @@ _FIXED = {
         unit="ActiveState=active\nUnitFileState=enabled", configured="a1", running="a1"
     ),
     tuple(RESOURCES): frame_answers(RESOURCES),
-    tuple(DEPLOYED_WEB_TIER): frame_answers(DEPLOYED_WEB_TIER),
+    tuple(DEPLOYED_WEB_TIER): frame_answers(DEPLOYED_WEB_TIER | {"sites": "main", "php": "main::8.4"}),
+    tuple(NO_SITE_SERVICES): frame_answers(
+        NO_SITE_SERVICES
+        | {"users": f"webha-main:{_UID}:pyinfra-webha site", "groups": f"www-data:33:\nwebha-main:{_UID}:www-data"}
+    ),
+    ("account limits",): frame_answers({"account limits": "0\ndrupal"}),
     tuple(SEPARATE_DISKS): frame_answers(SEPARATE_DISKS),
     ("proxy",): _frame(proxy="current"),
     **{tuple(answers): frame_answers(answers) for answers in PLAIN_SITE},
@@ -89,8 +99,9 @@ _FIXED = {
 
 
 def _describe_directories(paths: tuple[str, ...]) -> str:
-    mode = "2775" if paths[0].startswith("/var/www") else "750"
-    return _frame(**dict.fromkeys(paths, f"{mode} www-data:www-data"), paths="\n".join(paths))
+    is_fence = paths[0].endswith(RELEASES_DIR) and len(paths) == len(list_inner_fences(DRUPAL))
+    state = "550 www-data:webha-main" if is_fence else "2775 webha-main:webha-main"
+    return _frame(**dict.fromkeys(paths, state), paths="\n".join(paths))
 
 
 @cache

@@ -69,7 +69,7 @@ def test_site_operations_are_named_after_the_configured_application(tmp_path, ap
         ("Firewall: enabled at boot", "Packages: all steps' packages"),
         ("Packages: all steps' packages", "Galera: packages"),
         ("Galera: MariaDB accepts its configuration", "Galera: configuration"),
-        ("Apache: PHP accepts its settings", "Apache: PHP settings, health page, resource agent"),
+        ("Apache: PHP accepts its settings", "Apache: each site's PHP-FPM and mail"),
         ("Cluster: Corosync accepts its configuration", "Cluster: configuration"),
         ("Galera: configuration", "Galera: a primary component exists"),
         ("Galera: a primary component exists", "Galera: state transfer account"),

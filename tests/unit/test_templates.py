@@ -189,7 +189,7 @@ def test_site_php_settings_take_the_per_request_file_locks_before_checking_for_a
     for text in rendered[template][NAMES[0]]:
         gates = [
             text.index(path)
-            for path in ("/run/webha/pages.gate", "/run/webha/pages.inside", "/run/webha/site.restoring")
+            for path in ("/run/webha/pages@main.gate", "/run/webha/pages@main.inside", "/run/webha/site.restoring")
         ]
         assert gates == sorted(gates)
 

@@ -14,7 +14,7 @@ from .stubs import NAMES, ROOT
 UNITS = [
     path
     for path in (ROOT / "templates").rglob("*.service.j2")
-    if "User=" not in path.read_text() and path.parent.name not in ("apache", "proxy")
+    if not re.search("User=|run_as", path.read_text()) and path.parent.name not in ("apache", "proxy")
 ]
 # These run inside Debian's own units and programs (mariadb.service, apt-daily-upgrade.service, apt) or, like upkeep, as
 # an administrator's command would. "release" runs in a transient unit, whose sandbox webha_node.site.fetch sets.

@@ -13,7 +13,6 @@ from webha.run.context import call_or_abort
 from webha.secrets import keys, status_page
 from webha.secrets.htpasswd import get_or_create_hash
 from webha.settings.schema import Settings
-from webha_node.web.account import APACHE_BIN_DIR
 
 
 def load_site_certificate(data: Settings) -> str | None:
@@ -47,7 +46,7 @@ def render_installer_passwords(data: Settings) -> list[File]:
 
 def render_failover_files(data: Settings) -> list[File]:
     """Return the resource agent, the health pages, and the drop-in with which systemd leaves Apache to Pacemaker."""
-    site_socket = build_site_php(data).fpm_socket if data.has_site_accounts else None
+    site_socket = build_site_php(data).fpm_socket
     return [
         File(RESOURCE_AGENT_PATH, render.render("apache/agent.sh.j2"), mode="755"),
         File(
@@ -65,13 +64,10 @@ def render_failover_files(data: Settings) -> list[File]:
 
 def list_unused_files(data: Settings) -> tuple[str, ...]:
     """Return the paths that belong to features that are off."""
+    has_login = bool(data.site_mail_user)
     return (
-        *(
-            (manifest.PREPEND_SCRIPT_PATH, manifest.SENDMAIL_PATH, manifest.DELIVERY_PATH)
-            if data.has_site_accounts
-            else ()
-        ),
-        *((f"{APACHE_BIN_DIR}/php",) if data.has_site_accounts else ()),
+        *manifest.FILES_OF_APACHES_ACCOUNT,
+        *(manifest.get_site_file(manifest.MAIL_PASSWORD_PATH, site.account) for site in data.sites if not has_login),
         *(() if data.php_repository else php_packages.REPOSITORY_FILES),
         *((manifest.SITE_CERTIFICATE_PATH,) if data.https == "off" else ()),
         *(site.get_path(manifest.INSTALLER_HTPASSWD_PATH) for site in data.sites if site.is_installer_closed),

@@ -51,7 +51,7 @@ def reload_fpm(debian: int) -> Commands:
 
 
 @operation()
-def create_state_folders(root: str, owner: str = "www-data") -> Commands:
+def create_state_folders(root: str, owner: str) -> Commands:
     """Create the directories for PHP sessions, temporary files and waiting mail on the volume.
 
     Does nothing while the volume holds no site.

@@ -130,7 +130,7 @@ def build_virtual_host(data: Settings, nodes: Sequence[Node], rules: str) -> Vir
         rules=add_auth_merging(translate_cache_exclusions(rules), webroot, site.app.uploads_url),
         has_asset_rules=re.search(r"(?im)\b(css|js|gz|gzip)\b|^\s*Include", rules) is not None,
         image_rules=htaccess.build_image_rules(site.app),
-        staging_users=add_label(manifest.STAGING_HTPASSWD_PATH, site.account.label) if site.staging_of else None,
+        staging_users=add_label(manifest.STAGING_HTPASSWD_PATH, site.name) if site.staging_of else None,
         status_page=live.STATUS_PAGE_PATH if data.status_page and is_first else None,
     )
 

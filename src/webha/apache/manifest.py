@@ -35,6 +35,14 @@ INSTALLER_HTPASSWD_PATH = "/etc/apache2/webha-installer.htpasswd"  # labelled wi
 MAIL_PASSWORD_PATH = "/etc/php/webha-mail-password"
 STAGING_HTPASSWD_PATH = "/etc/apache2/webha-staging.htpasswd"  # labelled with a site's name
 PHP_RUNTIME_DIR = "/run/webha-php"  # lock files of prepend.php and the page cache
+# A cluster of 0.7.0 has these if its only site ran as Apache's user.
+FILES_OF_APACHES_ACCOUNT = (
+    PREPEND_SCRIPT_PATH,
+    SENDMAIL_PATH,
+    DELIVERY_PATH,
+    MAIL_PASSWORD_PATH,
+    f"{APACHE_BIN_DIR}/php",
+)
 # /var/log/apache2 has the same mode and owner as in Debian's package
 TMPFILES_DIRS = {
     "/var/log/apache2": "0750 root adm",
@@ -43,7 +51,7 @@ TMPFILES_DIRS = {
 
 
 def get_site_file(path: str, account: Account) -> str:
-    """Return where a site keeps a file that is at ``path`` if there is only one site."""
+    """Return the account's own version of the file ``path``."""
     return f"{account.config_dir}/{path.rpartition('/')[2]}" if account.label else path
 
 
@@ -58,7 +66,7 @@ def get_fpm_unit(debian: int) -> str:
 
 
 def get_fpm_pools_path(debian: int) -> str:
-    """Return the path of the file with the site's and the health check's pools."""
+    """Return the path of the file with the health check's pool."""
     return f"/etc/php/{PHP_VERSIONS[debian]}/fpm/pool.d/webha.conf"
 
 
@@ -81,13 +89,10 @@ def build_apache_manifest(debian: int) -> Component:
             get_fpm_pools_path(debian),
             get_drop_in_path(get_fpm_unit(debian)),
             *php_packages.REPOSITORY_FILES,
+            *FILES_OF_APACHES_ACCOUNT,
             str(APACHE_BIN_DIR),
-            PREPEND_SCRIPT_PATH,
             str(writable.CONFIG_PATH),
-            SENDMAIL_PATH,
-            DELIVERY_PATH,
             INSTALLER_HTPASSWD_PATH,
-            MAIL_PASSWORD_PATH,
             str(OVERLOAD_MARKER),
             PHP_RUNTIME_DIR,
             SITE_CERTIFICATE_PATH,

@@ -50,10 +50,9 @@ class PageCache:
 
 def build_page_cache(data: Settings, seconds: int, rules: str) -> PageCache:
     """Return the site's page cache. ``rules`` is the text of apache_rules."""
-    label = data.site.account.label
     return PageCache(
         seconds=seconds,
-        suffix=f"-{label}" if label else "",
+        suffix=f"-{data.site_name}",
         declares_pages_public=bool(data.page_cache_public),
         has_header_rules=re.search(HEADER_RULE_PATTERN, rules) is not None,
         has_own_index="directoryindex" in rules.lower(),

@@ -1,7 +1,6 @@
 """Render PHP's settings, the PHP-FPM pools and the script that runs before each request."""
 
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Any
 
 from webha.apache import limits, manifest, page_cache, quiet
@@ -19,23 +18,21 @@ from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
 from webha_node.site.webroot import get_document_root
 from webha_node.system.sites import add_label
-from webha_node.web.account import APACHE_ACCOUNT, Account
+from webha_node.web.account import Account
+from webha_node.web.fpm import HEALTH_SOCKET
 
 # Limits for web requests that would break the installer, updates and drush.
 _WEB_ONLY_SETTINGS = ("memory_limit", "open_basedir", "disable_functions", "auto_prepend_file", "auto_append_file")
 
 
-def render_php_settings(data: Settings, debian: int) -> tuple[File, File]:
-    """Return the node's php.ini additions for web requests and for the command line.
-
-    They hold the site's settings, unless each site has an account and such files of its own.
-    """
-    web, cli = _render_ini_texts({} if data.has_site_accounts else _collect_ini_values(data))
+def render_php_settings(debian: int) -> tuple[File, File]:
+    """Return the additions to Debian's php.ini, for web requests and for the command line. Each site adds its own."""
+    web, cli = _render_ini_texts({})
     return File(manifest.get_php_ini_path(debian), web), File(manifest.get_cli_ini_path(debian), cli)
 
 
 def render_site_php_settings(data: Settings) -> tuple[File, File]:
-    """Return the php.ini additions of a site with its own account, for web requests and for the command line."""
+    """Return the php.ini additions of a site, for web requests and for the command line."""
     web, cli = _render_ini_texts(_collect_ini_values(data))
     folder, owner = data.site.account.config_dir, f"root:{data.site.account.user}"
     return File(f"{folder}/web/webha.ini", web, "640", owner), File(f"{folder}/cli/webha.ini", cli, "640", owner)
@@ -54,7 +51,7 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
     if values.get("open_basedir"):
         required_paths = (
             manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, site.account),
-            add_label(manifest.PHP_RUNTIME_DIR, site.account.label),
+            add_label(manifest.PHP_RUNTIME_DIR, site.name),
             f"{site.root}/{state_folders.STATE_DIR}",
         )
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
@@ -74,7 +71,7 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
     text = render.render(
         "apache/prepend.php.j2",
         php=php,
-        overload_marker=str(get_overload_marker(php.account.label)),
+        overload_marker=str(get_overload_marker(data.site_name)),
         queue=max(sizes.apache_processes * count_requests_per_process(data) * 9 // 10, sizes.php_workers + 32),
         workers=sizes.php_workers,
         overdue_seconds=limits.choose_overdue_seconds(data.php_settings),
@@ -94,24 +91,18 @@ def render_php_command(account: Account) -> File:
     return File(f"{account.bin_dir}/php", text, mode="755")
 
 
-def render_pools(data: Settings, sizes: Sizes, account: Account) -> str:
-    """Return the pools of the master for ``account``. With site accounts, Debian's master runs no site."""
-    return render.render(
-        "apache/fpm-pools.conf.j2",
-        php=replace(build_site_php(data), account=account),
-        has_site=account == data.site.account,
-        sizes=sizes,
-        has_check_pages=bool(data.shared_sites),
-    )
+def render_site_pools(data: Settings, sizes: Sizes) -> str:
+    """Return the configuration of the site's own PHP-FPM."""
+    return render.render("apache/site-fpm.conf.j2", php=build_site_php(data), sizes=sizes)
 
 
-def render_fpm_files(data: Settings, debian: int, sizes: Sizes) -> tuple[File, File]:
-    """Return the pools of Debian's PHP-FPM, and its systemd drop-in."""
-    pools = render_pools(data, sizes, APACHE_ACCOUNT)
+def render_fpm_files(data: Settings, debian: int) -> tuple[File, File]:
+    """Return the pool in which Debian's PHP-FPM runs the health pages, and its systemd drop-in."""
+    pools = render.render("apache/fpm-pools.conf.j2", socket=HEALTH_SOCKET, has_check_pages=bool(data.shared_sites))
     unit = render.render("apache/fpm.service.conf.j2", create_folders=build_tmpfiles_command(manifest.TMPFILES))
     return File(manifest.get_fpm_pools_path(debian), pools), File(get_drop_in_path(manifest.get_fpm_unit(debian)), unit)
 
 
-def render_versioned_php_files(data: Settings, debian: int, sizes: Sizes) -> tuple[File, ...]:
+def render_versioned_php_files(data: Settings, debian: int) -> tuple[File, ...]:
     """Return the files whose paths contain the PHP version, for an upgrade to this Debian release."""
-    return *render_php_settings(data, debian), *render_fpm_files(data, debian, sizes)
+    return *render_php_settings(debian), *render_fpm_files(data, debian)

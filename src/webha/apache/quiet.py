@@ -10,7 +10,7 @@ from webha.machine.operations import File
 from webha.settings.configured_site import ConfiguredSite
 from webha_node.site.mode import get_quiet_marker
 from webha_node.system.sites import add_label
-from webha_node.web.account import WEB_SERVER_UID, Account
+from webha_node.web.account import Account
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,7 @@ def render_quiet_files(site: ConfiguredSite) -> list[File]:
         "apache/block-outbound.sh.j2",
         block=block,
         marker=None if site.is_quiet else get_quiet_marker(site.root),
-        uid=site.uid if site.account.label else WEB_SERVER_UID,
+        uid=site.uid,
         networks=list(filter(None, networks.values())),
         names=[name for name, network in networks.items() if not network],
     )

@@ -1,4 +1,4 @@
-"""The files that a site needs on every node in order to run under an account of its own."""
+"""The files that a site needs on every node in order to run under its own account."""
 
 import json
 from dataclasses import asdict
@@ -65,7 +65,7 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         php.render_prepend_script(data, sizes),
         *(staging.render_staging_files(site) if site.staging_of else render_mail_files(read_mail_settings(data), data)),
         *quiet.render_quiet_files(site),
-        File(f"{folder}/fpm.conf", php.render_pools(data, sizes, site.account)),
+        File(f"{folder}/fpm.conf", php.render_site_pools(data, sizes)),
         File(f"{folder}/{fpm.LAUNCHER_FILE}", launcher, mode="755"),
         php.render_php_command(site.account),
         File(tmpfiles, directories),
@@ -89,7 +89,7 @@ def render_site_description(data: Settings) -> File:
 
 
 def build_site_part(name: str) -> Component:
-    """Return what the Apache step installs for a site with its own account. The account itself is not part of it."""
+    """Return what the Apache step installs for a site. Its account is not part of it."""
     apache_files = [
         f"/etc/apache2/{kind}-{state}/{add_label(file, name)}.conf"
         for kind, file in (("sites", "webha"), ("conf", manifest.PROTECTION_CONF))

@@ -16,7 +16,7 @@ from webha_node.web.account import Account
 class SitePhp:
     """A site's PHP: its account, unit, sockets and limits.
 
-    PHP runs in Debian's PHP-FPM, or in one of the site's own account. HAProxy can stand between Apache and either.
+    Each site has a PHP-FPM of its own. HAProxy can stand between Apache and PHP-FPM.
     """
 
     account: Account
@@ -49,7 +49,6 @@ class SitePhp:
 
     @property
     def own_unit(self) -> str:
-        """The PHP-FPM unit of a site that has its own account."""
         return add_label(fpm.SITE_UNIT, self.account.label)
 
     @property

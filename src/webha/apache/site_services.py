@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from pyinfra.context import host
 
-from webha.apache.facts import Webroot
+from webha.apache.facts import SERVER_CONF, Webroot
 from webha.ground import probe, shell
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
@@ -24,6 +24,7 @@ from webha_node.web.account import SITE_USER_PREFIX, WEB_SERVER_USER, Account
 
 # Before this version, an expression in a .htaccess could read any file that Apache can (CVE-2026-24072).
 MIN_APACHE_VERSION = (2, 4, 67)
+_FIRST_USER = Account(FIRST_SITE).user
 _ACCOUNT_COMMENT = "pyinfra-webha site"
 _UNREADABLE = "cannot read the sites' accounts and services: check 'getent passwd' and systemctl on this node"
 _UNIT = add_label(fpm.SITE_UNIT, "NAME")
@@ -45,6 +46,7 @@ class SiteServiceState(JsonSerializable):
     groups: Mapping[str, int]
     site_accounts: tuple[str, ...]  # the sites for which this project has made an account
     is_first_site_in_web_group: bool
+    is_apache_in_site_group: bool  # in that of the first site
     due: Mapping[str, str]  # "restart" or "reload", by site
     apache_version: tuple[int, ...]
 
@@ -67,14 +69,15 @@ class SiteServices(Probe[SiteServiceState]):
 
     def answer(self, answers: probe.Answers) -> SiteServiceState:
         users, groups = ([line.split(":") for line in answers[query].lines] for query in ("users", "groups"))
-        web_group = next((members.split(",") for name, _, members in groups if name == WEB_SERVER_USER), [])
+        memberships = {(user, group) for group, _, members in groups for user in members.split(",")}
         return SiteServiceState(
             users={name: int(uid) for name, uid, _ in users},
             groups={name: int(gid) for name, gid, _ in groups},
             site_accounts=tuple(
                 name.removeprefix(SITE_USER_PREFIX) for name, _, note in users if note == _ACCOUNT_COMMENT
             ),
-            is_first_site_in_web_group=Account(FIRST_SITE).user in web_group,
+            is_first_site_in_web_group=(_FIRST_USER, WEB_SERVER_USER) in memberships,
+            is_apache_in_site_group=(WEB_SERVER_USER, _FIRST_USER) in memberships,
             due={words[0]: words[1] for words in map(str.split, answers["due"].lines) if words[1:]},
             apache_version=tuple(map(int, re.findall(r"\d+", answers["apache"].text)[:3])),
         )
@@ -83,7 +86,7 @@ class SiteServices(Probe[SiteServiceState]):
 def find_account_problems(state: SiteServiceState, uids: Mapping[str, int]) -> list[str]:
     """Return why the node cannot give the sites in ``uids`` accounts with these IDs."""
     problems = []
-    if () < state.apache_version < MIN_APACHE_VERSION:
+    if len(uids) > 1 and () < state.apache_version < MIN_APACHE_VERSION:
         found, needed = (".".join(map(str, version)) for version in (state.apache_version, MIN_APACHE_VERSION))
         problems.append(
             f"Apache {found} lets one site's .htaccess read another's files, and further_sites needs {needed}: run "
@@ -161,6 +164,22 @@ def leave_web_group() -> Commands:
     yield shell.build_script(
         'touch "$1"; gpasswd -d "$2" "$3"', f"{account.config_dir}/fpm.conf", account.user, WEB_SERVER_USER
     )
+
+
+@operation()
+def apache_in_site_group(*, present: bool) -> Commands:
+    """Let Apache read the first site's files with a mode such as 0640, or end that. It takes effect with a reload.
+
+    Apache can then also read the site's settings, so no other site may be able to give it rules.
+
+    + present: whether Apache's user is a member of the first site's group
+    """
+    if read_or_refuse(SiteServices, _UNREADABLE).is_apache_in_site_group == present:
+        host.noop("Apache has the right groups")
+    else:
+        # The changed file makes reload_apache replace the workers, even in a later run.
+        script = f'touch -c /etc/apache2/conf-available/{SERVER_CONF}.conf; gpasswd "$@"'
+        yield shell.build_script(script, "-a" if present else "-d", WEB_SERVER_USER, _FIRST_USER)
 
 
 @operation()

@@ -30,12 +30,12 @@ def find_removals(nodes: Mapping[str, WebNode | None], data: Settings) -> Remova
         raise ValueError(f"cannot read Apache's configuration on {', '.join(unknown)}; run {TaskHint('status')}")
     known = [node for node in nodes.values() if node is not None]
     node_counts = Counter(site for node in known for site in node.sites)
-    if node_counts and not data.has_site_accounts:
-        raise ValueError(
-            f"further_sites is None, but the sites on this cluster ({', '.join(sorted(node_counts))}) have accounts "
-            "of their own: put the setting back, or set further_sites = {} to serve only the first site"
-        )
     sites = tuple(sorted(node_counts.keys() - data.by_site.keys()))
+    if sites and data.further_sites is None:
+        raise ValueError(
+            f"further_sites is not set, but this cluster also serves {', '.join(sites)}: put the setting back, or set "
+            "further_sites = {} to serve only the first site"
+        )
     deployed_count = sum(node.is_deployed for node in known)
     return Removals(
         sites=sites,
@@ -73,7 +73,7 @@ def require_site_services(data: Settings) -> None:
     for name, node in survey.query_all_nodes(WebConfiguration()).items():
         if node is None or not node.is_deployed:  # without Apache, the node serves nothing that could break
             continue
-        if data.has_site_accounts and site not in node.sites:
+        if site not in node.sites:
             problems.append(f"{name}: the site {site} has no account and PHP-FPM yet: {advice}")
         elif data.object_cache and site not in node.cached_sites:
             problems.append(f"{name}: the site {site} has no object cache yet: {advice}")

@@ -80,6 +80,7 @@ def render_server_configuration(data: Settings, sizes: Sizes) -> dict[str, str]:
     """Return the server-wide configuration files by name. A further site has only its protection."""
     server = render.render(
         "apache/webha-server.conf.j2",
+        has_several_sites=data.has_several_sites,
         sizes=sizes,
         php=build_site_php(data),
         threads_per_process=THREADS_PER_PROCESS,

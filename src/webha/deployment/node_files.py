@@ -15,6 +15,7 @@ from webha.ground.manifest import NODE_ARCHIVE
 from webha.ground.scripts import load_script
 from webha.programs.archive import VERSION_PREFIX
 from webha_node.backup.record import DEPLOYMENT_DIR
+from webha_node.system.sites import CONFIG_DIR, FIRST_SITE
 
 RECORD_PATHS = tuple(f"{DEPLOYMENT_DIR}/{name}" for name in record.FILE_NAMES)
 WRITE_SCRIPT = load_script("deployment/write_files", FOLDER=DEPLOYMENT_DIR)
@@ -24,10 +25,12 @@ _SKIP_WITHOUT_ROOT = '[ "$(id -u)" = 0 ] || exit 0'
 _VERSION_COMMAND = (
     f"[ ! -r {NODE_ARCHIVE} ] || sed -n '3{{s/^{VERSION_PREFIX}//p;q}}' {NODE_ARCHIVE} | grep . || echo 0"
 )
+_NO_ACCOUNT = "no-account"
 # 0.7.0 names its PHP handler and its .htaccess mode in this file, and has a marker while it switches the handler.
 _REMOVED_MODES_COMMAND = (
     "grep -shE '^# (php_handler = mod_php|htaccess = access)$' /etc/apache2/conf-available/webha-server.conf; "
-    "[ ! -e /var/lib/webha/php-switch ] || echo switching"
+    "[ ! -e /var/lib/webha/php-switch ] || echo switching; "
+    f"[ ! -e /etc/apache2/sites-available/webha.conf ] || [ -d {CONFIG_DIR}/{FIRST_SITE} ] || echo {_NO_ACCOUNT}"
 )
 
 
@@ -39,6 +42,7 @@ class NodeDeployment:
     version: str
     backup_target: str
     has_removed_mode: bool = False
+    lacks_site_account: bool = False  # the site still runs as Apache's user, which the next deploy changes
 
 
 def _build_print_command(paths: Iterable[str]) -> str:
@@ -81,7 +85,8 @@ def parse_deployment(output: str) -> NodeDeployment:
         record=stored and migrations.migrate_record(stored),
         version=answers["program version"].text.strip(),
         backup_target=target,
-        has_removed_mode=bool(answers["removed modes"].lines),
+        has_removed_mode=bool(set(answers["removed modes"].lines) - {_NO_ACCOUNT}),
+        lacks_site_account=_NO_ACCOUNT in answers["removed modes"].lines,
     )
 
 

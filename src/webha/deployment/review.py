@@ -109,6 +109,12 @@ def require_deployed_nodes(deployments: Mapping[str, NodeDeployment], scope: Sco
     refuse_run(*(f"{name} is a new machine: add it with {TaskHint('replace', node=name)}" for name in bare), *advice)
 
 
+def require_site_account(deployments: Mapping[str, NodeDeployment]) -> None:
+    """Refuse a command that would configure the site for an account that a cluster of 0.7.0 may not have yet."""
+    if names := [name for name, deployment in deployments.items() if deployment.lacks_site_account]:
+        refuse_run(f"on {', '.join(names)}, the site still runs as Apache's user: run {TaskHint('deploy')} first")
+
+
 def use_deployed_values(comparison: Comparison, paths: list[str]) -> flat.Values:
     """Put the deployed values of ``paths`` in place of the folder's, and return all values of the run."""
     effective = flat.replace_values(comparison.folder, comparison.record.values, paths)

@@ -206,6 +206,8 @@ class _RecordKeeper:
                 refuse_run(self.version_problem)
             context.get_run().keeps_programs = True
             logger.info("The nodes keep their programs, because %s.", self.version_problem)
+        if self.scope and not self.scope.is_emergency and self.scope.inputs != ("*",):  # a reset works in any state
+            review.require_site_account(self.deployments)
         if self.record and self.scope:
             targets = [deployment.backup_target for deployment in self.deployments.values()]
             self.changing_paths = review.review_command(self.comparison.include_progress(), self.scope, targets)

@@ -24,7 +24,7 @@ class SiteLimits:
 
 def choose_site_limits(data: Settings, sizes: Sizes) -> SiteLimits:
     """Return the limits of the site that ``data`` describes. ``sizes`` are those of the whole node."""
-    if len(data.by_site) == 1:
+    if not data.has_several_sites:
         return SiteLimits()
     # ImageMagick starts a thread for each core.
     tasks = _SPARE_TASKS + sizes.site_workers[data.site_name] * (_TASKS_PER_WORKER + sizes.cores)

@@ -84,8 +84,7 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
     workers = data.php_workers or max(
         _MIN_WORKERS, min(free_mb // _WORKER_MB, _WORKERS_PER_CORE * node.cores, _MAX_WORKERS)
     )
-    has_several_sites = len(data.by_site) > 1
-    if has_several_sites:
+    if data.has_several_sites:
         capacity = (free_mb - _SITE_MB * (len(data.by_site) - 1)) // _WORKER_MB
         shortage = f"a node with {node.ram_mb} MB of memory"
         workers = sum(_share_workers(data, capacity, _WORKERS_PER_CORE * node.cores, shortage, "add memory").values())
@@ -93,7 +92,7 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
     configured = data.galera_max_connections or AUTO
     connections = max(_DEFAULT_CONNECTIONS, workers + 50) if isinstance(configured, str) else configured
     free_connections, shares = connections - _RESERVED_CONNECTIONS, {}
-    if has_several_sites:
+    if data.has_several_sites:
         shortage, remedy = "MariaDB's limit on connections", "raise galera_max_connections"
         shares = _share_workers(data, min(workers, free_connections), _WORKERS_PER_CORE * node.cores, shortage, remedy)
         for name, settings in data.by_site.items():
@@ -105,7 +104,7 @@ def choose_sizes(node: Resources, data: Settings) -> Sizes:
 
     threads = data.apache_threads or max(THREADS_PER_PROCESS * min(max(2, node.cores), 8), 4 * workers)
     threads = ceil(threads / THREADS_PER_PROCESS) * THREADS_PER_PROCESS
-    sites_mb = free_mb + _SITE_MB + sum(caches.values()) if has_several_sites else 0
+    sites_mb = free_mb + _SITE_MB + sum(caches.values()) if data.has_several_sites else 0
     return Sizes(str(pool), connections, workers, threads, shares, caches, node.cores, sites_mb)
 
 

@@ -41,13 +41,13 @@ _CLIENTS = {
 
 
 def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool = False) -> File:
-    """Return the unit of a site's cache. ``is_shared`` admits the PHP proxy to the cache of a site's own account."""
+    """Return the unit of a site's cache. ``is_shared`` admits the PHP proxy."""
     text = render.render(
         "object_cache/webha-cache.service.j2",
         site=site.name,
         user=site.account.user,
         is_shared=is_shared,
-        slice=site.account.label and site.account.slice,
+        slice=site.account.slice,
         runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
         megabytes=megabytes,

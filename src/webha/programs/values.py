@@ -41,7 +41,7 @@ def build_program_files(nodes: Iterable[Node]) -> list[File]:
     settings = context.get_settings()
     has_acme = settings.https == "acme"
     is_enabled = {"backup": settings.repository is not None, "acme": has_acme, "acme-renewal": has_acme}
-    is_enabled["copy"] = settings.has_site_accounts or is_enabled["backup"]  # it also runs a replacing import
+    is_enabled["copy"] = settings.further_sites is not None or is_enabled["backup"]  # it also runs a replacing import
     for program, values in _build_values({node.name: node.address for node in nodes}).items():
         if is_enabled.get(program, True) or program in deployed:
             content[program] = vars(values) | select_valid_values(type(values), deployed.get(program, {}))

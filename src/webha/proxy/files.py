@@ -77,7 +77,7 @@ def describe_site(data: Settings, sizes: Sizes, peer_count: int) -> ProxiedSite:
         name=data.site_name,
         user=data.site.account.user,
         socket=proxy.get_socket_path(data.site_name),
-        fpm_socket=fpm.get_socket_path(data.site.account.label),
+        fpm_socket=fpm.get_socket_path(data.site_name),
         is_shared=data.render_on_all_nodes,
         services=list_services(data),
         check_page=PurePosixPath(manifest.get_check_page(data.site_name)).name,
@@ -159,7 +159,7 @@ def render_check_page(data: Settings) -> File:
         report_seconds=readiness.MAX_REPORT_AGE_SECONDS,
         ready_score=attributes.MAX_READY_SCORE,
         complete_marker=str(COMPLETE_MARKER_PATH),
-        fpm_socket=fpm.get_socket_path(data.site.account.label),
+        fpm_socket=fpm.get_socket_path(data.site_name),
         active_address=data.active_address,
     )
     return File(manifest.get_check_page(data.site_name), text)

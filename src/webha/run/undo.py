@@ -14,7 +14,7 @@ def add_undo_note(action: str, task: str, site: str, options: Mapping[str, str],
     overrides = arguments.get_raw_cli_data().keys() & VALIDATORS.keys() if task == "restore" else set()
     hint = TaskHint(
         task,
-        site=site if settings.has_site_accounts else "",
+        site=site if settings.has_several_sites else "",
         **options,
         confirm=settings.cluster_name if confirm else "",
     ).line

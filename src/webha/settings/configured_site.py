@@ -50,7 +50,8 @@ class ConfiguredSite(Site):
     admin: str
     admin_mail: str
     account: Account
-    uid: int  # of the account, if it is the site's own
+    uid: int  # of the account
+    label: str  # the name in messages and hints; empty for a cluster's only site
     staging_of: str | None
     staging_allow: Sequence[str]
     php_version: str | None = None  # None for Debian's
@@ -66,12 +67,12 @@ class ConfiguredSite(Site):
 
     def name_step(self, subject: str) -> str:
         """Return the beginning of an operation's name, with the site's name if there are several."""
-        return f"{subject} ({self.name})" if self.account.label else subject
+        return f"{subject} ({self.label})" if self.label else subject
 
     @property
     def message_prefix(self) -> str:
         """The beginning of a message about this site; empty if the cluster has only one."""
-        return f"site {self.name}: " if self.account.label else ""
+        return f"site {self.label}: " if self.label else ""
 
     @property
     def is_from_git(self) -> bool:

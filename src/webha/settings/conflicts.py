@@ -53,7 +53,7 @@ def _find_staging_conflicts(settings: Settings) -> list[str]:
 
 
 def _find_conflicts_between_sites(settings: Settings) -> list[str]:
-    if not settings.has_site_accounts:
+    if not settings.has_several_sites:
         return []
     problems = [
         f"further_sites needs {key} = True, because any site's code could otherwise connect to {subject} as a node"

@@ -135,9 +135,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
         return [settings.site for settings in self.by_site.values()]
 
     @property
-    def has_site_accounts(self) -> bool:
-        """True if each site runs under its own Unix account, with its own PHP-FPM."""
-        return self.further_sites is not None
+    def has_several_sites(self) -> bool:
+        return len(self.by_site) > 1
 
     @property
     def cached_sites(self) -> list[Settings]:
@@ -224,7 +223,8 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
             title=self.site_title,
             admin=self.site_admin,
             admin_mail=self.site_admin_mail,
-            account=Account(self.site_name if self.has_site_accounts else ""),
+            account=Account(self.site_name),
+            label=self.site_name if self.has_several_sites else "",
             uid=self.site_uid or _FIRST_UID + crc32(self.site_name.encode()) % _UID_COUNT,
             staging_of=self.staging_of,
             staging_allow=self.staging_allow,

@@ -91,7 +91,7 @@ class ServiceSettings:
     ] = []
 
     # The PHP version of the site's pages, cron and tools, such as "8.5". None: use Debian's version. Any other version
-    # needs php_repository, and further_sites, which can be {}. See docs/php.md.
+    # needs php_repository. See docs/php.md.
     php_version: Annotated[
         types.PhpVersion | None, Setting("apache packages drupal", Trait.SHARED | Trait.INHERITED)
     ] = None

@@ -201,13 +201,12 @@ class SiteSettings:
 
     # Additional sites and staging copies, as a dictionary from each site's name to its settings. An entry contains
     # settings such as server_name and site_source. The site that you configure outside further_sites is named "main".
-    # If further_sites is set, each site runs under its own Unix account. See docs/several-sites.md.
+    # See docs/several-sites.md.
     further_sites: Annotated[
         types.FurtherSites | None, Setting("apache hosts firewall packages drupal backups watch programs", Trait.SECRET)
     ] = None
 
-    # The ID of the site's Unix user and group. Used only if further_sites is set. None: calculate an ID between 50000
-    # and 59999 from the site's name.
+    # The ID of the site's Unix user and group. None: calculate an ID between 50000 and 59999 from the site's name.
     site_uid: Annotated[
         Annotated[int, accept_number(100, 60000)] | None, Setting("apache firewall", Trait.PER_SITE)
     ] = None

@@ -169,7 +169,7 @@ def _add_language_note(site: ConfiguredSite, release: Release) -> None:
         return
     names = find_application_root(Path(release.archive).expanduser(), site.app).names
     if not site.staging_of and not any(name.endswith(f"/languages/{site.language}.mo") for name in names):
-        command = TaskHint("patch", site=site.account.label, add_language=site.language)
+        command = TaskHint("patch", site=site.label, add_language=site.language)
         summary.add_final_note(
             f"{site.message_prefix}the code has no translation {site.language}, so the site is in English for now: run "
             f"{command.line}. Without internet access, see docs/plugins.md, Add a language"
@@ -213,8 +213,9 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
         "hash_salt": context.call_or_abort(get_or_create_secret, site.get_secret_name("drupal_hash_salt")),
         "trusted_hosts": build_trusted_host_patterns(data.list_site_hosts(nodes), site.trusted_hosts),
         "trusted_proxies": list(map(str, parse_networks(data.http_proxies))),
-        "twig_cache": add_label(TWIG_CACHE, site.account.label),
+        "twig_cache": add_label(TWIG_CACHE, site.name),
         "cache_socket": object_cache.get_socket_path(site.name) if data.object_cache else None,
+        "site_label": site.label,
         "is_staging": site.staging_of is not None,
         "is_quiet": site.is_quiet,
         "temporary": f"{site.root}/{TEMPORARY_DIR}",
@@ -234,12 +235,10 @@ def build_installation_arguments(data: Settings, nodes: Iterable[Node], password
     }
     return {
         **site.storage,
-        "settings": settings_files.render_site_settings(site.app, site.root, variables, account=site.account),
-        "closed_settings": settings_files.render_site_settings(
-            site.app, site.root, variables, closed=True, account=site.account
-        ),
-        "values": settings_files.render_cluster_settings(site.app, site.root, variables, account=site.account),
-        "looked_for": settings_files.render_optional_files(site.app, site.root, site.account),
+        "settings": settings_files.render_site_settings(site.app, site.root, variables),
+        "closed_settings": settings_files.render_site_settings(site.app, site.root, variables, closed=True),
+        "values": settings_files.render_cluster_settings(site.app, site.root, variables),
+        "looked_for": settings_files.render_optional_files(site.app, site.root),
         "installer": site.get_path(get_installer_path(site.app)),
         "account": site.account,
         "configuration": json.dumps(installer_input),

@@ -1,7 +1,7 @@
 """Operations that close a site's folders on the volume to other sites.
 
-When a cluster gets further sites, the first site's files pass from Apache's user to the site's own. For that time the
-new user is in Apache's group, so that the old and the new PHP workers can both work.
+In 0.7.0, a cluster's only site ran as Apache's user. While its files pass to the site's own account, the new user
+is in Apache's group, so that the old and the new PHP workers can both work.
 """
 
 from functools import partial
@@ -13,7 +13,7 @@ from webha.machine.facts import Directories
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.node_progress import call_with_progress
-from webha.run.remote import NodeRunner, run_or_refuse
+from webha.run.remote import NodeRunner, build_program_call, run_or_refuse
 from webha_node import protocol
 from webha_node.site.apps import APPS
 from webha_node.site.ownership import list_inner_fences
@@ -39,25 +39,38 @@ def _list_first_site_folders(root: str, app: str) -> tuple[str, ...]:
 
 
 @operation()
-def begin_handover(root: str, app: str, *, shares_files: bool) -> Commands:
+def begin_handover(root: str, app: str, prepend_script: str) -> Commands:
     """Let the first site's new user work with files that still belong to Apache's user.
 
     Does nothing if the volume has no site, or if the handover is complete.
 
     + root: mount point of the volume
     + app: name of the application
-    + shares_files: true on one node, which makes the site's directories writable for Apache's group
+    + prepend_script: the script that the old workers run before each request
     """
-    folders = _list_open_folders(_list_first_site_folders(root, app), _FIRST_USER)
-    if not folders:
+    if _list_open_folders(_list_first_site_folders(root, app), _FIRST_USER):
+        yield shell.build_command("usermod", "-aG", WEB_SERVER_USER, _FIRST_USER)
+        # From now on, the old workers create files that the new ones can change.
+        script = '[ ! -f "$1" ] || sed -i "s/^namespace Webha;$/& umask(0002);/" "$1"'
+        yield shell.build_script(script, prepend_script)
+    else:
         host.noop("no file of the first site awaits its new owner")
-        return
-    yield shell.build_command("usermod", "-aG", WEB_SERVER_USER, _FIRST_USER)
-    if shares_files:  # not as root, which the site's symlinks could lead elsewhere
-        find = (
-            f'find "$@" -type d -user {WEB_SERVER_USER} ! -perm -g=rwx ! -perm {FENCE_MODE:o} -exec chmod g+rwx {{}} +'
-        )
-        yield shell.build_script(f"cd /; runuser -u {WEB_SERVER_USER} -- {find} 2>/dev/null || :", *folders)
+
+
+@operation()
+def share_files(root: str, app: str, *, is_apache_leaving: bool) -> Commands:
+    """Keep the first site's uploads and PHP sessions usable when its user changes, or Apache leaves its group.
+
+    Run this on one node only.
+
+    + root: mount point of the volume
+    + app: name of the application
+    + is_apache_leaving: true if Apache is about to leave the site's group
+    """
+    if is_apache_leaving or _list_open_folders(_list_first_site_folders(root, app), _FIRST_USER):
+        yield build_program_call(protocol.ShareFiles(app), root)
+    else:
+        host.noop("no file of the first site awaits its new owner")
 
 
 @operation()

@@ -28,9 +28,9 @@ from webha.site.state import (
 )
 from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.system.hints import TaskHint
-from webha_node.system.sites import get_further_name
+from webha_node.system.sites import FIRST_SITE, get_further_name
 from webha_node.system.sql import hash_native_password
-from webha_node.web.account import APACHE_ACCOUNT, Account
+from webha_node.web.account import Account
 
 _IDENTIFIER_PATTERN = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,31}")
 
@@ -164,21 +164,7 @@ def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Comma
         yield shell.build_script('mkdir -p "$1"; chown "$2:$2" "$1"; chmod 2775 "$1"', path, owner)
 
 
-@operation()
-def template_cache(path: str) -> Commands:
-    """Ensure that this node has the directory for Drupal's compiled templates.
-
-    The directory is created from its tmpfiles.d entry. Does nothing if it exists with the right owner and mode.
-
-    + path: path of the directory
-    """
-    state = read_or_refuse(Directories, f"cannot read the state of {path}: run {TaskHint('status')}", paths=(path,))
-    if state[path] != "750 www-data:www-data":
-        yield shell.build_command("systemd-tmpfiles", "--create", "/etc/tmpfiles.d/webha-drupal.conf")
-    else:
-        host.noop(f"{path} is as it should be")
-
-
+_FIRST_ACCOUNT = Account(FIRST_SITE)
 _INSTALL_SCRIPT = f'run_sql() {{ {SQL_COMMAND} "$1"; }}\n' + load_script(
     "site/install_site",
     INSTALLING=INSTALLING_TABLE,
@@ -202,7 +188,7 @@ def site(
     install: bool,
     confirm: str | None = None,
     looked_for: Sequence[File] = (),
-    account: Account = APACHE_ACCOUNT,
+    account: Account = _FIRST_ACCOUNT,
 ) -> Commands:
     """Manage the site's settings.php and optionally install the site. Run this on one node only.
 

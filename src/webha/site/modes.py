@@ -114,7 +114,7 @@ def report_quiet_site(where: ConfiguredSite) -> Commands:
 def _describe_way_to_live(mode: Mode, site: ConfiguredSite) -> str:
     if mode.quiet == QUIET_BY_SETTING:
         return f"To make it live, remove site_quiet and run {TaskHint('deploy')}"
-    return f"Once the original has stopped, make this one live: {TaskHint('live', site=site.account.label)}"
+    return f"Once the original has stopped, make this one live: {TaskHint('live', site=site.label)}"
 
 
 def prepare_arrival(step: str, data: Settings, nodes: list[str], event: Event = Event.IMPORT) -> None:

@@ -14,8 +14,6 @@ from webha.site.manifest import (
     MAIL_SERVICE,
     MAIL_TIMER,
     RESTORING_MARKER,
-    TMPFILES,
-    TWIG_CACHE,
     get_cron_script_path,
     get_installer_path,
 )
@@ -29,10 +27,10 @@ from webha_node.site.mode import get_quiet_marker
 from webha_node.site.state_folders import REPLACEMENT_MARKER, TEMPORARY_DIR
 from webha_node.site.tools import DATABASE_PASSWORD_PATH
 from webha_node.site.updates import report, script
-from webha_node.system.sites import add_label, get_site_path
+from webha_node.system.sites import add_label, get_site_name, get_site_path
 from webha_node.upkeep.drain import DRAIN_PID_FILE
 from webha_node.web import sandbox
-from webha_node.web.account import APACHE_ACCOUNT, Account
+from webha_node.web.account import Account
 
 # Such a salt takes precedence over those in the owner's settings files, even if a restore brings them back.
 OVERRIDING_SALT_PREFIX = "override-"
@@ -54,7 +52,6 @@ def render_app_scripts(
     minutes: int | None,
     url: str,
     *,
-    account: Account = APACHE_ACCOUNT,
     update_check: CheckUpdates | None = None,
     is_quiet: bool = False,
 ) -> list[File]:
@@ -74,10 +71,9 @@ def render_app_scripts(
             *render_update_script(app, root),
             File(cron_script, render.render(f"{app.family}/cron.php.j2", root=root, url=url, core=app.core_dir)),
         ]
-    if app is DRUPAL and not account.label:
-        files.append(File(TMPFILES, render.render("drupal/tmpfiles.conf.j2", twig_cache=TWIG_CACHE)))
     if minutes is None:
         return files
+    account = Account(get_site_name(root))
     service = render.render(
         "drupal/webha-cron.service.j2",
         vip=vip,
@@ -86,7 +82,7 @@ def render_app_scripts(
         temporary=f"{root}/{TEMPORARY_DIR}",
         script=cron_script,
         needs=f"{root}/index.php" if app.program else cron_script,
-        run_as=" ".join(account.switch_user) if account.label else None,
+        run_as=" ".join(account.switch_user),
         account=account,
         sandbox=sandbox,
         is_quiet=is_quiet,
@@ -103,7 +99,7 @@ def render_app_scripts(
 
 def render_mail_units(site: ConfiguredSite, sendmail: str) -> list[File]:
     """Return the units with which the active node sends the site's waiting mail."""
-    run_as = " ".join(site.account.switch_user) if site.account.label else None
+    run_as = " ".join(site.account.switch_user)
     variables = {"vip": site.vip, "run_as": run_as, "account": site.account, "sandbox": sandbox, "sendmail": sendmail}
     return [
         File(f"{UNIT_DIR}/{site.get_path(MAIL_SERVICE)}", render.render("drupal/webha-mail.service.j2", **variables)),
@@ -124,30 +120,26 @@ def build_password_file(password: str, root: str = "") -> File:
     return File(path, f"# {MANAGED_HEADER} (tasks/drupal.py).\n{password}\n", mode="600")
 
 
-def render_site_settings(
-    app: App, root: str, variables: Mapping[str, Any], closed: bool = False, account: Account = APACHE_ACCOUNT
-) -> File:
+def render_site_settings(app: App, root: str, variables: Mapping[str, Any], closed: bool = False) -> File:
     """Return the site's settings file.
 
     With ``closed``, return the variant that answers every request with 503 during the installation.
     """
     template = _SETTINGS_TEMPLATES.get(app.family, "php/webha.php.j2")
-    text = render.render(template, app=app.name, closed=closed, **_complete_variables(variables, root, account))
-    return _build_secret_file(f"{root}/{app.settings}", text, account)
+    text = render.render(template, app=app.name, closed=closed, **_complete_variables(variables, root))
+    return _build_secret_file(f"{root}/{app.settings}", text, root)
 
 
-def render_cluster_settings(
-    app: App, root: str, variables: Mapping[str, Any], account: Account = APACHE_ACCOUNT
-) -> File | None:
+def render_cluster_settings(app: App, root: str, variables: Mapping[str, Any]) -> File | None:
     """Return the file for a foreign settings.php to include, or None if the application is not Drupal."""
     if app is not DRUPAL:
         return None
     folder = app.settings.rpartition("/")[0]
-    text = render.render("drupal/settings.webha.php.j2", **_complete_variables(variables, root, account))
-    return _build_secret_file(f"{root}/{join_docroot_path(folder, CLUSTER_SETTINGS_FILE)}", text, account)
+    text = render.render("drupal/settings.webha.php.j2", **_complete_variables(variables, root))
+    return _build_secret_file(f"{root}/{join_docroot_path(folder, CLUSTER_SETTINGS_FILE)}", text, root)
 
 
-def render_optional_files(app: App, root: str, account: Account = APACHE_ACCOUNT) -> tuple[File, ...]:
+def render_optional_files(app: App, root: str) -> tuple[File, ...]:
     """Return the optional files that Drupal looks up on every request.
 
     On the volume, a lookup costs less if the file exists (docs/decisions/0005-docroot.md).
@@ -157,12 +149,12 @@ def render_optional_files(app: App, root: str, account: Account = APACHE_ACCOUNT
     local_settings = f"{root}/{join_docroot_path(app.settings.rpartition('/')[0], 'settings.local.php')}"
     return (
         File(f"{root}/{app.shared}/sites.php", render.render("drupal/sites.php.j2")),
-        _build_secret_file(local_settings, render.render("drupal/settings.local.php.j2"), account),
+        _build_secret_file(local_settings, render.render("drupal/settings.local.php.j2"), root),
     )
 
 
-def _complete_variables(variables: Mapping[str, Any], root: str, account: Account) -> dict[str, Any]:
-    gates = [add_label(path, account.label) for path in GATE_PATHS]
+def _complete_variables(variables: Mapping[str, Any], root: str) -> dict[str, Any]:
+    gates = [add_label(path, get_site_name(root)) for path in GATE_PATHS]
     return {
         "restoring": get_site_path(RESTORING_MARKER, root),
         "replacing": f"{root}/{REPLACEMENT_MARKER}",
@@ -170,12 +162,12 @@ def _complete_variables(variables: Mapping[str, Any], root: str, account: Accoun
         "is_staging": False,
         "is_quiet": False,
         "quiet_marker": str(get_quiet_marker(root)),
-        "site_label": account.label,
+        "site_label": "",
         "cache_socket": None,
         "overrides_salts": str(variables.get("hash_salt")).startswith(OVERRIDING_SALT_PREFIX),
         **variables,
     }
 
 
-def _build_secret_file(path: str, text: str, account: Account) -> File:
-    return File(path, text, mode="440", owner=f"root:{account.user}")
+def _build_secret_file(path: str, text: str, root: str) -> File:
+    return File(path, text, mode="440", owner=f"root:{Account(get_site_name(root)).user}")

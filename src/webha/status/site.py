@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
 from webha.apache import folder_guards
-from webha.ground.php_versions import PHP_VERSIONS
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_interruption, find_site_problems
@@ -96,10 +95,7 @@ def _describe_php_versions(statuses: Mapping[str, NodeStatus], expected: Expecte
     """Return the site's PHP version, or each version with its nodes if they differ."""
     nodes_by_version: dict[str, list[str]] = {}
     for name, status in statuses.items():
-        version = status.apache.running_php.get(expected.data.site_name)
-        if not version and not expected.data.has_site_accounts and status.machine and status.machine.release:
-            version = PHP_VERSIONS.get(status.machine.release)
-        if version:
+        if version := status.apache.running_php.get(expected.data.site_name):
             nodes_by_version.setdefault(f"PHP {version}", []).append(name)
     if len(nodes_by_version) == 1:
         return list(nodes_by_version)

@@ -25,7 +25,7 @@ def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
             render_cache_unit(
                 cached.site,
                 sizes.object_cache_mb[cached.site_name],
-                is_shared=cached.render_on_all_nodes and data.has_site_accounts,
+                is_shared=cached.render_on_all_nodes,
             )
             for cached in data.cached_sites
         ],

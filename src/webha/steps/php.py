@@ -1,9 +1,8 @@
-"""Start Debian's PHP-FPM, and with further sites one for each site, before and after Apache turns to them."""
+"""Start a PHP-FPM for each site, and Debian's for the health pages, before and after Apache turns to them."""
 
 from pyinfra.context import host
 
 from webha.apache import files, fpm, limits, manifest, php, quiet, site_services, staging
-from webha.apache.mail import render_mail_files
 from webha.apache.operations import reload_apache
 from webha.apache.site_files import render_site_files, render_sites_slice
 from webha.apache.tier import Removals
@@ -34,57 +33,24 @@ def start_php(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> 
             refuse_run(*(settings.site.message_prefix + problem for problem in problems))
     if context.is_first_node() and (warning := limits.upload_limit_warning(data.php_settings)):
         summary.add_deploy_note(warning)
-    web_php_ini, cli_php_ini = php.render_php_settings(data, debian)
     mail = context.call_or_abort(read_mail_settings, data)
     if warning := describe_sender_problem(mail):
         summary.add_deploy_note(warning)
 
-    validation.validate_config(
-        name="Apache: PHP accepts its settings", file=web_php_ini, trial=build_php_validator(debian)
-    )
-
     # The operations below call the node programs, so those must be of this version.
     install_programs("Apache", context.load_inventory_nodes())
 
-    if data.has_site_accounts:
-        _start_site_services(data, removals, sizes, debian)
-    else:
-        _try_settings(data, web_php_ini)
-
-        fpm.create_state_folders(
-            name="Apache: sessions folder on the volume", root=data.site.root, _if=context.is_first_node
-        )
-
-        machine.managed_files(
-            name="Apache: PHP settings, health page, resource agent",
-            files=[
-                *render_mail_files(mail, data),
-                *quiet.render_quiet_files(data.site),
-                web_php_ini,
-                cli_php_ini,
-                php.render_php_command(APACHE_ACCOUNT),
-                php.render_prepend_script(data, sizes),
-                *files.render_failover_files(data),
-            ],
-        )
-
-        _block_outbound_connections()
+    _start_site_services(data, removals, sizes, debian)
 
     if passwords := files.render_installer_passwords(data):
         machine.managed_files(name="Apache: password of the web installer", files=passwords)
-
-    if not data.site_mail_user:
-        machine.remove_managed_files(name="Apache: unused mail password removed", paths=(manifest.MAIL_PASSWORD_PATH,))
-
-    if not data.has_site_accounts:
-        _run_debian_fpm(data, sizes, debian)
 
 
 def _try_settings(data: Settings, file: machine.File) -> None:
     php_reload.try_php_settings(
         name=f"{data.site.name_step('Apache')}: pages work with PHP's settings",
         file=file,
-        label=data.site.account.label,
+        label=data.site_name,
         nodes=context.list_run_names(),
         check_paths=list_check_paths(data),
         _if=context.is_first_node,
@@ -98,7 +64,7 @@ def _block_outbound_connections() -> None:
         machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
 
 
-def remove_unused_blocks(data: Settings) -> None:
+def remove_unused_blocks() -> None:
     """Add the operations that let the sites call out again which are no longer staging or quiet."""
     for settings in context.iterate_sites():
         site, step = settings.site, settings.site.name_step("Apache")
@@ -107,8 +73,7 @@ def remove_unused_blocks(data: Settings) -> None:
         if site.staging_of:
             remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
 
-    if data.has_site_accounts:
-        remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
+    remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
 
 
 def remove_unused_files(data: Settings) -> None:
@@ -116,9 +81,9 @@ def remove_unused_files(data: Settings) -> None:
     machine.remove_managed_files(name="Apache: unused files removed", paths=files.list_unused_files(data))
 
 
-def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
-    """Add the operations that make Debian's PHP-FPM run this project's pools."""
-    pools, drop_in = php.render_fpm_files(data, debian, sizes)
+def _run_debian_fpm(data: Settings, debian: int) -> None:
+    """Add the operations that make Debian's PHP-FPM run the health pages."""
+    pools, drop_in = php.render_fpm_files(data, debian)
     validation.validate_config(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian))
 
     machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
@@ -133,7 +98,8 @@ def _run_debian_fpm(data: Settings, sizes: Sizes, debian: int) -> None:
 def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> None:
     """Add the operations that start each site's PHP-FPM, and that take removed sites off the node."""
     uids = {site.name: site.uid for site in data.sites}
-    preflight.require_site_in_releases(data)
+    if data.has_several_sites:
+        preflight.require_site_in_releases(data)
     survey.run_preflight_check(
         lambda states: [
             f"{node}: {problem}"
@@ -149,7 +115,7 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
         name="Apache: first site's new account reaches its files",
         root=data.volume_mount,
         app=data.site.app.name,
-        shares_files=context.is_first_node(),
+        prepend_script=manifest.PREPEND_SCRIPT_PATH,
     )
 
     for name in host.loop(removals.sites):  # type: ignore[no-untyped-call]
@@ -172,7 +138,7 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
     for settings in context.iterate_sites():
         site_files += context.call_or_abort(render_site_files, settings, sizes)
         validation.validate_config(
-            name=f"Apache ({settings.site_name}): PHP accepts its settings",
+            name=f"{settings.site.name_step('Apache')}: PHP accepts its settings",
             file=php.render_site_php_settings(settings)[0],
             trial=build_php_validator(debian, settings.php_version),
         )
@@ -198,8 +164,22 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
 
     machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
 
+    services = survey.query_all_nodes(site_services.SiteServices()).values()
+    # As late as possible, because the site goes on creating sessions until Apache turns to its own PHP-FPM.
+    fences.share_files(
+        name="Apache: first site's uploads and sessions stay usable",
+        root=data.volume_mount,
+        app=data.site.app.name,
+        is_apache_leaving=data.has_several_sites and any(state and state.is_apache_in_site_group for state in services),
+        _if=context.is_first_node,
+    )
 
-def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
+    site_services.apache_in_site_group(
+        name="Apache: in the first site's group only while that is the only site", present=not data.has_several_sites
+    )
+
+
+def finish_site_services(data: Settings, debian: int) -> None:
     """Add the operations that follow once Apache sends each site's requests to its own PHP-FPM."""
     fences.fence_first_site(
         name="Apache: first site's files belong to its account",
@@ -211,16 +191,12 @@ def finish_site_services(data: Settings, sizes: Sizes, debian: int) -> None:
     site_services.leave_web_group(name="Apache: first site has only its own group")
 
     # Until now, Debian's PHP-FPM had to remain able to serve the first site. It keeps the health page.
-    machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(data, debian))
+    machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(debian))
 
-    _run_debian_fpm(data, sizes, debian)
+    _run_debian_fpm(data, debian)
 
     php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads at last", labels=list(data.by_site))
 
     site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
 
     reload_apache(name="Apache: no change is pending", health_port=data.health_port)
-
-    if not data.site_mail_user:
-        paths = [manifest.get_site_file(manifest.MAIL_PASSWORD_PATH, site.account) for site in data.sites]
-        machine.remove_managed_files(name="Apache: the sites' unused mail passwords removed", paths=paths)

@@ -6,7 +6,6 @@ from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine import operations as machine
 from webha.machine.repository import repository, require_key_file
 from webha.run import context, summary, survey
-from webha.run.refusal import refuse_run
 from webha.settings.schema import Settings
 from webha.site.update_commands import list_check_paths
 from webha.upkeep import php_switch
@@ -16,11 +15,6 @@ def install_php_packages(step: str, data: Settings) -> None:
     """Add the operations for php_repository, php_version and php_extensions. They follow Debian's packages."""
     debian = context.get_debian_release()
     default = PHP_VERSIONS[debian]
-    if data.php_version not in (None, default) and not data.has_site_accounts:
-        refuse_run(
-            f"php_version is {data.php_version}, but Debian {debian} has PHP {default}. Another version needs a "
-            "PHP-FPM and an account of the site's own: also set further_sites = {} (docs/php.md)"
-        )
     for warning in php_packages.find_package_list_warnings(data):
         summary.add_final_note(warning)
 

@@ -20,11 +20,9 @@ from webha.site.manifest import (
     HEALTH_ACCOUNT,
     MAIL_SERVICE,
     MAIL_TIMER,
-    TWIG_CACHE,
     build_cron_part,
 )
 from webha_node.protocol import CheckUpdates
-from webha_node.site.apps import DRUPAL
 
 
 def register_site(data: Settings) -> None:
@@ -41,21 +39,19 @@ def register_site(data: Settings) -> None:
 
 
 def limit_database_account(data: Settings) -> None:
-    """Add the operation that gives one of several sites its share of the connections. The largest node decides."""
-    if data.has_site_accounts:
-        machines = filter(None, survey.query_all_nodes(NodeResources()).values())
-        limits = [
-            choose_site_limits(data, context.call_or_abort(choose_sizes, node, context.get_settings()))
-            for node in machines
-        ]
+    """Add the operation that gives a site its share of the connections. The largest node decides."""
+    machines = filter(None, survey.query_all_nodes(NodeResources()).values())
+    limits = [
+        choose_site_limits(data, context.call_or_abort(choose_sizes, node, context.get_settings())) for node in machines
+    ]
 
-        account_limits(
-            name=f"{data.site.name_step(data.site.app.title)}: share of the database connections",
-            database=data.site.database,
-            user=data.site.user,
-            connections=max((limit.database_connections for limit in limits), default=0),
-            _if=context.is_first_node,
-        )
+    account_limits(
+        name=f"{data.site.name_step(data.site.app.title)}: share of the database connections",
+        database=data.site.database,
+        user=data.site.user,
+        connections=max((limit.database_connections for limit in limits), default=0),
+        _if=context.is_first_node,
+    )
 
 
 def create_writable_folders(data: Settings) -> None:
@@ -79,7 +75,7 @@ def create_writable_folders(data: Settings) -> None:
 
 
 def install_scripts(data: Settings) -> None:
-    """Add the operations that install the application's scripts and cron units, and Drupal's template cache."""
+    """Add the operations that install the application's scripts and cron units."""
     site, app = data.site, data.site.app
     step = site.name_step(app.title)
     update_check = None
@@ -94,14 +90,10 @@ def install_scripts(data: Settings) -> None:
             data.active_address,
             None if site.staging_of else site.cron_minutes,
             site.url,
-            account=site.account,
             update_check=update_check,
             is_quiet=site.is_quiet,
         ),
     )
-
-    if app is DRUPAL and not data.has_site_accounts:
-        installation.template_cache(name=f"{step}: local template cache", path=TWIG_CACHE)
 
 
 def separate_from_other_sites(data: Settings) -> None:
@@ -111,7 +103,7 @@ def separate_from_other_sites(data: Settings) -> None:
 
     if site.further_name:
         local_release(name=f"{step}: code on each node's disk", root=site.root)
-    elif data.has_site_accounts:
+    else:
         fences.fence_first_site(
             name=f"{step}: closed to other sites", root=site.root, app=app.name, _if=context.is_first_node
         )

@@ -45,7 +45,7 @@ def _describe_login(site: ConfiguredSite) -> str:
 
 
 def _describe_imported_login(site: ConfiguredSite) -> str:
-    command = TaskHint("import_site", site=site.name if site.account.label else "")
+    command = TaskHint("import_site", site=site.label)
     return f"with the site's own accounts (if it is still empty, run {command})"
 
 

@@ -23,6 +23,7 @@ from typing import Any
 from webha_node import protocol
 from webha_node.gluster import healing
 from webha_node.site import (
+    apps,
     change,
     code_repair,
     drush_runner,
@@ -236,6 +237,12 @@ def print_identical_settings(application: Application, other: str) -> None:
     print("\n".join(own_settings.list_identical_files(application.root, other_root)))
 
 
+def share_files(application: Application, app: str) -> None:
+    ownership.publish_uploads(application.root, application.root, apps.APPS[app])
+    ownership.share_writable_files(application.root, apps.APPS[app])
+    ownership.share_sessions(application.root)
+
+
 def hand_over_files(application: Application) -> None:
     ownership.hand_over_files(application.root)
 
@@ -351,6 +358,7 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.DownloadUpdates: downloads.download_updates,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
+    protocol.ShareFiles: share_files,
     protocol.HandOverFiles: hand_over_files,
     protocol.SetSiteClosed: processes.set_site_closed,
     protocol.SetMode: set_mode,

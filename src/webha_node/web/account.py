@@ -1,4 +1,4 @@
-"""The Unix account under which a site's code runs: Apache's own, or one per site if there are several."""
+"""The Unix account under which a site's code runs."""
 
 import os
 import pwd
@@ -31,7 +31,7 @@ class Account:
 
     @property
     def config_dir(self) -> Path:
-        """The directory with the configuration of a site that has an account of its own."""
+        """The directory with the configuration of the site."""
         return sites.CONFIG_DIR / self.label
 
     @property
@@ -41,7 +41,7 @@ class Account:
 
     @property
     def php_version_file(self) -> Path:
-        """The file that names the PHP version of a site with its own account. Without it, the site has Debian's."""
+        """The file that names the PHP version of the site. Without it, the site has Debian's."""
         return self.config_dir / "php-version"
 
     def build_search_path(self) -> str:
@@ -54,7 +54,7 @@ class Account:
 
     @property
     def slice(self) -> str:
-        """The unit that limits all processes of a site that has an account of its own. A dash would nest it."""
+        """The unit that limits all processes of the site. A dash would nest it."""
         return SITES_SLICE.replace(".", f"-{self.label.replace('-', '_')}.")
 
     @property
@@ -85,8 +85,12 @@ class Account:
 APACHE_ACCOUNT = Account()
 
 
+def is_apache_in_group(gid: int) -> bool:
+    return gid in os.getgrouplist(WEB_SERVER_USER, WEB_SERVER_UID)
+
+
 def find_account(root: str | Path) -> Account:
-    """Return the account of the site in the folder ``root``. Only the first site may lack one of its own."""
+    """Return the account of the site in the folder ``root``, or Apache's until a cluster of 0.7.0 is deployed."""
     own = Account(sites.get_site_name(root))
     try:
         pwd.getpwnam(own.user)

@@ -17,7 +17,7 @@ from webha_node.system.sites import add_label
 from webha_node.web.processes import read_parent_pid
 
 SOCKET, HEALTH_SOCKET = "/run/php/webha.sock", "/run/php/webha-health.sock"
-SITE_UNIT = "webha-php.service"  # labelled with a site's name, if each site has its own master
+SITE_UNIT = "webha-php.service"  # labelled with a site's name
 SITE_PID_FILE = "/run/php/webha.pid"  # labelled too
 LAUNCHER_FILE = "php-fpm"  # in a site's configuration directory
 HEALTH_PAGE = "/usr/local/lib/webha/health/index.php"

@@ -1,4 +1,4 @@
-"""The launcher of a site's code on a cluster with several sites: ``node.pyz sandbox SLICE MODE COMMAND...``.
+"""The launcher of a site's code: ``node.pyz sandbox SLICE MODE COMMAND...``.
 
 It applies the limits and restrictions that ``templates/site/sandbox.part`` gives to the site's units. Each stage
 replaces the process, so the command keeps its caller's streams, terminal and signals, which a service would not.

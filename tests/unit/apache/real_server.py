@@ -3,6 +3,7 @@
 import http.client
 import os
 import pwd
+import re
 import shutil
 import socket
 import ssl
@@ -21,7 +22,6 @@ import pytest
 from webha.apache.manifest import (
     HEALTH_DIR,
     PHP_RUNTIME_DIR,
-    PREPEND_SCRIPT_PATH,
     SITE_CERTIFICATE_PATH,
     STATUS_HTPASSWD_PATH,
 )
@@ -35,7 +35,8 @@ from webha_node.monitor.page import live
 from webha_node.site.closure import get_local_marker
 from webha_node.site.webroot import get_document_root
 from webha_node.system.vip import HANDOVER_MARKER_PATH
-from webha_node.web.fpm import HEALTH_SOCKET, SOCKET
+from webha_node.web.account import Account
+from webha_node.web.fpm import HEALTH_SOCKET, get_socket_path
 
 from ..prepared import SECRETS, prepare
 
@@ -45,6 +46,8 @@ needs_apache = pytest.mark.skipif(
     reason="needs Debian's packages apache2 and php-fpm, and root",
 )
 WWW_DATA = pwd.getpwnam("www-data")
+ACCOUNT, SOCKET = Account("main"), get_socket_path("main")
+PREPEND_SCRIPT_PATH, SITE_RUNTIME_DIR = f"{ACCOUNT.config_dir}/prepend.php", f"{PHP_RUNTIME_DIR}@main"
 VOLUME, BRICK = "/var/www/html/drupal", "/gluster"
 _DEBIAN_DEFAULT_MODULES = (
     "authz_core",
@@ -130,7 +133,9 @@ class Server:
         loaded = "\n".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so" for name in names)
         parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
         self.write("/apache2.conf", _MAIN_CONFIG.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
-        pools = rendered["apache/fpm-pools.conf.j2"]
+        # One master runs the site's pool and that of the health pages, as a user that this machine has.
+        site_pool = re.search(r"(?s)\[webha\]\n.*?\n\n", rendered["apache/site-fpm.conf.j2"])[0]
+        pools = rendered["apache/fpm-pools.conf.j2"] + site_pool.replace(ACCOUNT.user, "www-data")
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
@@ -236,8 +241,9 @@ def _write_files(server: Server) -> None:
     os.chown(htpasswd, 0, WWW_DATA.pw_gid)
     htpasswd.chmod(0o640)
     Path(f"{server.folder}{SOCKET}").parent.mkdir(parents=True)
-    Path(f"{server.folder}{PHP_RUNTIME_DIR}").mkdir()
-    os.chown(f"{server.folder}{PHP_RUNTIME_DIR}", WWW_DATA.pw_uid, WWW_DATA.pw_gid)
+    for path in (PHP_RUNTIME_DIR, SITE_RUNTIME_DIR):
+        Path(f"{server.folder}{path}").mkdir()
+        os.chown(f"{server.folder}{path}", WWW_DATA.pw_uid, WWW_DATA.pw_gid)
     request = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
     )

@@ -10,7 +10,7 @@ import pytest
 from tests.mail_server import PASSWORD, USER, run_mail_server
 from webha.alerts.channels import render_channels_file
 from webha.apache.mail import render_mail_files
-from webha.apache.manifest import DELIVERY_PATH, MAIL_PASSWORD_PATH
+from webha.apache.manifest import MAIL_PASSWORD_PATH, get_site_file
 from webha.apache.quiet import get_block
 from webha.secrets import credentials
 from webha.secrets.mail import MailSettings, describe_sender_problem, read_mail_settings
@@ -43,11 +43,11 @@ class Mailer:
         self.folder, data = folder, Settings(settings)
         self.home, self.quiet_marker = folder / "home", folder / "quiet"
         paths = {
-            MAIL_PASSWORD_PATH: f"{folder}/webha-mail-password",
+            get_site_file(MAIL_PASSWORD_PATH, data.site.account): f"{folder}/webha-mail-password",
             f"{data.site.root}/{MAIL_DIR}": self.home,
             get_quiet_marker(data.site.root): self.quiet_marker,
             get_block(data.site).sendmail: "true",
-            f"PATH={os.path.dirname(DELIVERY_PATH)}": f"PATH={folder}",  # noqa: PTH120 (a node's path)
+            f"PATH={data.site.account.config_dir}": f"PATH={folder}",
             "/usr/sbin/sendmail": f"{folder}/missing",
             "file=system": f"file={trust_file}",
         }
@@ -166,7 +166,10 @@ def test_warning_is_shown_if_a_mail_relay_is_configured_without_a_sender_address
 
 def test_php_uses_the_queue_also_without_a_relay():
     rendered = prepare("tasks/apache.py").rendered
-    assert {"sendmail_path" in text for _, name, _, text in rendered if name.endswith(".ini.j2")} == {True}
+    assert {name for _, name, _, text in rendered if "sendmail_path =" in text} == {
+        "apache/php.ini.j2",
+        "apache/commands.ini.j2",
+    }
 
 
 @pytest.mark.parametrize("port", [None, 9], ids=["no relay", "relay is down"])

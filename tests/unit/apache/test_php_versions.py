@@ -52,9 +52,7 @@ def test_further_sites_have_the_clusters_version_and_staging_has_that_of_its_ori
     assert versions == {"main": "8.5", "blog": "8.3", "copy": "8.3", "shop": "8.5", "old": None}
 
 
-def test_other_version_for_a_site_without_its_own_account_is_refused_with_the_remedy():
-    with pytest.raises(PyinfraError, match=r"(?s)nothing was changed.*also set further_sites = \{\}"):
-        prepare("deploy.py", php_version="8.5")
+def test_debians_own_version_needs_no_further_packages():
     assert not list_php_installs(php_version="8.4")
 
 

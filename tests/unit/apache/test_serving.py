@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from webha.apache.manifest import HEALTH_DIR
-from webha_node.monitor.watch.checks import OVERLOAD_MARKER
+from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.system.commands import wait_until
 from webha_node.web import fpm
 from webha_node.web.apache import CACHE_BYPASS_COOKIE
@@ -64,7 +64,7 @@ def test_php_overload_answers_503_while_static_files_and_health_checks_are_serve
     assert labels == {("10", "overloaded")}
     assert any("Service Unavailable" in body for _, body, _ in responses), "Apache's own 503"
     assert server.ask("/visitor.php")[0] == 200
-    assert Path(f"{server.folder}{OVERLOAD_MARKER}").exists()
+    assert Path(f"{server.folder}{get_overload_marker('main')}").exists()
 
 
 def test_x_forwarded_for_is_accepted_only_from_a_trusted_proxy(server):

@@ -11,7 +11,13 @@ from ..prepared import DEPLOYED_WEB_TIER, FURTHER_SITES, NO_WEB_TIER, prepare
 @pytest.mark.parametrize(
     ("settings", "message", "before", "started"),
     [
-        ({"object_cache": True}, "main has no object cache yet", {}, {"caches": "main"}),
+        (
+            {"object_cache": True},
+            "main has no object cache yet",
+            {"sites": "main"},
+            {"sites": "main", "caches": "main"},
+        ),
+        ({}, "main has no account and PHP-FPM yet", {}, {"sites": "main"}),
         (
             {"further_sites": FURTHER_SITES},
             "blog has no account and PHP-FPM yet",

@@ -97,6 +97,8 @@ def extract_structure(template: str, text: str) -> list[str]:
         "tmpfiles.conf.j2": _parse_tmpfiles,
         ".service.conf.j2": _parse_unit,
         ".service.j2": _parse_unit,
+        ".slice.j2": _parse_unit,
+        "sessions.conf.j2": _parse_unit,
         ".timer.j2": _parse_unit,
         ".mount.j2": _parse_unit,
         ".conf.j2": _parse_apache,

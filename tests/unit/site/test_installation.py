@@ -144,7 +144,8 @@ def install_site(site_state, file=ABSENT, install=True, confirm=None):
 def test_site_is_installed_with_temporary_settings_and_no_password_on_the_command_line():
     outcome = install_site(build_site_state())
     assert len(outcome.texts) == 3
-    assert "webha drupal /lib/install.php /usr/local/lib/webha/bin setpriv --reuid=www-data " in outcome.texts[1]
+    assert "webha drupal /lib/install.php /etc/webha/sites/main/bin " in outcome.texts[1]
+    assert " setpriv --reuid=webha-main " in outcome.texts[1]
     assert json.loads(outcome.stdin.split("\n")[1]) == {"password": PASSWORD}
     assert outcome.stdin.split("\n")[0] != outcome.stdin.split("\n")[2]
     assert PASSWORD not in outcome.text
@@ -246,12 +247,6 @@ def test_writable_directories_are_fixed_only_if_missing_or_with_wrong_owner_or_m
     assert [text.split()[-2] for text in outcome.texts] == ["/b", "/c"]
     assert execute_operation(drupal.writable_directories, ["/a"], facts={Directories: {"/a": expected}}).idle
     assert execute_operation(drupal.writable_directories, ["/a"], facts={Directories: None}).refused
-
-
-def test_template_cache_directory_is_created_only_if_missing():
-    assert execute_operation(drupal.template_cache, "/c", facts={Directories: {"/c": "750 www-data:www-data"}}).idle
-    assert "systemd-tmpfiles" in execute_operation(drupal.template_cache, "/c", facts={Directories: {"/c": None}}).text
-    assert execute_operation(drupal.template_cache, "/c", facts={Directories: None}).refused
 
 
 @pytest.mark.parametrize(

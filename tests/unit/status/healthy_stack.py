@@ -113,6 +113,7 @@ def build_healthy_nodes():
             heal=0,
             bricks=BRICKS,
             health="ready",
+            running_php={"main": "8.4"},
             page=PageResponse(200, "hacloud"),
             secure=PageResponse(200, "hacloud"),
             certificate=CERTIFICATE,

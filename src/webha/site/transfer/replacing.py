@@ -148,7 +148,7 @@ def _format_command(data: Settings) -> str:
     paths = {name: getattr(data, name) for name in ("database", "files", "private")}
     return TaskHint(
         "import_site",
-        site=data.site.account.label,
+        site=data.site.label,
         replace=True,
         **{name: str(expand_path(path)) for name, path in paths.items() if path},
         confirm=data.cluster_name,
