@@ -36,7 +36,7 @@ def try_php_settings(file: File, label: str, nodes: Iterable[str], check_paths: 
     A passive node tries them in a PHP-FPM of their own. Does nothing if nothing is new, or if the site does not run.
 
     + file: the site's php.ini additions, before they are installed
-    + label: the name of the site if it has an account of its own, and otherwise an empty string
+    + label: the name of the site
     + nodes: names of all nodes in the cluster
     + check_paths: the pages to check
     """

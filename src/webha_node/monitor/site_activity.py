@@ -30,7 +30,7 @@ def find_problems(volume: str, brick: str, codes: Container[str]) -> list[Proble
 
 def _check_sites(volume: str, brick: str) -> Iterator[Problem]:
     modes = mode.read_local_modes()
-    for name in sorted(folder.name for folder in sites.CONFIG_DIR.glob("*")) or [sites.FIRST_SITE]:
+    for name in sites.list_sites_if_several() or [sites.FIRST_SITE]:
         if (sites.CONFIG_DIR / name / LOGIN_FILE).exists():  # a staging site
             continue
         if reason := modes.get(name, mode.Mode()).quiet:
@@ -49,7 +49,7 @@ def _describe_quiet_site(root: str, reason: str) -> Problem:
     if reason == mode.QUIET_BY_SETTING:
         text, command = f"{text}. To go live, remove site_quiet", TaskHint("deploy").line
     else:
-        command = TaskHint("live", site=name if sites.CONFIG_DIR.joinpath(name).exists() else "").line
+        command = TaskHint("live", site=name if sites.list_sites_if_several() else "").line
     if count_visitors(sites.get_site_path(ACCESS_LOG, root)) >= MIN_VISITORS:
         return create_problem("site-quiet-visited", f"although it has visitors, {text}", command, name)
     return create_problem("site-quiet", text, command, name)

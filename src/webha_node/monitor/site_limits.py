@@ -35,7 +35,7 @@ _FULL_ACCOUNTS_QUERY = (
 
 
 def find_problems(volume: str, brick: str, cluster: str) -> Iterator[Problem]:
-    names = sorted(folder.name for folder in sites.CONFIG_DIR.glob("*"))
+    names = sites.list_sites_if_several()
     for key in _list_recent_events(names) if names else ():
         name, _, resource = key.partition("/")
         text = f"the site {name} has used all of its {resource}"

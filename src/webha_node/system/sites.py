@@ -45,3 +45,9 @@ def add_label(path: AnyPath, label: str) -> AnyPath:
 def get_site_path(path: AnyPath, root: str | Path) -> AnyPath:
     """Return what corresponds to the first site's ``path`` for the site in the folder ``root``."""
     return add_label(path, get_further_name(root))
+
+
+def list_sites_if_several() -> list[str]:
+    """Return the names of this node's sites, or none if it has only one: that has no limits, and needs no name."""
+    names = sorted(folder.name for folder in CONFIG_DIR.glob("*"))
+    return names if len(names) > 1 else []

@@ -132,8 +132,8 @@ def _measure_missing_space(root: str, last_point: Mapping[str, int]) -> int | No
     return None if is_job_running else missing
 
 
-def is_overloaded(now: float, label: str = "") -> bool:
-    """Return True if the site with this account label recently turned a visitor away; ``now`` is the Unix time."""
+def is_overloaded(now: float, label: str = sites.FIRST_SITE) -> bool:
+    """Return True if the site with this name recently turned a visitor away; ``now`` is the Unix time."""
     try:
         return now - get_overload_marker(label).stat().st_mtime < OVERLOAD_SECONDS
     except OSError:
@@ -146,7 +146,7 @@ def get_overload_marker(label: str) -> Path:
 
 def list_overloaded_sites(now: float) -> tuple[str, ...]:
     """Return the overloaded sites of a cluster that has several."""
-    return tuple(folder.name for folder in sorted(sites.CONFIG_DIR.glob("*")) if is_overloaded(now, folder.name))
+    return tuple(name for name in sites.list_sites_if_several() if is_overloaded(now, name))
 
 
 def find_failing_sites(active_address: str) -> Iterator[Problem]:
