@@ -137,13 +137,14 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
     site_files = [render_sites_slice(data, sizes)]
     for settings in context.iterate_sites():
         site_files += context.call_or_abort(render_site_files, settings, sizes)
+        web_ini, _ = php.render_site_php_settings(settings)
         validation.validate_config(
             name=f"{settings.site.name_step('Apache')}: PHP accepts its settings",
-            file=php.render_site_php_settings(settings)[0],
+            file=web_ini,
             trial=build_php_validator(debian, settings.php_version),
         )
 
-        _try_settings(settings, php.render_site_php_settings(settings)[0])
+        _try_settings(settings, web_ini)
 
     machine.managed_files(name="Apache: each site's PHP-FPM and mail", files=site_files)
 
