@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -83,6 +83,23 @@ def lab(*arguments: str, timeout: float = 300, check: bool = True) -> str:
     )  # fmt: skip
     assert not check or result.returncode == 0, f"script/lab {' '.join(arguments)}: {result.stdout}{result.stderr}"
     return result.stdout
+
+
+def run_on_hub(
+    command: Sequence[str], folder: Path, environment: Mapping[str, str], timeout: float = 1200
+) -> subprocess.CompletedProcess[str]:
+    """Run a command where the control machine is, without input. Its errors are part of ``stdout``."""
+    return subprocess.run(
+        network.build_hub_command(*command),
+        cwd=folder,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=scale_timeout(timeout),
+        check=False,
+    )
 
 
 def start(*arguments: str, inventory: str = "inventory.py", **environment: str) -> subprocess.Popen[str]:

@@ -8,11 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, network
-from lab.patience import scale_timeout
+from lab import access
 from tests.faults.restore_points import TARGET
 from tests.lab import standin
-from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, disable_update_checks, lab, on, page
+from tests.lab.nodes import ADDRESSES, DOCROOT, ROOT, VIP, disable_update_checks, lab, on, page, run_on_hub
 from tests.lab.states import Machines
 
 pytestmark = [pytest.mark.needs("bare"), pytest.mark.any_release, pytest.mark.long]
@@ -28,17 +27,8 @@ class Installation:
     folder: Path
 
     def run(self, *arguments: str, exit_code: int = 0) -> str:
-        result = subprocess.run(
-            network.build_hub_command(str(self.program), *arguments),
-            cwd=self.folder,
-            env={key: value for key, value in access.build_environment().items() if key != "PYTHONPATH"},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=scale_timeout(1200),
-            check=False,
-        )
+        environment = {key: value for key, value in access.build_environment().items() if key != "PYTHONPATH"}
+        result = run_on_hub((str(self.program), *arguments), self.folder, environment)
         print(f"$ webha {' '.join(arguments)}\n{result.stdout}")
         assert result.returncode == exit_code, result.stdout
         assert "Traceback" not in result.stdout

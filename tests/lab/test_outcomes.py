@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, network, topology
-from lab.patience import scale_timeout
+from lab import access, topology
 from tests.lab import nodes
+from tests.lab.nodes import run_on_hub
 from webha.ground.manifest import NODE_ARCHIVE
 
 pytestmark = pytest.mark.needs("deployed")
@@ -19,17 +19,7 @@ pytestmark = pytest.mark.needs("deployed")
 def run_webha(command: str, *arguments: str, **environment: str) -> tuple[int, str]:
     """Return the exit code and the last line of a ``webha`` command."""
     command_line = (sys.executable, "-P", "-m", "webha", command, *topology.list_data_arguments(), *arguments)
-    result = subprocess.run(
-        network.build_hub_command(*command_line),
-        cwd=nodes.ROOT,
-        env=access.build_environment() | environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=scale_timeout(120),
-        check=False,
-    )
+    result = run_on_hub(command_line, nodes.ROOT, access.build_environment() | environment, timeout=120)
     print(result.stdout)
     assert "Traceback" not in result.stdout
     return result.returncode, result.stdout.strip().splitlines()[-1].strip()

@@ -6,8 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, network, visitor
-from lab.patience import scale_timeout
+from lab import access, visitor
 from tests.faults.site import Site, install_page
 from tests.lab.client import Client
 from tests.lab.nodes import (
@@ -19,6 +18,7 @@ from tests.lab.nodes import (
     disable_update_checks,
     lab,
     on,
+    run_on_hub,
     wait_for_healthy_cluster,
 )
 from tests.lab.states import Machines
@@ -49,17 +49,8 @@ def last_release(tmp_path: Path) -> Path:
 
 
 def run_webha(folder: Path, *arguments: str, package: Path | None = None, exit_code: int = 0) -> str:
-    result = subprocess.run(
-        network.build_hub_command(sys.executable, "-P", "-m", "webha", *arguments),
-        cwd=folder,
-        env=access.build_environment() | ({"PYTHONPATH": str(package)} if package else {}),
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=scale_timeout(1200),
-        check=False,
-    )
+    environment = access.build_environment() | ({"PYTHONPATH": str(package)} if package else {})
+    result = run_on_hub((sys.executable, "-P", "-m", "webha", *arguments), folder, environment)
     assert result.returncode == exit_code, result.stdout[-6000:]
     return " ".join(result.stdout.split())
 

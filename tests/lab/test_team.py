@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import subprocess
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -10,11 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from lab import access, network
-from lab.patience import scale_timeout
+from lab import access
 from tests.faults.restore_points import TARGET
 from tests.lab import nodes
-from tests.lab.nodes import ADDRESSES, ROOT, everywhere, on
+from tests.lab.nodes import ADDRESSES, ROOT, everywhere, on, run_on_hub
 from tests.lab.states import Machines
 from tests.lab.test_several_sites import HOSTS, PAGES, read_site, read_words, request
 from tests.portable import build_portable_environment
@@ -27,17 +25,8 @@ WEBHOOK = "http://127.0.0.1:9/s3cret"
 def run_webha(folder: Path, *arguments: str, exit_code: int = 0) -> str:
     variables = [f"{name}={value}" for name, value in build_portable_environment(folder.with_name("bin")).items()]
     folder.mkdir(exist_ok=True)
-    result = subprocess.run(
-        network.build_hub_command("env", *variables, sys.executable, "-m", "webha", *arguments),
-        cwd=folder,
-        env=access.build_environment(),
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=scale_timeout(1200),
-        check=False,
-    )
+    command = ("env", *variables, sys.executable, "-m", "webha", *arguments)
+    result = run_on_hub(command, folder, access.build_environment())
     print(f"$ webha {' '.join(arguments)}\n{result.stdout}")
     assert (result.returncode, "Traceback" in result.stdout) == (exit_code, False), result.stdout
     return result.stdout
