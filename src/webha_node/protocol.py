@@ -199,6 +199,10 @@ class ShareFiles(SiteRequest, verb="share"):
     app: str
 
 
+class ShareNewSessions(SiteRequest, verb="share-sessions"):
+    """Do the same for each new session, until the handover is complete."""
+
+
 class HandOverFiles(SiteRequest, verb="hand-over"):
     """Give the first site's files to its own user."""
 

@@ -17,7 +17,7 @@ from webha_node.acme.dns_check import CHALLENGE_DIR
 from webha_node.acme.program import LOCAL_BUNDLE_PATH
 from webha_node.gluster.verification import COMPLETE_MARKER_PATH
 from webha_node.monitor.page import live
-from webha_node.site import htaccess
+from webha_node.site import htaccess, writable
 from webha_node.site.apps import App
 from webha_node.site.brick_root import (
     BRICK_ROOT_SUFFIX,
@@ -69,6 +69,7 @@ class Folders:
     closed_marker: Path
     writable_folders: Sequence[str]
     writable_pattern: str
+    served_pattern: str  # the same without the private folders
     mount_reason: str  # the part of apache_rules that keeps Apache from reading uploads in the brick root, or ""
 
     complete_marker: ClassVar = COMPLETE_MARKER_PATH
@@ -139,6 +140,7 @@ def build_folders(data: Settings, rules: str) -> Folders:
     """Return the site's folders. ``rules`` is the text of apache_rules."""
     webroot = get_document_root(data.site.root)
     writable_folders = list_writable_folders(data)
+    private = {folder for folder, kind in data.site.writable_folders.items() if kind not in writable.SERVED_KINDS}
     rule = find_mount_rule(rules, str(webroot), writable_folders)
     return Folders(
         webroot=webroot,
@@ -147,6 +149,7 @@ def build_folders(data: Settings, rules: str) -> Folders:
         closed_marker=get_local_marker(data.site.root),
         writable_folders=writable_folders,
         writable_pattern=build_folder_pattern(writable_folders),
+        served_pattern=build_folder_pattern(folder for folder in writable_folders if folder not in private),
         mount_reason=f"apache_rules has the rule {rule}" if rule else "",
     )
 

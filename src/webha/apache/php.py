@@ -51,6 +51,7 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
     if values.get("open_basedir"):
         required_paths = (
             manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, site.account),
+            build_site_php(data).publish_script,
             add_label(manifest.PHP_RUNTIME_DIR, site.name),
             f"{site.root}/{state_folders.STATE_DIR}",
         )
@@ -83,6 +84,12 @@ def render_prepend_script(data: Settings, sizes: Sizes) -> File:
         shared=f"{get_document_root(data.site.root)}/{data.site.app.shared}",
     )
     return File(php.prepend_script, text)
+
+
+def render_publish_script(data: Settings) -> File:
+    """Return the script that makes an upload with a mode such as 0600 readable when Apache fails to serve it."""
+    text = render.render("apache/publish-upload.php.j2", webroot=str(get_document_root(data.site.root)))
+    return File(build_site_php(data).publish_script, text)
 
 
 def render_php_command(account: Account) -> File:

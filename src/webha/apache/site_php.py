@@ -64,6 +64,11 @@ class SitePhp:
         """The path of the script that runs before each request."""
         return manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, self.account)
 
+    @property
+    def publish_script(self) -> str:
+        """The path of the script that makes an upload readable for Apache."""
+        return f"{self.account.config_dir}/publish-upload.php"
+
 
 def build_site_php(data: Settings) -> SitePhp:
     """Return the PHP of the site that ``data`` describes."""

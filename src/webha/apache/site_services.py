@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from pyinfra.context import host
 
-from webha.apache.facts import SERVER_CONF, Webroot
+from webha.apache.facts import Webroot
 from webha.ground import probe, shell
 from webha.ground.conversions import JsonSerializable
 from webha.ground.fact import Probe
@@ -46,7 +46,6 @@ class SiteServiceState(JsonSerializable):
     groups: Mapping[str, int]
     site_accounts: tuple[str, ...]  # the sites for which this project has made an account
     is_first_site_in_web_group: bool
-    is_apache_in_site_group: bool  # in that of the first site
     due: Mapping[str, str]  # "restart" or "reload", by site
     apache_version: tuple[int, ...]
 
@@ -77,7 +76,6 @@ class SiteServices(Probe[SiteServiceState]):
                 name.removeprefix(SITE_USER_PREFIX) for name, _, note in users if note == _ACCOUNT_COMMENT
             ),
             is_first_site_in_web_group=(_FIRST_USER, WEB_SERVER_USER) in memberships,
-            is_apache_in_site_group=(WEB_SERVER_USER, _FIRST_USER) in memberships,
             due={words[0]: words[1] for words in map(str.split, answers["due"].lines) if words[1:]},
             apache_version=tuple(map(int, re.findall(r"\d+", answers["apache"].text)[:3])),
         )
@@ -164,22 +162,6 @@ def leave_web_group() -> Commands:
     yield shell.build_script(
         'touch "$1"; gpasswd -d "$2" "$3"', f"{account.config_dir}/fpm.conf", account.user, WEB_SERVER_USER
     )
-
-
-@operation()
-def apache_in_site_group(*, present: bool) -> Commands:
-    """Let Apache read the first site's files with a mode such as 0640, or end that. It takes effect with a reload.
-
-    Apache can then also read the site's settings, so no other site may be able to give it rules.
-
-    + present: whether Apache's user is a member of the first site's group
-    """
-    if read_or_refuse(SiteServices, _UNREADABLE).is_apache_in_site_group == present:
-        host.noop("Apache has the right groups")
-    else:
-        # The changed file makes reload_apache replace the workers, even in a later run.
-        script = f'touch -c /etc/apache2/conf-available/{SERVER_CONF}.conf; gpasswd "$@"'
-        yield shell.build_script(script, "-a" if present else "-d", WEB_SERVER_USER, _FIRST_USER)
 
 
 @operation()

@@ -18,7 +18,7 @@ from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
 from webha.secrets.mail import describe_sender_problem, read_mail_settings
 from webha.settings.schema import Settings
-from webha.site import fences, preflight
+from webha.site import account_migration, fences, preflight
 from webha.site.update_commands import list_check_paths
 from webha.steps import php_version
 from webha.upkeep import php_reload, site_restarts
@@ -111,7 +111,7 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
 
     site_services.site_accounts(name="Apache: a Unix account for each site", uids=uids)
 
-    fences.begin_handover(
+    account_migration.join_web_group(
         name="Apache: first site's new account reaches its files",
         root=data.volume_mount,
         app=data.site.app.name,
@@ -165,18 +165,11 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
 
     machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
 
-    services = survey.query_all_nodes(site_services.SiteServices()).values()
-    # As late as possible, because the site goes on creating sessions until Apache turns to its own PHP-FPM.
-    fences.share_files(
+    account_migration.share_files(
         name="Apache: first site's uploads and sessions stay usable",
         root=data.volume_mount,
         app=data.site.app.name,
-        is_apache_leaving=data.has_several_sites and any(state and state.is_apache_in_site_group for state in services),
         _if=context.is_first_node,
-    )
-
-    site_services.apache_in_site_group(
-        name="Apache: in the first site's group only while that is the only site", present=not data.has_several_sites
     )
 
 

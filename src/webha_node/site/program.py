@@ -20,10 +20,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from webha_node import protocol
+from webha_node import migrations, protocol
 from webha_node.gluster import healing
 from webha_node.site import (
-    apps,
     change,
     code_repair,
     drush_runner,
@@ -33,7 +32,6 @@ from webha_node.site import (
     local_releases,
     mode,
     own_settings,
-    ownership,
     release_store,
     replacement,
     shared_changes,
@@ -237,16 +235,6 @@ def print_identical_settings(application: Application, other: str) -> None:
     print("\n".join(own_settings.list_identical_files(application.root, other_root)))
 
 
-def share_files(application: Application, app: str) -> None:
-    ownership.publish_uploads(application.root, application.root, apps.APPS[app])
-    ownership.share_writable_files(application.root, apps.APPS[app])
-    ownership.share_sessions(application.root)
-
-
-def hand_over_files(application: Application) -> None:
-    ownership.hand_over_files(application.root)
-
-
 def check_front_page(application: Application) -> None:
     print(application.describe_page_failure())
 
@@ -358,8 +346,9 @@ PER_NODE_ACTIONS: dict[type[protocol.SiteRequest], Callable[..., None]] = {
     protocol.DownloadUpdates: downloads.download_updates,
     protocol.RunDrush: run_drush,
     protocol.RepairCode: repair_code,
-    protocol.ShareFiles: share_files,
-    protocol.HandOverFiles: hand_over_files,
+    protocol.ShareFiles: lambda application, app: migrations.share_files(application.root, app),
+    protocol.ShareNewSessions: lambda application: migrations.share_new_sessions(application.root),
+    protocol.HandOverFiles: lambda application: migrations.hand_over_files(application.root),
     protocol.SetSiteClosed: processes.set_site_closed,
     protocol.SetMode: set_mode,
     protocol.FollowMode: lambda application: mode.follow_mode(application.root),

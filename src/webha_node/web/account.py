@@ -9,7 +9,7 @@ from webha_node.system import sites
 from webha_node.values import NODE_ARCHIVE
 from webha_node.web import sandbox
 
-WEB_SERVER_USER, WEB_SERVER_UID = "www-data", 33
+WEB_SERVER_USER = "www-data"
 SITE_USER_PREFIX = "webha-"
 # It contains the slices of all sites. A deploy would remove units named webha-* that it does not know.
 SITES_SLICE = "webha_sites.slice"
@@ -83,10 +83,6 @@ class Account:
 
 
 APACHE_ACCOUNT = Account()
-
-
-def is_apache_in_group(gid: int) -> bool:
-    return gid in os.getgrouplist(WEB_SERVER_USER, WEB_SERVER_UID)
 
 
 def find_account(root: str | Path) -> Account:

@@ -68,7 +68,7 @@ _PATHS = (
     STATUS_HTPASSWD_PATH,
     live.STATUS_PAGE_PATH,
     HEALTH_DIR,
-    PREPEND_SCRIPT_PATH,
+    ACCOUNT.config_dir,
     PHP_RUNTIME_DIR,
     SOCKET,
     HEALTH_SOCKET,
@@ -116,8 +116,9 @@ def _listen_on_free_port() -> socket.socket:
 class Server:
     """Apache on free ports of 127.0.0.1. Every path of a node is below ``folder``."""
 
-    def __init__(self, folder: Path, **settings: object) -> None:
+    def __init__(self, folder: Path, php_user: str = "www-data", **settings: object) -> None:
         self.folder, self.root = folder, Path(f"{folder}{get_document_root()}")
+        self.php_user = php_user
         self.fpm: subprocess.Popen[bytes] | None = None
         with ExitStack() as stack:
             self.ports = {
@@ -133,11 +134,12 @@ class Server:
         loaded = "\n".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so" for name in names)
         parts = [rendered[f"apache/webha{name}.conf.j2"] for name in ("-protection", "-server", "-health", "")]
         self.write("/apache2.conf", _MAIN_CONFIG.format(folder=folder, loaded=loaded, **self.ports) + "".join(parts))
-        # One master runs the site's pool and that of the health pages, as a user that this machine has.
+        # One master runs the site's pool and that of the health pages, as users that this machine has.
         site_pool = re.search(r"(?s)\[webha\]\n.*?\n\n", rendered["apache/site-fpm.conf.j2"])[0]
-        pools = rendered["apache/fpm-pools.conf.j2"] + site_pool.replace(ACCOUNT.user, "www-data")
+        pools = rendered["apache/fpm-pools.conf.j2"] + site_pool.replace(ACCOUNT.user, php_user)
         self.write("/fpm.conf", f"[global]\nerror_log = {folder}/fpm.log\n{pools}")
         self.write(PREPEND_SCRIPT_PATH, rendered["apache/prepend.php.j2"])
+        self.write(f"{ACCOUNT.config_dir}/publish-upload.php", rendered["apache/publish-upload.php.j2"])
         self.write(f"{HEALTH_DIR}/index.php", rendered["apache/health.php.j2"])
         self.write(f"{HEALTH_DIR}/active.php", rendered.get("apache/active.php.j2", ""))
 
@@ -243,7 +245,7 @@ def _write_files(server: Server) -> None:
     Path(f"{server.folder}{SOCKET}").parent.mkdir(parents=True)
     for path in (PHP_RUNTIME_DIR, SITE_RUNTIME_DIR):
         Path(f"{server.folder}{path}").mkdir()
-        os.chown(f"{server.folder}{path}", WWW_DATA.pw_uid, WWW_DATA.pw_gid)
+        shutil.chown(f"{server.folder}{path}", server.php_user if path == SITE_RUNTIME_DIR else "www-data")
     request = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -keyout -"
     )
