@@ -10,10 +10,10 @@ from tests.lab.nodes import VIP, lab
 class Client:
     """Requests the page about twenty times a second, and counts the requests with a 5xx status or no response."""
 
-    def __init__(self, scheme: str = "http", path: str = "/") -> None:
+    def __init__(self, scheme: str = "http", path: str = "/", curl_options: str = "") -> None:
         self.sent, self.failed, self._stopped = 0, 0, threading.Event()
         self.statuses: set[str] = set()
-        self._url = f"{scheme}://{VIP}{path}"
+        self._arguments = f"{curl_options} {scheme}://{VIP}{path}"
         self._thread = threading.Thread(target=self._send_requests)
 
     def _send_requests(self) -> None:
@@ -24,7 +24,7 @@ class Client:
                 "-c",
                 (
                     f"for i in 1 2 3 4 5 6 7 8 9 10; do curl -sk -o /dev/null -m {scale_timeout(5)} -w "
-                    f"'%{{http_code}} ' {self._url}; sleep {scale_timeout(0.04)}; done"
+                    f"'%{{http_code}} ' {self._arguments}; sleep {scale_timeout(0.04)}; done"
                 ),
                 check=False,
             )

@@ -8,6 +8,7 @@ each followed by a tab and the expected value.
 import json
 import os
 import re
+import runpy
 import shlex
 import shutil
 from pathlib import Path
@@ -17,14 +18,29 @@ import pytest
 from lab.layout import SHARE_DIR
 from lab.saves import SECRETS_DIR
 from tests.faults.restore_points import TARGET, TARGET_OPTIONS
-from tests.lab.nodes import DOCROOT, VIP, boot_packaged_nodes, converge, everywhere, lab, wait_for_healthy_cluster
+from tests.lab.nodes import (
+    ADDRESSES,
+    DOCROOT,
+    VIP,
+    boot_packaged_nodes,
+    converge,
+    everywhere,
+    lab,
+    wait_for_healthy_cluster,
+)
 from tests.lab.restorepoints import CONFIRM
 from tests.lab.states import Machines
+from tests.lab.test_package_upgrade import run_webha
 from webha_node.site.layout import LOCAL_RELEASES_DIR
 
 FOLDER = os.environ.get("WEBHA_RELEASED_POINTS")
 RELEASES = sorted(path.parent for path in Path(FOLDER).glob("*/restore-points.tar")) if FOLDER else []
 SHOP = {"shop": {"app": "php", "server_name": "shop.example.org"}}
+# The releases whose points have the cluster's settings, and those that differ from today's defaults.
+PULLED_SETTINGS = {
+    "d754c32c": {"failover": "document"},
+    "52516109": {"failover": "document", "site_title": "Released point"},
+}
 UPLOADS = "/gluster/sites/default/files"
 
 pytestmark = [
@@ -45,27 +61,54 @@ def read_values(name: str) -> set[str]:
     return set(everywhere(f"cat {path}" if name.endswith(".txt") else f"sha256sum < {path} | cut -c-64").values())
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=[path.name for path in RELEASES])
-def test_restore_point_of_an_earlier_release_is_restored_on_bare_nodes(release: Path, machines: Machines) -> None:
-    content = (release / "content.txt").read_text()
+def prepare_bare_nodes(release: Path, machines: Machines, secrets_dir: Path) -> None:
+    """Provide new nodes, the release's repository, and no secret other than its password."""
     machines.state = None
     lab("down")
     boot_packaged_nodes(machines.suite)
     shutil.unpack_archive(release / "restore-points.tar", SHARE_DIR / Path(TARGET).name)
-    shutil.rmtree(SECRETS_DIR, ignore_errors=True)
-    SECRETS_DIR.mkdir(mode=0o700)
-    Path(shutil.copy(release / "backup_password", SECRETS_DIR)).chmod(0o600)
-    sites = ("--data", f"further_sites={json.dumps(SHOP)}") if "site_shop" in content else ()
-    converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *sites)
+    shutil.rmtree(secrets_dir, ignore_errors=True)
+    secrets_dir.mkdir(mode=0o700, parents=True)
+    Path(shutil.copy(release / "backup_password", secrets_dir)).chmod(0o600)
+
+
+def assert_restored(release: Path) -> None:
     wait_for_healthy_cluster()
+    content = (release / "content.txt").read_text()
     expected = dict(re.findall(r"^(.+\..+)\t(.+)$", content, re.MULTILINE))  # the checksums cover the listed rows
     assert expected
     for name, value in expected.items():
         numbers = re.match(r"the numbers (\d+) to (\d+)", value)
         text = "\n".join(map(str, range(int(numbers[1]), int(numbers[2]) + 1))) if numbers else value
         assert read_values(name) == {text}, name
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=[path.name for path in RELEASES])
+def test_restore_point_of_an_earlier_release_is_restored_on_bare_nodes(release: Path, machines: Machines) -> None:
+    prepare_bare_nodes(release, machines, SECRETS_DIR)
+    has_shop = "site_shop" in (release / "content.txt").read_text()
+    sites = ("--data", f"further_sites={json.dumps(SHOP)}") if has_shop else ()
+    converge("tasks/restore.py", *TARGET_OPTIONS, *CONFIRM, *sites)
+    assert_restored(release)
     # Old points have their code on the volume. An update moves it to the nodes' disks.
     converge("tasks/site.py", *TARGET_OPTIONS, *sites, "--data", "site=main", "--data", "downgrade=True")
     for path in everywhere(f"readlink -f {DOCROOT}/index.php").values():
         assert path.startswith(str(LOCAL_RELEASES_DIR))
     wait_for_healthy_cluster()
+
+
+@pytest.mark.parametrize(
+    "release", [path for path in RELEASES if path.name in PULLED_SETTINGS], ids=lambda path: path.name
+)
+def test_folder_is_rebuilt_from_a_restore_point_of_an_earlier_release(
+    release: Path, machines: Machines, tmp_path: Path
+) -> None:
+    folder = tmp_path / "cluster"
+    prepare_bare_nodes(release, machines, folder / "secrets")
+    nodes = [f"--node={name}={address}" for name, address in ADDRESSES.items()]
+    run_webha(tmp_path, "pull", str(folder), "--backup-target", TARGET, *nodes, "-y")
+    settings = runpy.run_path(str(folder / "group_data/all.py"))
+    assert settings.items() >= PULLED_SETTINGS[release.name].items()
+    run_webha(folder, "restore", "--live", "-y")
+    assert_restored(release)
+    assert "Done: nothing changed" in run_webha(folder, "deploy", "-y")
