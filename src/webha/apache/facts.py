@@ -57,14 +57,14 @@ class WebConfiguration(Probe[state.WebNode]):
         )
 
     def answer(self, answers: probe.Answers) -> state.WebNode:
-        versions = [line.split(":") for line in answers["php"].lines] if "php" in answers else []
+        versions = [line.split(":") for line in answers["php"].lines]
         return state.WebNode(
             is_deployed=answers["deployed"].ok,
             is_running=answers["apache runs"].ok,
             stale_fpm=tuple(answers["stale fpm"].lines),
-            sites=tuple(sorted(set(answers["sites"].lines))) if "sites" in answers else (),
-            cached_sites=tuple(answers["caches"].lines) if "caches" in answers else (),
-            has_php_proxy="proxy" in answers and bool(answers["proxy"].lines),
+            sites=tuple(sorted(set(answers["sites"].lines))),
+            cached_sites=tuple(answers["caches"].lines),
+            has_php_proxy=bool(answers["proxy"].lines),
             chosen_php={site: chosen for site, chosen, _ in versions if chosen},
             running_php={site: running for site, _, running in versions if running},
         )

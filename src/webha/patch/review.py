@@ -10,7 +10,6 @@ from webha.patch.requirements import PlannedSite
 from webha.patch.selection import Selection, read_version, review_package
 from webha.site.source.wordpress_org import PackageError
 from webha_node.site.updates.script import clean_text
-from webha_node.system.hints import OptionHint, TaskHint
 
 CORE = Package("core", "wordpress", "0")
 
@@ -38,9 +37,6 @@ class Review:
             )
         except (KeyError, TypeError) as error:
             raise ReleaseError("the node has returned an invalid list of updates: check the site's plugins") from error
-        if "failures" not in result and (selection.same_branch or selection.keep_going):
-            option = OptionHint("same_branch" if selection.same_branch else "keep_going", True)
-            raise ReleaseError(f"the nodes have an earlier version, which lacks {option}: run {TaskHint('deploy')}")
         return cls(selection, packages, dict(zip(packages, required_cores, strict=False)), {*withheld}, notes, failures)
 
     def accept_packages(self, folder: Path, docroot: Path, server: str, has_fixed_core: bool) -> None:

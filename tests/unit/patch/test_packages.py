@@ -105,11 +105,9 @@ def test_same_branch_is_enforced_against_the_node():
     assert [selection.allows(Package("core", "wordpress", version), "7.0") for version in versions] == [1, 0, 0]
 
 
-def test_node_with_an_earlier_version_is_refused_only_for_the_options_that_it_lacks():
+def test_result_of_the_node_is_read_as_packages():
     result = {"packages": [{"kind": "plugin", "name": "forms", "version": "2", "language": ""}], "notes": []}
     assert Review.parse(result, Selection()).packages == [Package("plugin", "forms", "2")]
-    with pytest.raises(ReleaseError, match=r"earlier version, which lacks .*same_branch"):
-        Review.parse(result, Selection(same_branch=True))
 
 
 def test_versions_are_ordered_by_their_numbers():
