@@ -25,15 +25,13 @@ from pyinfra.api.exceptions import PyinfraError
 
 from webha.deployment import run as deployment
 from webha.ground.cache_dir import CACHE_DIR
-from webha.machine import operations as machine
-from webha.programs import values as programs
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import modes, preflight
-from webha.site.settings_files import render_update_script
 from webha.site.transfer import announcements, dumps, inputs, operations, replacing
 from webha.site.transfer.dump_tables import require_usable_tables
 from webha.site.transfer.uploads import read_uploads_once
+from webha.steps import site_update
 from webha_node.system.hints import OptionHint
 
 tolerate_absent_nodes()
@@ -70,10 +68,7 @@ if context.is_cluster_node():
     }
     salts = announcements.read_salts(data.site, is_forced=data.force) if dump and context.is_first_node() else {}
 
-    machine.managed_files(
-        name=f"{step}: programs on the nodes",
-        files=[*programs.build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
-    )
+    site_update.install_programs_and_update_script(step, data, nodes)
 
     if uploads and not (data.replace or data.force):
         replacing.require_no_other_uploads(

@@ -11,13 +11,11 @@ See docs/deploy-code.md.
 """
 
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight
 from webha.site.changed_code import repair_code
-from webha.site.settings_files import render_update_script
+from webha.steps import site_update
 
 tolerate_absent_nodes()
 
@@ -29,10 +27,7 @@ if context.is_cluster_node():
     preflight.require_same_application(data)
 
     if not context.get_run().keeps_programs:
-        machine.managed_files(
-            name=f"{step}: programs on the nodes",
-            files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
-        )
+        site_update.install_programs_and_update_script(step, data, nodes)
 
     operations.rollback(
         name=f"{step}: previous release active on all nodes",

@@ -13,14 +13,11 @@ Options:
 
 from webha.apache.tier import require_deployed_php
 from webha.deployment import run as deployment
-from webha.machine import operations as machine
-from webha.programs.values import build_program_files
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.site import operations, preflight, update_commands
 from webha.site.changed_code import repair_code
 from webha.site.deploy_plan import plan_update
-from webha.site.settings_files import render_update_script
 from webha.steps import site_update
 
 tolerate_absent_nodes()
@@ -35,10 +32,7 @@ if context.is_cluster_node():
     preflight.require_same_application(data)
     require_deployed_php(data)
 
-    machine.managed_files(
-        name=f"{step}: programs on the nodes",
-        files=[*build_program_files(nodes), *render_update_script(site.app, site.root)],
-    )
+    site_update.install_programs_and_update_script(step, data, nodes)
 
     if context.is_first_node():
         desired_release = plan_update(data)

@@ -1,10 +1,24 @@
 """The operations that an update, a patch, a promotion and a copy share. ``step`` begins their names."""
 
+from collections.abc import Sequence
+
+from webha.ground.inventory import Node
+from webha.machine import operations as machine
+from webha.programs.values import build_program_files
 from webha.settings.schema import Settings
 from webha.site import operations, update_commands
+from webha.site.settings_files import render_update_script
 from webha.site.source.requested import RequestedRelease
 from webha_node.site.application import UpdateCommands
 from webha_node.site.model import Site
+
+
+def install_programs_and_update_script(step: str, data: Settings, nodes: Sequence[Node]) -> None:
+    """Install the node programs, and the script that updates the site's database."""
+    machine.managed_files(
+        name=f"{step}: programs on the nodes",
+        files=[*build_program_files(nodes), *render_update_script(data.site.app, data.site.root)],
+    )
 
 
 def supply_wp_cli(step: str, data: Settings, nodes: list[str], site: Site, release: str | None = None) -> None:
