@@ -17,8 +17,7 @@ from webha.machine.site_limits import choose_site_limits
 from webha.machine.sizing import Sizes
 from webha.secrets.mail import read_mail_settings
 from webha.settings.schema import Settings
-from webha.site.manifest import TWIG_CACHE
-from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
+from webha.site.manifest import GATE_PATHS, TWIG_CACHE
 from webha_node.site import layout, writable
 from webha_node.site.model import DESCRIPTION_FILE, Site
 from webha_node.system.sites import CONFIG_DIR, FIRST_SITE, add_label
@@ -27,7 +26,6 @@ from webha_node.web.account import SITES_SLICE, Account
 
 _TMPFILES = "/etc/tmpfiles.d/webha-site.conf"
 _SESSION_CLEANUP = f"{UNIT_DIR}/phpsessionclean.service.d/webha.conf"
-_GATES = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 
 
 def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
@@ -51,7 +49,7 @@ def render_site_files(data: Settings, sizes: Sizes) -> list[File]:
         local_dir=layout.get_local_dir(site.root),
         runtime=site_php.runtime_dir,
         twig_cache=add_label(TWIG_CACHE, label),
-        gates=[add_label(path, label) for path in _GATES],
+        gates=[add_label(path, label) for path in GATE_PATHS],
     )
     session_cleanup = render.render(
         "apache/site-sessions.conf.j2",
@@ -103,7 +101,7 @@ def build_site_part(name: str) -> Component:
         manifest.PHP_RUNTIME_DIR,
         TWIG_CACHE,
         str(writable.CONFIG_PATH),
-        *_GATES,
+        *GATE_PATHS,
     )
     return Component(
         f"PHP-FPM and virtual hosts of the site {name}",

@@ -199,17 +199,12 @@ def _iter_zip_members(path: Path) -> Iterator[tuple[ArchiveMember, ContentOpener
             member_name = name.replace("\\", "/") if uses_backslashes else name
             mode = info.external_attr >> 16  # the Unix mode; 0 in archives made on Windows
             if member_name.endswith("/"):
-                yield ArchiveMember(member_name, "folder"), partial(archive.open, info)
+                member = ArchiveMember(member_name, "folder")
             elif stat.S_ISLNK(mode):
-                yield (
-                    ArchiveMember(member_name, "link", target=archive.read(info).decode()),
-                    partial(archive.open, info),
-                )
+                member = ArchiveMember(member_name, "link", target=archive.read(info).decode())
             else:
-                yield (
-                    ArchiveMember(member_name, "file", info.file_size, bool(mode & 0o100)),
-                    partial(archive.open, info),
-                )
+                member = ArchiveMember(member_name, "file", info.file_size, bool(mode & 0o100))
+            yield member, partial(archive.open, info)
 
 
 def _require_known_methods(path: Path, archive: zipfile.ZipFile) -> None:

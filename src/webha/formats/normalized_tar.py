@@ -35,8 +35,8 @@ from webha.formats.member import ArchiveMember
 from webha.formats.php_requirements import COMPOSER_CHECK, parse_minimum_php
 from webha.ground.atomic_file import write_atomically
 from webha_node.site.apps import APPS
+from webha_node.system.disk_space import BLOCK_BYTES, round_to_blocks
 
-BLOCK_BYTES = 4096
 MAX_MEMBERS, MAX_UNPACKED_BYTES, MAX_DEPTH = 5_000_000, 1 << 40, 64  # stated in docs/import-formats.md
 _MAX_SPOOL_BYTES = 64 << 20  # buffer for a file that has hard links
 _PROGRESS_TEMPLATE = "{count} files, {mb} MB"
@@ -257,7 +257,7 @@ def compute_unpacked_size(archive_contents: ArchiveContents) -> int:
                 if member.kind == "same"
                 else member.size
             )
-            total += -(-size // BLOCK_BYTES) * BLOCK_BYTES + BLOCK_BYTES
+            total += round_to_blocks(size) + BLOCK_BYTES
     return total
 
 

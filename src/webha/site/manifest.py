@@ -8,6 +8,7 @@ from typing import Any
 
 from webha.gluster.manifest import DOCROOT_MOUNT, KEEPER_SERVICE
 from webha.ground.manifest import PROGRAM_DIR, SCRATCH_DIR, UPLOAD_DIR, Component
+from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.site import mode
 from webha_node.site.application import RESTORE_PID_FILE
 from webha_node.site.apps import APPS, App
@@ -29,6 +30,7 @@ CRON_SERVICE, CRON_TIMER = processes.CRON_SERVICE, "webha-cron.timer"
 MAIL_SERVICE, MAIL_TIMER = "webha-mail.service", "webha-mail.timer"
 TMPFILES, TWIG_CACHE = "/etc/tmpfiles.d/webha-drupal.conf", processes.TEMPLATE_CACHE
 RESTORING_MARKER = str(RESTORE_PID_FILE)  # exists while this node restores a database
+GATE_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 LOCK_FILES = ("/run/webha-release.lock", "/run/webha-install.lock")  # held by work that outlives a killed run
 HEALTH_ACCOUNT: dict[str, Any] = {"account_name": "www-data", "grants": "USAGE"}  # MariaDB account of the health page
 

@@ -2,7 +2,7 @@
 
 import base64
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,6 +35,7 @@ from webha.site import staging_notes
 from webha.site.decisions import decide_unpack
 from webha.site.facts import SiteInstallation, SiteReleases
 from webha.site.release_decisions import (
+    NO_ACTIVE_NODE_MESSAGE,
     build_release_name,
     decide_activation,
     decide_rollback,
@@ -51,7 +52,7 @@ from webha.site.source.archive import (
 )
 from webha.site.source.requested import RequestedRelease
 from webha.site.source.upload import prepare_upload
-from webha.site.state import SiteState
+from webha.site.state import ReleaseState, SiteState
 from webha_node import protocol
 from webha_node.site.application import UpdateCommands
 from webha_node.site.apps import APPS
@@ -348,6 +349,14 @@ def report_code_files(app: str, root: str, brick: str, downloads: Iterable[str] 
 def read_site_state(where: Site) -> SiteState | None:
     site: SiteState | None = host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
     return site
+
+
+def find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
+    """Return the name of the node that has the virtual IP. Refuses unless exactly one node has it."""
+    active_nodes = [name for name, volume in volumes.items() if volume is not None and volume.holds]
+    if len(active_nodes) != 1:
+        raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
+    return active_nodes[0]
 
 
 def _build_unpack_command(name: str, archive: str, metadata: dict[str, Any], root: str, base: str = "") -> Any:

@@ -11,6 +11,7 @@ from webha.settings.configured_site import ConfiguredSite
 from webha.site.manifest import (
     CRON_SERVICE,
     CRON_TIMER,
+    GATE_PATHS,
     MAIL_SERVICE,
     MAIL_TIMER,
     RESTORING_MARKER,
@@ -18,7 +19,6 @@ from webha.site.manifest import (
     get_installer_path,
 )
 from webha.site.state import CLUSTER_SETTINGS_FILE
-from webha_node.backup.gate import GATE_LOCK_FILE, INSIDE_LOCK_FILE
 from webha_node.protocol import CheckUpdates
 from webha_node.site.apps import DRUPAL, WORDPRESS, App, join_docroot_path
 from webha_node.site.closure import get_local_marker
@@ -34,7 +34,6 @@ from webha_node.web.account import Account
 
 # Such a salt takes precedence over those in the owner's settings files, even if a restore brings them back.
 OVERRIDING_SALT_PREFIX = "override-"
-GATE_PATHS = (str(GATE_LOCK_FILE), str(INSIDE_LOCK_FILE))
 _SETTINGS_TEMPLATES = {DRUPAL.name: "drupal/settings.php.j2", WORDPRESS.name: "wordpress/wp-config.php.j2"}
 
 

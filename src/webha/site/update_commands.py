@@ -17,8 +17,7 @@ from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.settings.schema import Settings
 from webha.site import wp_cli
 from webha.site.facts import SiteReleases
-from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS
-from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE
+from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS, find_active_node
 from webha_node import protocol
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import get_release_dir
@@ -99,15 +98,13 @@ def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Si
     + where: location of the site
     """
     volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    active = [name for name, volume in volumes.items() if volume is not None and volume.holds]
-    if len(active) != 1:
-        raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
-    if not volumes[active[0]].commands_due:
+    active_node = find_active_node(volumes)
+    if not volumes[active_node].commands_due:
         host.noop("no command is due")
         return
     all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
     request = protocol.RunAfterCommands(commands.after_commands, commands.url, commands.wp_cli)
     yield from run_or_refuse(
-        lambda: all_nodes.call_program(active[0], request),
+        lambda: all_nodes.call_program(active_node, request),
         f"{{}}. The new release stays active. To repeat site_after_commands, run {TaskHint('site')}".format,
     )

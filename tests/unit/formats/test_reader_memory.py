@@ -22,6 +22,7 @@ from webha.formats import normalized_tar
 from webha.site.transfer import dumps
 from webha.site.transfer.uploads import describe_filename_problems, read_uploads_archive
 from webha_node.site import unpacking
+from webha_node.system.disk_space import BLOCK_BYTES
 
 FEW, MANY = 100, 500
 MAX_BYTES_PER_ITEM = 150  # memory that may be kept per file or row
@@ -40,7 +41,7 @@ def write_archive(folder: Path, count: int) -> Path:
 
 def inspect_archive(folder: Path, path: Path) -> None:
     uploads = read_uploads_archive(path)
-    assert uploads.file_count * normalized_tar.BLOCK_BYTES * 2 == uploads.unpacked_bytes
+    assert uploads.file_count * BLOCK_BYTES * 2 == uploads.unpacked_bytes
     assert describe_filename_problems(uploads.held) == []
     with uploads.prepare_for_transfer(folder) as sent:
         assert sent == path

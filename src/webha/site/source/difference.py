@@ -15,10 +15,11 @@ from tempfile import SpooledTemporaryFile
 from webha.formats.archive_reader import ContentOpener, iter_members
 from webha.formats.errors import ReleaseError
 from webha.formats.member import ArchiveMember
-from webha.formats.normalized_tar import BLOCK_BYTES, ArchiveContents, build_tar_info, iter_output_paths
+from webha.formats.normalized_tar import ArchiveContents, build_tar_info, iter_output_paths
 from webha.ground.atomic_file import write_atomically
 from webha_node.site import file_list
 from webha_node.site.file_list import Entry, FileList
+from webha_node.system.disk_space import BLOCK_BYTES
 
 _MAX_SPOOL_BYTES = 64 << 20
 _DIRECTORY = Entry(stat.S_IFDIR | 0o755)

@@ -23,9 +23,8 @@ from webha.run.node_progress import call_with_progress
 from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
 from webha.run.summary import add_final_note, add_program_output
 from webha.site.facts import SiteReleases
-from webha.site.operations import read_site_state
-from webha.site.release_decisions import NO_ACTIVE_NODE_MESSAGE, decide_import
-from webha.site.state import ReleaseState
+from webha.site.operations import find_active_node, read_site_state
+from webha.site.release_decisions import decide_import
 from webha.site.transfer import large_files
 from webha.site.transfer.empty_files import is_import_intact
 from webha.site.transfer.inputs import ImportFile
@@ -184,11 +183,3 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
             raise PyinfraError(f"run={line!r} is not a valid command line: {error}") from error
 
     yield from run_or_refuse(run_drush)
-
-
-def find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:
-    """Return the name of the node that has the virtual IP. Refuses unless exactly one node has it."""
-    active_nodes = [name for name, volume in volumes.items() if volume is not None and volume.holds]
-    if len(active_nodes) != 1:
-        raise shell.RefusedError(NO_ACTIVE_NODE_MESSAGE)
-    return active_nodes[0]

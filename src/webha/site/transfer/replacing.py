@@ -27,12 +27,12 @@ from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
 from webha.site.facts import SiteReleases
 from webha.site.modes import read_mode
-from webha.site.operations import read_site_state
+from webha.site.operations import find_active_node, read_site_state
 from webha.site.release_decisions import decide_replacement
 from webha.site.transfer import differences, large_files
 from webha.site.transfer.folders import describe_left_out_folders, find_writable_folders
 from webha.site.transfer.inputs import ImportFile, expand_path
-from webha.site.transfer.operations import TRANSFER_TIMEOUT_SECONDS, find_active_node
+from webha.site.transfer.operations import TRANSFER_TIMEOUT_SECONDS
 from webha.site.transfer.report import collect_table_warnings
 from webha.site.transfer.uploads import UploadsArchive, describe_filename_problems
 from webha_node import protocol
