@@ -1,4 +1,4 @@
-"""Add a release next to the current one, on the volume or the local disk, and remove old ones."""
+"""Add a release next to the current one, and remove old ones. Only old releases are unpacked on the volume."""
 
 import os
 import re
@@ -34,56 +34,44 @@ def add_release(root: Path, archive: Path, release: str, metadata: dict[str, Any
     """
     if is_release_on_volume(root, release):
         return
-    release_dir = layout.get_release_dir(root, release)
-    if not release.endswith(layout.LOCAL_SUFFIX):
-        _unpack_and_complete(root, archive, release_dir, metadata, "")
-        return
     local_releases.remove_incomplete_archives(root)
     if base:
         local_releases.ensure_local_copy(root, base)
     with local_releases.lock_local_disk(root):
-        _unpack_and_complete(root, archive, release_dir, metadata, base)
+        _unpack_and_complete(root, archive, release, metadata, base)
 
 
-def _unpack_and_complete(root: Path, archive: Path, release_dir: Path, metadata: dict[str, Any], base: str) -> None:
-    release, is_local = release_dir.name, release_dir.name.endswith(layout.LOCAL_SUFFIX)
+def _unpack_and_complete(root: Path, archive: Path, release: str, metadata: dict[str, Any], base: str) -> None:
+    release_dir = layout.get_release_dir(root, release)
     partial_dir = release_dir.with_name(f".{release}.part")
-    shutil.rmtree(partial_dir, ignore_errors=True)
-    partial_dir.mkdir(parents=True)
+    partial_dir.mkdir()  # the lock has removed an earlier one, and removes this one after a failure
     known: file_list.FileList = {}
     try:
         if base:
             known = _unpack_difference(root, archive, partial_dir, base)
         else:
-            _unpack_release(archive, partial_dir, on_volume=not is_local)
-    except (LayoutError, OSError) as error:
-        if not is_local:  # on the local disk, the end of the lock removes it
-            shutil.rmtree(partial_dir, ignore_errors=True)
-        if isinstance(error, LayoutError):
-            raise
+            _unpack_release(archive, partial_dir)
+    except OSError as error:
         raise LayoutError(
             f"the site's release could not be unpacked in {release_dir.parent}: {error.strerror}"
         ) from error
     if (named_app := APPS.get(metadata.get("app", ""))) is not None and named_app.marker:
         (partial_dir / named_app.marker).touch()
     _move_bundled_shared_files_aside(partial_dir)
-    if is_local:
-        Path(f"{release_dir}.json").unlink(missing_ok=True)
-        local_releases.set_aside(release_dir)
-    shutil.rmtree(release_dir, ignore_errors=True)
+    Path(f"{release_dir}.json").unlink(missing_ok=True)
+    local_releases.set_aside(release_dir)
     partial_dir.rename(release_dir)
     layout.link_shared_paths(root, release)
     if COPY_KEY not in metadata:
         copy_current_extensions(root, release_dir, str(metadata.get("archive", "")))
-    if is_local:
-        digest = local_releases.publish_to_volume(root, release, known, base)
-        metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
+    digest = local_releases.publish_to_volume(root, release, known, base)
+    metadata = metadata | {local_releases.CHECKSUM_KEY: digest, "format": file_list.FORMAT}
     metadata = metadata | {file_list.PROGRAM_DIGEST_KEY: read_program_digest(root, release)}
     layout.write_release_metadata(root, release, metadata)
 
 
-def _unpack_release(archive: Path, partial_dir: Path, on_volume: bool) -> None:
-    if on_volume or not native_tar.can_read_archive(archive):
+def _unpack_release(archive: Path, partial_dir: Path) -> None:
+    if not native_tar.can_read_archive(archive):
         unpack_archive(archive, partial_dir)
         return
     for path, target in native_tar.unpack_archive(archive, partial_dir):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.node.site.volume import store_release
 from webha.formats import normalized_tar
 from webha.formats.errors import ReleaseError
 from webha.site import settings_files
@@ -17,7 +18,7 @@ from webha.site.source.archive import build_archive_metadata, find_application_r
 from webha.site.source.composer import pack_project
 from webha.site.source.download import choose_release
 from webha.site.transfer.uploads import read_uploads_archive
-from webha_node.site import first_release, layout, release_store
+from webha_node.site import first_release, layout
 from webha_node.site.apps import BEDROCK, PHP, WORDPRESS, App
 from webha_node.site.transfer import exporter, local_settings
 
@@ -66,7 +67,7 @@ def root(tmp_path, monkeypatch):
 
 def add_release(root: Path, archive: Path, release: str, app: App = BEDROCK) -> Path:
     sent = normalized_tar.normalize_archive(find_application_root(archive, app), archive.parent, "sent.tar")
-    release_store.add_release(root, sent, release, build_archive_metadata(archive, "sha256:1", app))
+    store_release(root, sent, release, build_archive_metadata(archive, "sha256:1", app))
     return layout.get_release_dir(root, release)
 
 
@@ -94,7 +95,7 @@ def test_bedrock_update_replaces_the_code_and_keeps_the_env_file_and_uploads(roo
 
 
 def test_bedrock_site_export_includes_its_env_file_but_not_the_generated_wp_config(root, pack, tmp_path):
-    first_release.activate_first_release(root, add_release(root, pack(PROJECT, BEDROCK), "first").name)
+    first_release.activate_first_release(root, add_release(root, pack(PROJECT, BEDROCK), "first-local").name)
     (root / BEDROCK.settings).write_text("password")
     exporter._pack_code(root, tmp_path / "code.tar.gz")
     with tarfile.open(tmp_path / "code.tar.gz") as archive:
@@ -115,7 +116,7 @@ def test_unbuilt_bedrock_checkout_is_refused_with_a_hint_to_run_composer_install
 
 
 def test_bedrock_project_deployed_as_plain_php_keeps_its_own_wp_config(root, pack):
-    release_dir = add_release(root, pack(PROJECT, PHP), "first", PHP)
+    release_dir = add_release(root, pack(PROJECT, PHP), "first-local", PHP)
     assert layout.detect_app(release_dir) is PHP
     assert not (release_dir / "web/wp-config.php").is_symlink()
 

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from webha_node.site import apps, first_release, layout, release_store
+from webha_node.site import apps, first_release, layout
 from webha_node.site.transfer import exporter, importer
 
-from .volume import write_archive
+from .volume import store_release, write_archive
 
 CODE = (
     "index.php",
@@ -30,7 +30,7 @@ def root(tmp_path, monkeypatch):
 
 def install_first_release(root, release, names, extra_names=()):
     path = write_archive(root.parent / f"{release}.tar.gz", release, (*names, *extra_names))
-    release_store.add_release(root, path, release, {"checksum": release, "version": release})
+    store_release(root, path, release, {"checksum": release, "version": release})
     first_release.activate_first_release(root, release)
 
 
@@ -42,7 +42,7 @@ def test_wordpress_settings_and_uploads_are_shared_by_all_site_releases(root, lo
     assert (root / "wp-content/uploads/2026/a.png").read_text().endswith("a.png")
     (shared / "wp-config.php").write_text("ours")
     assert (root / "wp-config.php").read_text() == "ours"
-    release_store.add_release(
+    store_release(
         root,
         write_archive(root.parent / "b.tar.gz", NEW, (*CODE, "new.php")),
         NEW + local,
@@ -67,8 +67,8 @@ OWNER_FILES = (
 def test_wordpress_core_update_keeps_user_installed_plugins_and_languages(root):
     install_first_release(root, OLD, CODE, (*OWNER_FILES, "wp-content/plugins/akismet/old.php"))
     metadata = {"checksum": NEW, "version": NEW, "archive": "debian:6.8.4"}
-    release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
-    release_dir = layout.get_release_dir(root, NEW)
+    store_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), f"{NEW}-local", metadata)
+    release_dir = layout.get_release_dir(root, f"{NEW}-local")
     assert all((release_dir / name).read_text().startswith(OLD) for name in OWNER_FILES)
     assert (release_dir / "wp-content/themes/a/style.css").read_text().startswith(NEW)
     assert not (release_dir / "wp-content/plugins/akismet").exists()
@@ -77,21 +77,21 @@ def test_wordpress_core_update_keeps_user_installed_plugins_and_languages(root):
 def test_deploying_a_custom_wordpress_archive_drops_plugins_that_it_no_longer_contains(root):
     install_first_release(root, OLD, CODE, OWNER_FILES)
     metadata = {"checksum": NEW, "version": NEW, "archive": "project-1.tar"}
-    release_store.add_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), NEW, metadata)
-    assert not any((layout.get_release_dir(root, NEW) / name).exists() for name in OWNER_FILES)
+    store_release(root, write_archive(root.parent / "b.tar.gz", NEW, CODE), f"{NEW}-local", metadata)
+    assert not any((layout.get_release_dir(root, f"{NEW}-local") / name).exists() for name in OWNER_FILES)
 
 
 def test_first_wordpress_deploy_takes_wp_config_local_php_from_the_archive_but_not_wp_config_php(root):
-    install_first_release(root, OLD, CODE, ("wp-config.php", "wp-config.local.php"))
+    install_first_release(root, f"{OLD}-local", CODE, ("wp-config.php", "wp-config.local.php"))
     assert (root / ".webha-site/wp-config.local.php").read_text().startswith(OLD)
     assert not (root / ".webha-site/wp-config.php").exists()
     assert (root / ".webha-site/wp-config.local.php").stat().st_mode & 0o777 == 0o640
 
 
 def test_php_sites_own_file_named_webha_php_is_exported_and_not_mistaken_for_generated_settings(root):
-    install_first_release(root, OLD, ("index.php", "webha.php", "sites/a.php"))
+    install_first_release(root, f"{OLD}-local", ("index.php", "webha.php", "sites/a.php"))
     assert not (root / ".webha-site/webha.php").exists()
-    assert exporter._list_exportable_names(layout.get_release_dir(root, OLD), apps.PHP) == [
+    assert exporter._list_exportable_names(layout.get_release_dir(root, f"{OLD}-local"), apps.PHP) == [
         "files",
         "index.php",
         "sites",

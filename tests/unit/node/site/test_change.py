@@ -15,13 +15,12 @@ from webha_node.site import (
     journal,
     layout,
     local_releases,
-    release_store,
     shared_changes,
 )
 from webha_node.system.disk_space import NoSpaceError
 from webha_node.system.refusal import ChangeError
 
-from .volume import NEW, OLD, FakeSite, PowerLoss, create_volume, write_archive
+from .volume import NEW, OLD, FakeSite, PowerLoss, create_volume, store_release, write_archive
 
 MAX_STEPS = 20  # an upper bound on the steps of an update
 
@@ -34,7 +33,7 @@ def root(tmp_path):
 def create_volume_with_new_release(path):
     (path / "www").mkdir()
     root = create_volume(path / "www")
-    release_store.add_release(
+    store_release(
         root, write_archive(path / "new.tar.gz", NEW), NEW, {"version": "11.2.10", "checksum": "sha256:bbbbbbbb"}
     )
     return root

@@ -1,4 +1,4 @@
-"""Releases on the volume: unpacking, switching, the owner's files, and never serving a mix of two releases."""
+"""Releases: unpacking, switching, the owner's files, and never serving a mix of two releases."""
 
 import errno
 import json
@@ -8,10 +8,19 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from webha_node.site import layout, release_store, unpacking
+from webha_node.site import layout, native_tar, release_store, unpacking
 from webha_node.site.layout import LayoutError
 
-from .volume import CODE, NEW, OLD, PowerLoss, create_volume, write_archive, write_tree
+from . import volume
+from .volume import CODE, OLD, PowerLoss, create_volume, write_archive, write_tree
+
+NEW = f"{volume.NEW}{layout.LOCAL_SUFFIX}"
+
+
+@pytest.fixture(autouse=True)
+def unpack_without_tar(monkeypatch):
+    """Use the unpacker for archives that tar may not read. test_native_tar.py covers the other one."""
+    monkeypatch.setattr(native_tar, "can_read_archive", lambda _: False)
 
 
 @pytest.fixture
@@ -24,7 +33,7 @@ def add_release(root, tmp_path, release=NEW, **kwargs):
     release_store.add_release(
         root, write_archive(tmp_path / "a.tar.gz", release, **kwargs), release, {"version": release}
     )
-    return root / layout.RELEASES_DIR / release
+    return layout.get_release_dir(root, release)
 
 
 def test_unpacking_a_new_site_release_does_not_change_the_served_site(root, tmp_path):
@@ -50,14 +59,14 @@ def test_partly_unpacked_site_release_is_unpacked_again(root, tmp_path):
     assert (release_dir / "core/lib/Drupal.php").exists()
 
 
-def test_site_release_that_does_not_fit_on_the_gluster_volume_leaves_no_partial_files(root, tmp_path, monkeypatch):
+def test_site_release_that_does_not_fit_on_the_disk_leaves_no_partial_files(root, disk, tmp_path, monkeypatch):
     def fail_with_full_disk(*_):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     monkeypatch.setattr(unpacking.shutil, "copyfileobj", fail_with_full_disk)
     with pytest.raises(LayoutError, match=r"could not be unpacked in .*: No space left on device"):
         release_store.add_release(root, write_archive(tmp_path / "new.tar.gz", NEW), NEW, {})
-    assert not [path for path in (root / layout.RELEASES_DIR).iterdir() if NEW in path.name]
+    assert not [path for path in (*disk.iterdir(), *(root / layout.RELEASES_DIR).iterdir()) if NEW in path.name]
 
 
 @pytest.mark.parametrize("docroot", ["web", "docroot"])
@@ -67,7 +76,7 @@ def test_composer_project_is_served_from_its_web_or_docroot_folder(root, tmp_pat
     layout.move_flat_code_to_release(root, OLD, layout.list_served_names(root, NEW))
     layout.switch_release(root, NEW)
     assert (root / "index.php").read_text() == f"{NEW} index.php"
-    assert (root / layout.RELEASES_DIR / NEW / docroot / "sites").resolve() == root / "sites"
+    assert (layout.get_release_dir(root, NEW) / docroot / "sites").resolve() == root / "sites"
 
 
 def test_site_archive_without_index_php_is_refused(root, tmp_path):

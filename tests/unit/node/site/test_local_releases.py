@@ -128,11 +128,9 @@ def empty_volume(root, monkeypatch):
 CODE_WITH_SITES = (*CODE, "sites/default/settings.php", "sites/default/files/a.png")
 
 
-@pytest.mark.parametrize("release", [NEW, LOCAL])
 @pytest.mark.parametrize("docroot", ["", "web"])
-def test_first_site_deploy_on_an_empty_volume_serves_the_code_with_shared_settings_and_uploads(
-    empty_volume, release, docroot
-):
+def test_first_site_deploy_on_an_empty_volume_serves_the_code_with_shared_settings_and_uploads(empty_volume, docroot):
+    release = LOCAL
     add_release(empty_volume, release, names=CODE_WITH_SITES, docroot=docroot)
     first_release.activate_first_release(empty_volume, release)
     assert (empty_volume / "index.php").read_text() == f"{release} index.php"

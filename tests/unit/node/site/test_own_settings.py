@@ -14,6 +14,7 @@ from webha_node.site_copy.data import rewrite_style_sheets
 from webha_node.site_copy.release import copy_release
 
 from ..backup.test_staging import read_files, restore_directory, restore_path, write_files
+from .volume import store_release
 
 CODE = {"index.php": "<?php", WORDPRESS.sign: "<?php", "wp-config-sample.php": "sample"}
 MANAGED = "<?php\n// Written by pyinfra-webha\n"
@@ -28,7 +29,7 @@ def deploy(tmp_path, monkeypatch):
         root, archive = tmp_path / ".webha-further" / name, tmp_path / f"{name}.tar"
         with tarfile.open(archive, "w") as tar:
             tar.add(write_files(tmp_path / name, CODE | files), "site")
-        release_store.add_release(root, archive, f"{name}-1", {})
+        store_release(root, archive, f"{name}-1", {})
         return Site(str(root), "", "", ""), first_release.activate_first_release(root, f"{name}-1", without_settings)
 
     return deploy_site
@@ -55,9 +56,9 @@ def test_update_after_a_promotion_is_compared_with_the_settings_file_of_the_site
     promoted = copy_release(staging, "test-1", live)
     bundled = layout.get_release_dir(root, promoted) / layout.BUNDLED_SHARED_DIR
     assert (read_files(bundled), bundled.stat().st_mode & 0o777) == ({"wp-config.local.php": "in the code"}, 0o700)
-    for release, archive in (("same", "shop.tar"), ("changed", "test.tar")):
+    for release, archive in (("same-local", "shop.tar"), ("changed-local", "test.tar")):
         release_store.add_release(root, tmp_path / archive, release, {})
-        assert bool(shared_changes.list_ineffective_changes(root, promoted, release)) == (release == "changed")
+        assert bool(shared_changes.list_ineffective_changes(root, promoted, release)) == (release == "changed-local")
 
 
 def test_first_deploy_of_staging_leaves_out_the_live_settings_and_names_those_in_the_code(deploy):

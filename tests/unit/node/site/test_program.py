@@ -15,8 +15,10 @@ from webha_node.system.refusal import ChangeError
 from webha_node.web import apache
 
 from ...stubs import fake_program
-from .volume import NEW, OLD, create_volume, write_archive
+from . import volume
+from .volume import OLD, create_volume, write_archive
 
+NEW = f"{volume.NEW}{layout.LOCAL_SUFFIX}"
 VALUES = {"vip": "10.0.0.250", "database": "drupal", "user": "web", "hosts": "www.example.org"}
 # A stub of the application's PHP script: it logs each request and replies from the files in {notes}.
 PHP = """
@@ -213,5 +215,5 @@ def test_front_page_is_checked_after_an_import_only_if_apache_is_running(node, m
 def test_release_that_does_not_fit_on_a_node_is_refused(send_request, monkeypatch, device, is_refusal):
     monkeypatch.setattr(program.local_releases, "ensure_local_copy", lambda *_: Path(device).write_text("code"))
     with pytest.raises(SystemExit) as ending:
-        send_request(do="spread", release=f"{NEW}-local")
+        send_request(do="spread", release=NEW)
     assert (ending.value.code == 3) == is_refusal

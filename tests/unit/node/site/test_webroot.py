@@ -2,9 +2,9 @@
 
 import pytest
 
-from webha_node.site import brick_root, first_release, layout, release_store, webroot
+from webha_node.site import brick_root, first_release, layout, webroot
 
-from .volume import CODE, NEW, OLD, write_archive
+from .volume import CODE, NEW, OLD, store_release, write_archive
 
 LOCAL, NEXT = f"{OLD}{layout.LOCAL_SUFFIX}", f"{NEW}{layout.LOCAL_SUFFIX}"
 
@@ -23,7 +23,7 @@ def root(tmp_path):
 
 def add_release(root, release, docroot=""):
     path = write_archive(root.parent / f"{release}.tar.gz", release, docroot=docroot)
-    release_store.add_release(root, path, release, {"version": release})
+    store_release(root, path, release, {"version": release})
 
 
 def read_served_file(name):

@@ -8,7 +8,7 @@ import tarfile
 import pytest
 
 from webha.site.writable_folders import WritableLinks
-from webha_node.site import first_release, layout, release_store, webroot, writable
+from webha_node.site import first_release, layout, webroot, writable
 from webha_node.site.apps import DRUPAL, WORDPRESS
 from webha_node.site.htaccess import adapt_top_level_file
 from webha_node.site.layout import LayoutError
@@ -16,7 +16,7 @@ from webha_node.site.transfer import exporter
 
 from ...apache.test_htaccess_rules import STANDARD_RULES
 from ...stubs import run_probe
-from .volume import write_archive
+from .volume import store_release, write_archive
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to give files to www-data")
 CODE = ("index.php", "wp-includes/version.php", "wp-content/plugins/a/a.php", "wp-content/wflogs/config.php")
@@ -40,7 +40,7 @@ def root(tmp_path, request):
 
 
 def add_release(root, release, names=CODE, docroot=""):
-    release_store.add_release(root, write_archive(root.parent / "site.tar.gz", release, names, docroot), release, {})
+    store_release(root, write_archive(root.parent / "site.tar.gz", release, names, docroot), release, {})
 
 
 def activate(root, release=None):

@@ -5,8 +5,9 @@ import json
 import tarfile
 from pathlib import Path
 
-from webha_node.site import layout, model
+from webha_node.site import layout, model, release_store, unpacking
 from webha_node.site.application import DatabaseCheck, UpdateCommands
+from webha_node.site.apps import APPS
 from webha_node.system.refusal import ChangeError
 
 OLD, NEW = "11.1.9-aaaaaaaa", "11.2.10-bbbbbbbb"
@@ -48,6 +49,21 @@ def create_volume(root: Path) -> Path:
     (root / layout.RELEASE_MARKER_FILE).write_text(json.dumps({"checksum": "sha256:aaaaaaaa", "version": "11.1.9"}))
     (root / layout.RELEASES_DIR).mkdir()
     return root
+
+
+def store_release(root: Path, archive: Path, release: str, metadata: dict[str, str]) -> None:
+    """Add a release. If its name lacks the suffix for the local disk, unpack it on the volume, as 0.7.0 could."""
+    if release.endswith(layout.LOCAL_SUFFIX):
+        release_store.add_release(root, archive, release, metadata)
+        return
+    release_dir = layout.get_release_dir(root, release)
+    release_dir.mkdir(parents=True)
+    unpacking.unpack_archive(archive, release_dir)
+    if (app := APPS.get(metadata.get("app", ""))) and app.marker:
+        (release_dir / app.marker).touch()
+    release_store._move_bundled_shared_files_aside(release_dir)
+    layout.link_shared_paths(root, release)
+    layout.write_release_metadata(root, release, metadata)
 
 
 class FakeSite:
