@@ -359,7 +359,7 @@ class StagingArea:
             app = self._detect_app()
         except layout.LayoutError:  # the code is missing: back up whatever is left
             return [""]
-        return ["sites"] if app is apps.DRUPAL else [app.shared] if app.tables else [app.shared, ""]
+        return [app.shared] if app.tables else [app.shared, ""]
 
     def _detect_app(self) -> apps.App:
         return layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root)))

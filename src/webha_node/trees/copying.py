@@ -56,15 +56,12 @@ def copy_to_volume(differences: Differences, source: Path, target: Path) -> None
         os.umask(former_umask)
 
 
-def run_in_separate_folders(
-    work: Callable[[Sequence[str]], None], paths: Sequence[str], meter: ProgressMeter | None = None
-) -> None:
+def run_in_separate_folders(work: Callable[[Sequence[str]], None], paths: Sequence[str], meter: ProgressMeter) -> None:
     """Call ``work`` with batches of ``paths`` on several threads, and stop at the first error."""
     batches = spread_over_folders(paths, min(_VOLUME_BATCH_FILES, len(paths) // PARALLEL_WRITERS + 1))
     with ThreadPoolExecutor(PARALLEL_WRITERS) as pool:
         for batch, _ in zip(batches, pool.map(work, batches), strict=True):
-            if meter:
-                meter.advance(len(batch))
+            meter.advance(len(batch))
 
 
 def _open_parents(tree: Path, paths: Sequence[str]) -> Iterator[tuple[str, int, str]]:

@@ -29,7 +29,7 @@ _INHERITED_PATTERN = re.compile(r"^(?!Exec|Restart|Watchdog|PIDFile|Notify|Type)
 
 @dataclass(frozen=True)
 class Master:
-    """A site's PHP-FPM. Debian's has an empty ``label``."""
+    """A site's PHP-FPM, or with an empty ``label`` Debian's, which has only the health pages."""
 
     label: str
     unit: str
@@ -103,7 +103,7 @@ def relieve_master(master: Master, overrides: Mapping[str, str] | None = None) -
 
     ``overrides`` are the texts that it reads instead of some files.
     """
-    unit, public = f"webha-relief-{master.label or 'php'}.service", Path(fpm.get_socket_path(master.label))
+    unit, public = f"webha-relief-{master.label}.service", Path(fpm.get_socket_path(master.label))
     own, parked = (Path(add_label(path, master.label)) for path in (_RELIEF_SOCKET, _PARKED_SOCKET))
     run("systemctl", "stop", unit, seconds=_START_TIMEOUT_SECONDS)  # one that a killed job has left
     with TemporaryDirectory(prefix="webha-relief-", dir="/run") as folder:

@@ -107,8 +107,7 @@ def _kill_processes(account: Account) -> None:
 
 def _reload_php(account: Account) -> None:
     """Give PHP a new opcache and APCu. Unlike a restart, this keeps the sockets open, so no health check fails."""
-    units = [sites.add_label(fpm.SITE_UNIT, account.label)] if account.label else fpm.list_units()
-    for unit in units:
-        if (result := run("systemctl", "reload-or-restart", unit, seconds=2 * _TIMEOUT_SECONDS)).returncode:
-            raise ChangeError(f"{unit} could not be reloaded: {result.stderr.strip()}")
+    unit = sites.add_label(fpm.SITE_UNIT, account.label)
+    if (result := run("systemctl", "reload-or-restart", unit, seconds=2 * _TIMEOUT_SECONDS)).returncode:
+        raise ChangeError(f"{unit} could not be reloaded: {result.stderr.strip()}")
     apache.reload_apache()
