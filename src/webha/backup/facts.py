@@ -47,25 +47,16 @@ class RestorePoints(Probe[BackupState]):
         timer = f"{UNIT_DIR}/{get_site_path(BACKUP_TIMER, root)}"
         installed = f"( {_build_scratch_script(root)} ); stat -c 'scheduled %Y' {timer} 2>/dev/null"
         installed = f"stat -c 'logs %Y' {UNIT_DIR}/{LOGS_TIMER} 2>/dev/null; {installed}"
+        parts = {
+            "state": state,
+            "target": classify_target,
+            "full": f"[ ! -d {quoted_target} ] || timeout 5 df -P {quoted_target} | awk 'NR > 1 {{ print $5 }}'",
+            "writable": f"timeout 5 test -w {quoted_target}",
+            "installed": installed,
+        }
         if is_remote_target(target):  # querying it would need its credentials and a network that may hang
-            return probe.build_script(
-                {
-                    "state": state,
-                    "target": "echo remote",
-                    "full": "true",
-                    "writable": "true",
-                    "installed": installed,
-                }
-            )
-        return probe.build_script(
-            {
-                "state": state,
-                "target": classify_target,
-                "full": f"[ ! -d {quoted_target} ] || timeout 5 df -P {quoted_target} | awk 'NR > 1 {{ print $5 }}'",
-                "writable": f"timeout 5 test -w {quoted_target}",
-                "installed": installed,
-            }
-        )
+            parts |= {"target": "echo remote", "full": "true", "writable": "true"}
+        return probe.build_script(parts)
 
     def answer(self, answers: probe.Answers) -> BackupState:
         """Parse the probe's output. Raises an exception if the state file has an unexpected format."""

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import IO
 
 from webha_node.system import files
+from webha_node.system.commands import wait_until
 from webha_node.system.sites import FIRST_SITE, add_label
 from webha_node.web import proxy
 
@@ -71,12 +72,4 @@ def _open_lock_file(path: Path, label: str = "") -> IO[str]:
 
 
 def _acquire_lock(file: IO[str], deadline: float) -> bool:
-    while True:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            if time.monotonic() > deadline:
-                return False
-            time.sleep(_POLL_SECONDS)
-        else:
-            return True
+    return wait_until(lambda: files.try_flock(file, fcntl.LOCK_EX), deadline - time.monotonic(), _POLL_SECONDS)

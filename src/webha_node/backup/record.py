@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.sql import own_dump
-from webha_node.system.files import write_atomically
+from webha_node.system.files import read_text_or_empty, write_atomically
 
 UNVERIFIED_FILE_NAME = "unverified"  # a flag from a recovery that may lack files to the next backup
 VERIFIED, UNVERIFIED = "verified", "unverified"
@@ -77,11 +77,8 @@ def read_backup_state(folder: Path) -> dict[str, Any]:
 
     Its keys include ``last`` (point, when, node, why, seconds, added, files, rows), ``failed`` and ``drill``.
     """
-    try:
-        content = json.loads((folder / STATE_FILE_NAME).read_text().strip("\0") or "{}")  # blank on an unverified brick
-    except FileNotFoundError:
-        return {}
-    return dict(content)
+    text = read_text_or_empty(folder / STATE_FILE_NAME).strip("\0")  # blank on an unverified brick
+    return dict(json.loads(text or "{}"))
 
 
 def read_request_time(folder: Path) -> float:

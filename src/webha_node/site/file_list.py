@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from webha_node.site.layout import LayoutError
+from webha_node.system.files import compute_sha256
 from webha_node.system.hints import TaskHint
 
 FORMAT = 3  # the storage format of releases that introduced this list
@@ -92,7 +93,7 @@ def scan_directory(directory: Path, known: Mapping[str, Entry], prefix: str = ""
             entries[path] = Entry(mode, os.readlink(f"{directory}/{path}"))  # noqa: PTH115 (Path would normalize it)
         else:
             is_known = path in known and known[path].mode == mode
-            entries[path] = Entry(mode, known[path].content if is_known else _hash_file(f"{directory}/{path}"))
+            entries[path] = Entry(mode, known[path].content if is_known else compute_sha256(f"{directory}/{path}"))
     return entries
 
 
@@ -103,9 +104,4 @@ def is_intact(path: str | Path, entry: Entry | None) -> bool:
     except (FileNotFoundError, NotADirectoryError):
         return False
     is_own_file = stat.S_ISREG(status.st_mode) and status.st_uid == os.geteuid()
-    return is_own_file and Entry(status.st_mode, _hash_file(path)).matches(entry)
-
-
-def _hash_file(path: str | Path) -> str:
-    with open(path, "rb", buffering=0) as file:  # noqa: PTH123 (Path is slow for this many files)
-        return hashlib.file_digest(file, "sha256").hexdigest()
+    return is_own_file and Entry(status.st_mode, compute_sha256(path)).matches(entry)

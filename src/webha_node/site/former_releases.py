@@ -8,17 +8,14 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import layout
-from webha_node.system.files import write_atomically
+from webha_node.system.files import read_text_or_empty, write_atomically
 
 _LIST_FILE = f"{layout.RELEASES_DIR}/removed.txt"
 _CURRENT_LINK = ".current"  # in the directory of local releases
 
 
 def read_names(root: Path) -> set[str]:
-    try:
-        return set((root / _LIST_FILE).read_text(encoding="utf-8").split())
-    except FileNotFoundError:
-        return set()
+    return set(read_text_or_empty(root / _LIST_FILE).split())
 
 
 def add_name(root: Path, release: str) -> None:

@@ -13,7 +13,7 @@ from uuid import uuid4
 from webha_node.site.closure import set_marker
 from webha_node.site.state_folders import STATE_DIR
 from webha_node.system.commands import run
-from webha_node.system.files import ensure_readable_directory, write_atomically
+from webha_node.system.files import ensure_readable_directory, read_text_or_empty, write_atomically
 from webha_node.system.sites import get_site_name, get_volume_mount
 
 MODE_FILE = f"{STATE_DIR}/mode.json"
@@ -52,7 +52,7 @@ def write_mode(root: Path, quiet: str) -> None:
             ensure_readable_directory(folder)
     if not instance_file.exists():
         write_atomically(instance_file, uuid4().hex[:12])
-    live_since = parse_mode(_read_text(root / MODE_FILE)).live_since if quiet else time.time()
+    live_since = parse_mode(read_text_or_empty(root / MODE_FILE)).live_since if quiet else time.time()
     mode = Mode(instance_file.read_text(encoding="utf-8"), quiet, live_since)
     write_atomically(root / MODE_FILE, json.dumps(asdict(mode)) + "\n")
 
@@ -60,18 +60,11 @@ def write_mode(root: Path, quiet: str) -> None:
 def follow_mode(root: Path) -> None:
     """Apply the volume's mode to this node. Nothing changes while the volume is missing."""
     copy = LOCAL_DIR / f"{get_site_name(root)}.json"
-    text = _read_text(root / MODE_FILE)
-    if not text or text == _read_text(copy):
+    text = read_text_or_empty(root / MODE_FILE)
+    if not text or text == read_text_or_empty(copy):
         return
     ensure_readable_directory(LOCAL_DIR)
     set_marker(get_quiet_marker(root), bool(parse_mode(text).quiet))
     for timer in Path("/etc/systemd/system").glob(_BLOCK_TIMERS):
         run("systemctl", "restart", timer.with_suffix(".service").name, seconds=60)
     write_atomically(copy, text)
-
-
-def _read_text(path: Path) -> str:
-    try:
-        return path.read_text(encoding="utf-8")
-    except FileNotFoundError:
-        return ""

@@ -52,10 +52,7 @@ def parse_marker(text: str) -> Replacement | None:
 
 
 def read_marker(root: Path) -> Replacement | None:
-    try:
-        return parse_marker((root / REPLACEMENT_MARKER).read_text(errors="replace"))
-    except FileNotFoundError:
-        return None
+    return parse_marker(files.read_text_or_empty(root / REPLACEMENT_MARKER))
 
 
 def clear_marker(root: Path) -> None:

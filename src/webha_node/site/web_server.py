@@ -34,10 +34,7 @@ def is_serving_former_release(root: Path) -> bool:
 
 def _is_recorded(served_file: Path, release: str) -> bool:
     """Return True if PHP has no other release in its caches. An empty name means code at the top of the volume."""
-    try:
-        return served_file.read_text() == release
-    except FileNotFoundError:
-        return not release
+    return files.read_text_or_empty(served_file) == release
 
 
 def reload_with_current_release(root: Path) -> None:

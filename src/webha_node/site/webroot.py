@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from webha_node.site import brick_root, closure, former_releases, htaccess, layout, php_sources, writable
-from webha_node.system.files import hold_local_lock, write_atomically
+from webha_node.system.files import hold_local_lock, read_text_or_empty, write_atomically
 
 LINK_NAME = "www"  # name of the symlink, in the directory of local releases
 LINK_DIRS_NAME = ".www"  # next to that symlink; holds one directory of symlinks per release
@@ -78,23 +78,16 @@ def _adapt_htaccess(root: Path, release: str, targets: dict[str, Path]) -> dict[
         if path.is_symlink() and not path.resolve().is_relative_to(release_dir):
             return targets  # the site may choose where it leads, so only Apache reads it
     others = {name: path for name, path in targets.items() if name != htaccess.FILE_NAME}
-    original, template = _read_text(targets.get(htaccess.FILE_NAME)), _read_text(served_dir / htaccess.DRUPAL_TEMPLATE)
+    original = read_text_or_empty(path) if path else ""
+    template = read_text_or_empty(served_dir / htaccess.DRUPAL_TEMPLATE)
     text = htaccess.adapt_top_level_file(original, template, app)
     if text is None:
         return others
     copy = layout.get_local_dir(root) / HTACCESS_COPIES_NAME / release
-    if _read_text(copy) != text:
+    if read_text_or_empty(copy) != text:
         copy.parent.mkdir(exist_ok=True)
         write_atomically(copy, text)
     return others | {htaccess.FILE_NAME: copy}
-
-
-def _read_text(path: Path | None) -> str:
-    """Return a file's text, or an empty string if it does not exist. Other errors must not pass for an empty file."""
-    try:
-        return path.read_text(encoding="utf-8", errors="surrogateescape") if path else ""
-    except FileNotFoundError:
-        return ""
 
 
 def _sync_symlinks(folder: Path, targets: dict[str, Path]) -> None:

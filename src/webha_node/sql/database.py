@@ -61,27 +61,12 @@ def open_dump(path: Path) -> Generator[Iterator[bytes]]:
         yield read_lines()
 
 
-def load_dump(
-    lines: Iterable[bytes],
-    command: Sequence[str],
-    environment: Mapping[str, str] | None = None,
-    output_file: IO[bytes] | None = None,
-    on_start: Callable[["subprocess.Popen[bytes]"], None] | None = None,
-    *,
-    set_transactions: DumpFilter = strip_transaction_starts,
-) -> str:
-    """Load a dump into this cluster; return an error message, or an empty string on success.
-
-    All dumps, whatever their origin, enter the cluster through this function. ``command`` runs the MariaDB client, in
-    ``environment`` or by default in this process's environment. The client's output goes to ``output_file``.
-    ``on_start`` gets the client's process before the first line is sent.
-    """
+@contextmanager
+def _set_load_variables() -> Generator[None]:
     previous_values = {name: run_sql(f"SELECT @@GLOBAL.{name}").strip() for name in LOAD_VARIABLES}
     run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in LOAD_VARIABLES.items()))
     try:
-        return pipe_dump_to_client(
-            lines, command, environment, output_file, on_start, set_transactions=set_transactions
-        )
+        yield
     finally:
         run_sql("; ".join(f"SET GLOBAL {name}={value}" for name, value in previous_values.items()))
 
@@ -96,6 +81,9 @@ def pipe_dump_to_client(
     set_transactions: DumpFilter = strip_transaction_starts,
 ) -> str:
     """Feed a dump to the MariaDB client; return an error message, or an empty string on success.
+
+    ``command`` runs the client, in ``environment`` or by default in this process's environment. The client's output
+    goes to ``output_file``. ``on_start`` gets the client's process before the first line is sent.
 
     The server must already have ``LOAD_VARIABLES`` set, as the scratch server of a restore drill always does.
     """
@@ -134,6 +122,10 @@ def pipe_dump_to_client(
     return problem or (
         " ".join(error_output.split()) or f"{command[0]} ended with {exit_status}" if exit_status else ""
     )
+
+
+# The same with ``LOAD_VARIABLES`` set meanwhile. All dumps, whatever their origin, enter the cluster through this.
+load_dump = _set_load_variables()(pipe_dump_to_client)
 
 
 def _read_stream_tail(stream: IO[bytes]) -> bytes:

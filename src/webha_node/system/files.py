@@ -13,7 +13,7 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
-from typing import BinaryIO
+from typing import IO, Any, BinaryIO
 
 _LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -39,12 +39,29 @@ def write_atomically(path: Path, text: str, mode: int = 0o644, owner: tuple[int,
     sync_folder(path.parent)
 
 
+def read_text_or_empty(path: Path) -> str:
+    """Return a file's text, or an empty string if it does not exist. Other errors must not pass for an empty file."""
+    try:
+        return path.read_text(encoding="utf-8", errors="surrogateescape")
+    except FileNotFoundError:
+        return ""
+
+
 def open_lock_file(path: Path) -> BinaryIO:
     """Open a lock file, or create a private one: any account that can read a file can also lock it."""
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
     if os.fstat(descriptor).st_mode & 0o077:  # an upgraded cluster may still have a readable one
         os.fchmod(descriptor, 0o600)
     return os.fdopen(descriptor, "wb")
+
+
+def try_flock(file: IO[Any], kind: int) -> bool:
+    """Take a lock among this node's processes without waiting, and return True on success."""
+    try:
+        fcntl.flock(file, kind | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
 
 
 @contextmanager
@@ -102,8 +119,11 @@ def sync_file_system(path: Path) -> None:
 
 
 @contextmanager
-def open_descriptor(path: Path) -> Iterator[int]:
-    descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)  # a named pipe must not block
+def open_descriptor(
+    path: str | Path, flags: int = os.O_RDONLY | os.O_NONBLOCK, *, dir_fd: int | None = None
+) -> Iterator[int]:
+    """Open a file or a folder for the block. With the default ``flags``, a named pipe does not block."""
+    descriptor = os.open(path, flags, dir_fd=dir_fd)
     try:
         yield descriptor
     finally:
@@ -131,8 +151,8 @@ def ensure_readable_directory(directory: Path) -> None:
     directory.chmod(0o755)
 
 
-def compute_sha256(path: Path) -> str:
-    with path.open("rb") as file:
+def compute_sha256(path: str | Path) -> str:
+    with open(path, "rb", buffering=0) as file:  # noqa: PTH123 (Path is slow for all files of a release)
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 

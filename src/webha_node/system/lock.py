@@ -16,14 +16,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from datetime import timedelta
-from fcntl import LOCK_EX, LOCK_NB, LOCK_SH, flock
+from fcntl import LOCK_EX, LOCK_SH, flock
 from pathlib import Path
 from socket import gethostname
 from typing import IO, Any
 from uuid import uuid4
 
 from webha_node.system import commands
-from webha_node.system.files import open_descriptor, open_lock_file
+from webha_node.system.files import open_descriptor, open_lock_file, try_flock
 from webha_node.system.hints import format_task_files
 
 LOCK_PATH = Path("/var/lib/webha/lock")
@@ -108,7 +108,7 @@ def describe_current_holder() -> str | None:
         lock_holder = parse_lock_file(file.read(MAX_LOCK_BYTES))
         if lock_holder is None:
             return f"{LOCK_PATH} is not a valid lock file; the cluster counts as locked"
-        return None if lock_holder.flock and _try_flock(file, LOCK_SH) else lock_holder.describe_lock(time.time())
+        return None if lock_holder.flock and try_flock(file, LOCK_SH) else lock_holder.describe_lock(time.time())
 
 
 def read_holder() -> LockHolder | None:
@@ -122,14 +122,6 @@ def read_holder() -> LockHolder | None:
 
 def _open_for_reading() -> IO[bytes]:
     return os.fdopen(os.open(LOCK_PATH, os.O_RDONLY | os.O_NOFOLLOW), "rb")
-
-
-def _try_flock(file: IO[Any] | int, kind: int) -> bool:
-    try:
-        flock(file, kind | LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True
 
 
 @contextmanager

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from uuid import uuid4
 
-from webha_node.system.files import use_file_ids
+from webha_node.system.files import open_descriptor, use_file_ids
 from webha_node.trees.paths import open_folder
 
 _CHANGED_MEANWHILE = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENXIO)
@@ -54,17 +54,17 @@ class Copier:
         elif stat.S_ISDIR(status.st_mode):
             with suppress(FileExistsError):
                 os.mkdir(name, stat.S_IMODE(status.st_mode), dir_fd=target)
-            with _open_entry(name, target, _READ_FLAGS | os.O_DIRECTORY) as folder:
+            with open_descriptor(name, _READ_FLAGS | os.O_DIRECTORY, dir_fd=target) as folder:
                 _set_attributes(folder, status)
         elif self.keeps_contents and not (self.is_source_live and _is_rewritten(status, name, target)):
-            with _open_entry(name, target, _READ_FLAGS) as file:
+            with open_descriptor(name, _READ_FLAGS, dir_fd=target) as file:
                 _set_attributes(file, status)
         elif first_path := self._paths_by_inode.get(status.st_ino):
             parent, _, first_name = first_path.rpartition("/")
             with open_folder(self.target, parent) as folder, _replace_entry(name, target) as new_name:
                 os.link(first_name, new_name, src_dir_fd=folder, dst_dir_fd=target, follow_symlinks=False)
         else:
-            with _open_entry(name, source, _READ_FLAGS) as content:
+            with open_descriptor(name, _READ_FLAGS, dir_fd=source) as content:
                 self._copy_file(content, name, target)
             if self.keeps_hard_links:
                 self._paths_by_inode[status.st_ino] = path
@@ -110,15 +110,6 @@ def _set_attributes(descriptor: int, wanted: os.stat_result, current: os.stat_re
         os.fchmod(descriptor, stat.S_IMODE(wanted.st_mode))
     if stat.S_ISREG(wanted.st_mode):
         os.utime(descriptor, ns=(wanted.st_atime_ns, wanted.st_mtime_ns))
-
-
-@contextmanager
-def _open_entry(name: str, folder: int, flags: int) -> Iterator[int]:
-    descriptor = os.open(name, flags, dir_fd=folder)
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
 
 
 @contextmanager

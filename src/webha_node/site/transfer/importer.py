@@ -22,7 +22,7 @@ from webha_node.sql.dump import rewrite_dump
 from webha_node.sql.login import Login, open_temporary_login
 from webha_node.sql.transactions import group_inserts
 from webha_node.system.disk_space import require_free_space
-from webha_node.system.files import rewrite_keeping_permissions, write_atomically
+from webha_node.system.files import read_text_or_empty, rewrite_keeping_permissions, write_atomically
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
 from webha_node.web import object_cache
@@ -59,10 +59,7 @@ include $app_root . '/' . $site_path . '/settings.webha.php';
 
 def read_import_checksums(root: Path) -> dict[str, str]:
     """Return the checksums of completed imports, under the keys ``database`` and ``files``."""
-    try:
-        record = json.loads((root / IMPORT_RECORD_FILE).read_text().strip("\0") or "{}")  # blank after a power cut
-    except FileNotFoundError:
-        return {}
+    record = json.loads(read_text_or_empty(root / IMPORT_RECORD_FILE).strip("\0") or "{}")  # blank after a power cut
     return {str(key): str(value) for key, value in record.items()}
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from webha_node.site.apps import BEDROCK, App
-from webha_node.system.files import rewrite_keeping_permissions
+from webha_node.system.files import read_text_or_empty, rewrite_keeping_permissions
 from webha_node.web.account import find_account
 
 LOCAL_SETTINGS_FILE = "wp-config.local.php"
@@ -20,7 +20,7 @@ def append_lines(root: Path, app: App, lines: Iterable[str], replaced_ending: st
 
 def append_php(path: Path, group: str, lines: Iterable[str], replaced_ending: str = "") -> Path:
     """Add lines of PHP to a settings file, in place of the lines with ``replaced_ending``, and return its path."""
-    text = path.read_text(errors="surrogateescape") if path.exists() else ""
+    text = read_text_or_empty(path)
     if replaced_ending:
         text = re.sub(rf"(?m)^.*{re.escape(replaced_ending)}\r?\n", "", text)
     if not (text := text.rstrip()):
@@ -47,10 +47,7 @@ def keep_salts(root: Path, app: App, salts: Mapping[str, str], site_url: str) ->
 
 def copy_charset(source: Path, root: Path, app: App) -> None:
     """Make a copy read its database in the character set in which the original has written it."""
-    texts = [
-        path.read_text(errors="surrogateescape") if path.exists() else ""
-        for path in (top / app.shared / LOCAL_SETTINGS_FILE for top in (source, root))
-    ]
+    texts = [read_text_or_empty(top / app.shared / LOCAL_SETTINGS_FILE) for top in (source, root)]
     lines = [line for line in texts[0].splitlines() if re.match(r"defined\('DB_(CHARSET|COLLATE)'\)", line)]
     if missing := [line for line in lines if line not in texts[1]]:
         append_lines(root, app, missing)

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webha_node.site.layout import RELEASES_DIR
+from webha_node.system.files import read_text_or_empty
 
 REPORT_FILE = f"{RELEASES_DIR}/.updates.json"
 INTERVAL_MINUTES = 360
@@ -43,7 +44,4 @@ def parse_report(text: str) -> UpdateReport | None:
 
 def read_report(root: Path) -> UpdateReport | None:
     """Return the site's report, or None if it has none. Raises OSError."""
-    try:
-        return parse_report((root / REPORT_FILE).read_text(encoding="utf-8"))
-    except FileNotFoundError:
-        return None
+    return parse_report(read_text_or_empty(root / REPORT_FILE))
