@@ -44,4 +44,5 @@ def cancel_jobs(jobs: Iterable[Job]) -> None:
 def call_in_parallel[T](calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     """Run ``calls`` at the same time, and return their results by name."""
     jobs = {name: start_job(call) for name, call in calls.items()}
+    gevent.joinall(list(jobs.values()))  # so that no call is still running when another one's error is raised
     return {name: job.get() for name, job in jobs.items()}

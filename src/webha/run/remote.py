@@ -248,12 +248,11 @@ def run_in_parallel(calls: Mapping[str, Callable[[], str]]) -> dict[str, str]:
             errors.append(error)
             return ""
 
-    jobs = {name: gevent.spawn(try_call, call) for name, call in calls.items()}
-    gevent.joinall(list(jobs.values()))
+    results = concurrency.call_in_parallel({name: partial(try_call, call) for name, call in calls.items()})
     if errors:
         kind = NodeRefusedError if all(map(_is_caused_by_refusal, errors)) else PyinfraError
         raise kind(_merge_node_errors(map(str, errors)))
-    return {name: str(job.value) for name, job in jobs.items()}
+    return results
 
 
 def _merge_node_errors(messages: Iterable[str]) -> str:

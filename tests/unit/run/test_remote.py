@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from pyinfra.api.config import Config
 
-from webha.run import remote
+from webha.run import concurrency, remote
 from webha_node.protocol import FetchRelease
 
 from ..stubs import NAMES, execute
@@ -80,3 +80,19 @@ def test_background_job_on_a_node_receives_its_input_and_keeps_running_after_its
     result = execute(remote.build_background_program_call(FetchRelease(request["release"])))
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
     assert json.loads(subprocess.run(["cat", pipe], capture_output=True, check=True, timeout=60).stdout) == request
+
+
+def test_unexpected_error_on_one_node_fails_the_parallel_call_after_the_other_nodes_have_finished():
+    finished = []
+
+    def fail():
+        raise ValueError("unreadable answer")
+
+    def finish_late():
+        concurrency.sleep(0.01)
+        finished.append("web2")
+        return ""
+
+    with pytest.raises(ValueError, match="unreadable answer"):
+        remote.run_in_parallel({"web1": fail, "web2": finish_late})
+    assert finished == ["web2"]
