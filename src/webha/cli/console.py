@@ -46,7 +46,7 @@ def _run_tool(name: str, words: tuple[str, ...], site: str | None, **values: Any
 
 
 def _run_drush(words: tuple[str, ...], yes: bool, verbose: int, site: str | None, **values: Any) -> None:
-    """Run Drush. Nodes that only pyinfra can reach, or that an earlier version deployed, get the task instead."""
+    """Run Drush. Nodes that only pyinfra can reach get the task instead."""
     words = (*["--yes"] * yes, *([f"-{'v' * verbose}"] if verbose else []), *words)
     fallback = partial(
         tasks.run_task, task_commands.DRUSH_TASK, run=words or ("list",), yes=True, verbose=0, site=site, **values

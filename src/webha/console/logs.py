@@ -40,11 +40,7 @@ class NodeLog:
     """The entries that one node sends."""
 
     def __init__(self, login: ssh.Login, request: ReadLogs) -> None:
-        script = (
-            f"{ssh.build_program_test(request.program)} || "
-            "{ echo 'it has the programs of an earlier version; deploy to update them' >&2; exit 1; }; "
-            f"exec {build_program_command(request.program)}"
-        )
+        script = f"exec {build_program_command(request.program)}"
         self.name, self.has_answered = login.name, False
         self.process: subprocess.Popen[bytes] = ssh.start(login, script, request.encode().encode())
 

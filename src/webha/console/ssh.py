@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, cast
 
-from webha.ground.manifest import NODE_VALUES_FILE
 from webha_node.system.hints import TaskHint
 
 _PROBE_SECONDS = 20.0
@@ -91,11 +90,6 @@ def run_attached(login: Login, script: str | None) -> int:
         signal.signal(number, disconnect)
     status = process.wait()
     return 128 + received[0] if received else status if status >= 0 else 128 - status
-
-
-def build_program_test(program: str) -> str:
-    """Return a shell command that succeeds if the node's programs include ``program``."""
-    return f"grep -qs '^ \"{program}\": ' {NODE_VALUES_FILE}"
 
 
 def find_active_node(

@@ -12,7 +12,7 @@ from webha.console.cluster import Cluster
 from webha.formats.errors import ReleaseError
 from webha.ground.manifest import RUNTIME_DIR, build_program_command
 from webha_node.protocol import RunTool
-from webha_node.system.hints import TaskHint, build_style_assignment
+from webha_node.system.hints import build_style_assignment
 lazy from webha.site import wp_cli
 
 
@@ -20,7 +20,7 @@ def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = Non
     """Run ``wp``, ``drush`` or ``sql`` with its arguments, and return its exit code. Raises ConsoleError."""
     settings = cluster.select_site(site_name)
     site = settings.site
-    tests = {"program": ssh.build_program_test(RunTool.program)}
+    tests: dict[str, str] = {}
     if words[0] == "wp":
         if site.app.family != "wordpress":
             raise ssh.InvalidSetupError(f"wp-cli is for WordPress, but this site is {site.app.title}")
@@ -29,10 +29,8 @@ def run_tool(cluster: Cluster, words: Sequence[str], site_name: str | None = Non
     path = f"{RUNTIME_DIR}/console-{secrets.token_hex(8)}.json"
     prompts = os.isatty(0) and not ssh.has_terminal()
     request = RunTool(words, site.url, wp_cli.get_node_path(settings.wp_cli_checksum), prompts, site=site.further_name)
-    tests["request"] = f"{tests['program']} && (umask 077; cat > {path})"
+    tests["request"] = f"(umask 077; cat > {path})"
     node, passed = ssh.find_active_node(cluster.logins, settings.active_address, tests, request.encode().encode())
-    if "program" not in passed:
-        raise ssh.UnsupportedNodeError(f"{node.name} has the programs of an earlier version: run {TaskHint('deploy')}")
     if "request" not in passed:
         raise ssh.ConsoleError(f"{node.name} cannot write to {RUNTIME_DIR}: check df /run there")
     if passed != tests.keys():

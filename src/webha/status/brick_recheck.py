@@ -22,6 +22,5 @@ def compare_bricks_now() -> None:
         except NodeRefusedError:  # this node has not mounted the volume
             continue
         except PyinfraError as error:
-            if "usage: node.pyz" not in str(error):  # the programs of earlier releases cannot compare
-                summary.add_final_note(f"The bricks were not compared: {error}")
+            summary.add_final_note(f"The bricks were not compared: {error}")
         return

@@ -206,7 +206,7 @@ class Status(ParallelProbe[NodeStatus]):
             queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders, max_age)
         if peers:
             queries["lacking"] = f"cat {verification.HEAL_REPORT_PATH} 2>/dev/null || :"
-            # The programs of earlier releases lack these two.
+            # The node's programs may be missing or damaged.
             queries["capacity"] = f"{build_program_command('capacity')} || :"
             queries["checks"] = f"{hints.build_style_assignment()} {build_program_command('checks')} || :"
         if active_port:

@@ -109,9 +109,7 @@ def test_console_commands_name_the_line_of_a_syntax_error_in_the_settings_file()
 @pytest.mark.usefixtures("project", "fake_nodes")
 def test_hint_printed_on_the_node_names_the_inventory_of_the_console_command(tmp_path, monkeypatch, capfd):
     (tmp_path / "ip").write_text('#!/bin/sh\necho "2: eth0 inet 192.0.2.10/24"\n')
-    (tmp_path / "node.json").write_text('{\n "console": {}\n}')
     program = [sys.executable, "-c", "from webha_node.system.hints import TaskHint; print(TaskHint('deploy'))"]
-    monkeypatch.setattr(ssh, "NODE_VALUES_FILE", tmp_path / "node.json")
     monkeypatch.setattr(tools, "RUNTIME_DIR", tmp_path)
     monkeypatch.setattr(tools, "build_program_command", lambda _name: shlex.join(program))
     cluster = load_cluster("inventory.py", ["vip=192.0.2.10"])

@@ -41,10 +41,9 @@ def decode_report(value: str) -> NodeReport | None:
             payload["ready"],
             str(payload["work"]),
             parse_marks(payload["marks"]),
-            # A node that still runs an older version reports no failovers.
-            tuple(Failover(**fields) for fields in payload.get("failovers", ())),
-            int(payload.get("beat", 0)),
-            tuple(payload.get("unverified", ())),
+            tuple(Failover(**fields) for fields in payload["failovers"]),
+            int(payload["beat"]),
+            tuple(payload["unverified"]),
         )
     except (ValueError, KeyError, TypeError, AttributeError, zlib.error):
         return None
@@ -72,7 +71,6 @@ class ReportExchange:
             previous_value, since = self._received.get(name, ("", now))
             self._received[name] = value, since if value == previous_value else now
             report = decode_report(value)
-            # A node that still runs an older version does not repeat its report.
-            if report is not None and (now - self._received[name][1] < MAX_REPORT_AGE_SECONDS or not report.beat):
+            if report is not None and now - self._received[name][1] < MAX_REPORT_AGE_SECONDS:
                 reports[name] = report
         return reports

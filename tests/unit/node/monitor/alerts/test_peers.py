@@ -1,10 +1,7 @@
 """The reports that nodes exchange through a Pacemaker attribute, and the reasons for silencing alerts."""
 
-import json
 import os
 import time
-import zlib
-from base64 import urlsafe_b64decode, urlsafe_b64encode
 from dataclasses import replace
 
 import pytest
@@ -30,14 +27,6 @@ def test_node_status_report_with_special_characters_is_encoded_for_pacemaker_and
     value = encode_report(REPORT)
     assert not set(value) & set("\"'<>& \n")
     assert decode_report(value) == REPORT
-
-
-def test_node_status_report_from_an_earlier_version_without_failover_history_is_still_parsed():
-    fields = json.loads(zlib.decompress(urlsafe_b64decode(encode_report(REPORT))))
-    del fields["failovers"]
-    assert decode_report(urlsafe_b64encode(zlib.compress(json.dumps(fields).encode())).decode()) == replace(
-        REPORT, failovers=()
-    )
 
 
 @pytest.mark.parametrize("value", ["", "x", "1000", "eJw=", "ñ", encode_report(REPORT)[:-9]])
@@ -69,8 +58,8 @@ def test_monitor_writes_its_node_status_to_pacemaker_on_each_change_and_every_mi
     assert len((tmp_path / "asked").read_text().splitlines()) == 4
 
 
-def test_peer_status_report_expires_when_its_counter_stops_but_never_if_it_has_no_counter(tmp_path, monkeypatch, clock):
-    """Pacemaker keeps the last value. A report from an older release has no counter and never expires."""
+def test_peer_status_report_expires_when_its_counter_stops(tmp_path, monkeypatch, clock):
+    """Pacemaker keeps the last value."""
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
 
     def publish_beats(**beats):
@@ -83,12 +72,12 @@ def test_peer_status_report_expires_when_its_counter_stops_but_never_if_it_has_n
     fake_program(tmp_path, "attrd_updater", f"cat {tmp_path}/said")
     peers = ReportExchange()
     for minute in range(1, 6):
-        publish_beats(a=minute, b=1, c=0)
+        publish_beats(a=minute, b=1)
         reporting_nodes = peers.read_reports().keys()
         clock[0] += 60
-    assert reporting_nodes == {"a", "c"}
-    publish_beats(a=6, b=2, c=0)
-    assert peers.read_reports().keys() == {"a", "b", "c"}
+    assert reporting_nodes == {"a"}
+    publish_beats(a=6, b=2)
+    assert peers.read_reports().keys() == {"a", "b"}
 
 
 def test_valid_peer_reports_are_read_from_pacemaker_and_invalid_ones_skipped(tmp_path, monkeypatch):
