@@ -33,11 +33,6 @@ def list_site_hostnames(nodes: Iterable[Node], vip: str, floating_ip: str | None
     ]
 
 
-def list_certificate_names(server_name: str, vip: str | None, floating_ip: str | None) -> list[str]:
-    """Return the site's main name and its IPv4 addresses, with the common name first."""
-    return [name for name in dict.fromkeys((server_name, vip, floating_ip)) if name]
-
-
 def get_cluster_subnet(nodes: Sequence[Node], netmask: int | str) -> IPv4Network:
     return IPv4Network(f"{nodes[0].address}/{netmask}", strict=False)
 

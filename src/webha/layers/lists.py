@@ -47,17 +47,9 @@ def list_ports(data: Settings) -> tuple[Port, ...]:
     return tuple(sorted(ports, key=lambda port: port.source not in ("anywhere", "web_sources")))
 
 
-def list_stack_ports(
-    corosync_port: int = 5405,
-    https: str = "off",
-    health_port: int = 8081,
-    *,
-    metrics: bool = False,
-    active_port: int | None = None,
-) -> tuple[Port, ...]:
+def list_stack_ports(corosync_port: int = 5405, https: str = "off") -> tuple[Port, ...]:
     """Return :func:`list_ports` for the settings of these names, and the defaults of all others."""
-    settings = {"corosync_port": corosync_port, "https": https, "health_port": health_port, "metrics": metrics}
-    return list_ports(Settings(settings | ({"vip": None, "active_port": active_port} if active_port else {})))
+    return list_ports(Settings({"corosync_port": corosync_port, "https": https}))
 
 
 def list_managed_paths(debian: int) -> tuple[str, ...]:

@@ -134,18 +134,13 @@ class FactCache:
         self._entries: dict[FactQuery, tuple[float, Any]] = {}
         self.unreadable_queries: set[FactQuery] = set()  # not readable yet, because a program is not installed
         self._default_arguments: dict[str, Mapping[str, Any]] = {}
-        self._change_count = 0  # incremented when a change starts and when it ends
+        self.change_count = 0  # incremented when a change starts and when it ends
         self._changes_in_progress = 0  # includes abandoned commands, which may still be running
 
     def get_cached(self, query: FactQuery) -> Any:
         """Return the cached value for ``query``, or None if it is missing or has expired."""
         stored_at, value = self._entries.get(query, (0.0, None))
         return value if value is not None and time.monotonic() - stored_at < CACHE_TTL_SECONDS else None
-
-    @property
-    def change_count(self) -> int:
-        """A number that grows whenever the cache is cleared."""
-        return self._change_count
 
     def get_or_fetch[T](self, query: FactQuery, fetch: Callable[[], T]) -> T:
         """Return the cached value if the current evaluation may use it; otherwise call ``fetch``."""
@@ -171,10 +166,10 @@ class FactCache:
 
         The function ignores None, and any value that was fetched while a change was in progress.
         """
-        initial_count, was_idle = self._change_count, not self._changes_in_progress
+        initial_count, was_idle = self.change_count, not self._changes_in_progress
 
         def store(query: FactQuery, value: Any) -> None:
-            if value is not None and was_idle and initial_count == self._change_count:
+            if value is not None and was_idle and initial_count == self.change_count:
                 self._entries[query] = (time.monotonic(), value)
 
         yield store
@@ -222,7 +217,7 @@ class FactCache:
         return result
 
     def _invalidate(self) -> None:
-        self._change_count += 1
+        self.change_count += 1
         self._entries.clear()
         self.unreadable_queries.clear()
 

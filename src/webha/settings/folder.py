@@ -166,8 +166,8 @@ def create_project_folder(
     nodes: Sequence[InventoryEntry] = (),
     ssh_user: str | None = None,
     settings: Mapping[str, Any] | None = None,
-) -> list[str]:
-    """Write a new project folder and return the paths of its files. What is not given gets a placeholder.
+) -> None:
+    """Write a new project folder. What is not given gets a placeholder.
 
     Raises FileExistsError, without writing anything, if one of the files already exists.
     """
@@ -181,4 +181,3 @@ def create_project_folder(
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
     complete_gitignore(directory)
-    return [*files, ".gitignore"]

@@ -9,7 +9,7 @@ from zlib import crc32
 
 lazy from pyinfra.connectors.ssh import ConnectorData
 
-from webha.ground.inventory import Node, list_certificate_names, list_site_hostnames
+from webha.ground.inventory import Node, list_site_hostnames
 from webha.settings import further_sites, types
 from webha.settings.commands import list_option_names
 from webha.settings.configured_site import ConfiguredSite, DrupalRelease
@@ -318,7 +318,7 @@ class Settings(TaskOptions, SiteSettings, ServiceSettings, MachineSettings, Stag
     @property
     def certificate_names(self) -> list[str]:
         """The names and addresses that the self-signed certificate covers, with the common name first."""
-        names = (*list_certificate_names(self.server_name, self.vip, self.floating_ip), *self.server_aliases, self.vip6)
+        names = (self.server_name, self.vip, self.floating_ip, *self.server_aliases, self.vip6)
         further_names = (name for site in self.sites[1:] for name in site.hosts.split())
         return [name for name in dict.fromkeys((*names, *further_names)) if name]
 

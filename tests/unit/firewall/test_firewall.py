@@ -12,7 +12,8 @@ from webha.firewall.state import Connection, Firewall, Listener, find_ambiguous_
 from webha.ground import ports
 from webha.ground.inventory import Node
 from webha.ground.problem import list_messages
-from webha.layers.lists import list_stack_ports
+from webha.layers.lists import list_ports, list_stack_ports
+from webha.settings.schema import Settings
 
 VIP = "10.0.0.250"
 NODES = [Node(f"nodoha{i}", f"10.0.0.13{i}", f"nodoha{i}.example.org") for i in (3, 4, 5)]
@@ -54,7 +55,7 @@ def test_firewall_opens_http_to_all_on_the_vip_but_on_node_ips_only_to_nodes_and
 
 
 def test_firewall_behind_a_load_balancer_can_admit_visitors_to_the_site_but_not_the_health_port():
-    stack = list_stack_ports(https="acme", active_port=8082)
+    stack = list_ports(Settings({"https": "acme", "vip": None, "active_port": 8082}))
     rules = firewall.build_allow_rules(
         stack, NODES, "127.0.0.250", web_sources=["10.0.0.0/24"], extra_rules=["tcp 80", "tcp 443"]
     )

@@ -8,7 +8,7 @@ import pytest
 from webha.galera.facts import AccountGrants, Galera
 from webha.ground.exporters import CLUSTER_EXPORTER, DATABASE_EXPORTER, EXPORTERS, NODE_EXPORTER, WEB_EXPORTER
 from webha.ground.manifest import get_drop_in_path
-from webha.layers.lists import list_stack_ports
+from webha.layers.lists import list_ports, list_stack_ports
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 from webha.metrics import operations
@@ -18,6 +18,7 @@ from webha.metrics.manifest import DROP_INS
 from webha.metrics.state import ExporterState
 from webha.metrics.units import build_exporter_unit
 from webha.programs import rights
+from webha.settings.schema import Settings
 
 from ..prepared import prepare
 from ..stubs import NAMES, execute_operation
@@ -114,7 +115,7 @@ def test_disabling_metrics_removes_the_exporter_drop_ins_and_the_database_accoun
 
 def test_firewall_opens_the_exporter_ports_only_to_metrics_sources():
     assert {exporter.port for exporter in EXPORTERS} == {
-        port.first for port in list_stack_ports(metrics=True) if port.source == "metrics_sources"
+        port.first for port in list_ports(Settings({"metrics": True})) if port.source == "metrics_sources"
     }
     assert not [port for port in list_stack_ports() if port.source == "metrics_sources"]
     plan = prepare("tasks/firewall.py", metrics=True, metrics_sources=["192.0.2.10"])
