@@ -8,14 +8,13 @@ from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from xml.etree import ElementTree as ET
 
-# Every kind this project has created
+# Every kind that this project creates
 _MANAGED_TAGS = (
     "primitive",
     "clone",
     "rsc_location",
     "rsc_colocation",
     "rsc_order",
-    "alert",
     "fencing-level",
 )
 _WRAPPER_TAGS = ("group", "clone", "master", "bundle")  # resources that contain other resources

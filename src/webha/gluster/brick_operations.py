@@ -10,7 +10,7 @@ from webha.gluster.manifest import KEEPER_TIMER
 from webha.gluster.state import GlusterNodeState
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
-from webha.ground.manifest import MANAGED_HEADER, NODE_VALUES_FILE
+from webha.ground.manifest import MANAGED_HEADER
 from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import CommandError, NodeRefusedError, NodeRunner, build_program_call, run_or_refuse
@@ -64,13 +64,12 @@ def repair_bricks(
 def require_equal_bricks(without: Iterable[str]) -> Commands:
     """Refuse if the bricks from which new ones will be filled differ.
 
-    Run it on one node only. Does nothing if the nodes' programs are from a release that cannot compare bricks.
+    Run it on one node only.
 
     + without: names of the nodes whose machines or bricks are new
     """
     request, runner, name = protocol.RequireEqualBricks(to_tuple(without)), NodeRunner(), host.name
-    find_program = shell.build_script('grep -sF "$1" "$2" || :', f'"{request.program}":', NODE_VALUES_FILE)
-    yield from run_or_refuse(lambda: runner.run(name, find_program) and runner.call_program(name, request))
+    yield from run_or_refuse(lambda: runner.call_program(name, request))
 
 
 @operation()

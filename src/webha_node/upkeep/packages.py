@@ -37,7 +37,6 @@ ESSENTIAL_PACKAGES = (
     "galera-4",
     "glusterfs-client",
     "glusterfs-server",
-    "libapache2-mod-php",
     "mariadb-server",
     "openssh-server",
     "pacemaker",

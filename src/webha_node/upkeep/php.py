@@ -37,8 +37,6 @@ def enable_newest_php() -> None:
             run("a2dismod", "-q", "-f", module, seconds=60)
         run("a2enmod", "-q", "mpm_event", seconds=60)
         run("systemctl", "-q", "enable", f"php{newest}-fpm.service", seconds=60)
-    else:
-        run("a2enmod", "-q", f"php{newest}", seconds=60)
 
 
 def _get_pools_path(version: str) -> Path:

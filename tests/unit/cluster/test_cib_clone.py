@@ -45,11 +45,7 @@ LEGACY = DesiredCib(
         Order("HA_VIP-before-WebServer", "HA_VIP", "WebServer"),
     ),
 )
-# An older version's alert, and a foreign one.
-ALERTS = (
-    '<alerts><alert id="webha-node-lost" path="/usr/local/lib/webha/node-lost"><select><select_nodes/></select></alert>'
-    '<alert id="own" path="/usr/bin/mine"/></alerts>'
-)
+ALERTS = '<alerts><alert id="own" path="/usr/bin/mine"/></alerts>'
 TARGET = '<meta_attributes id="{0}-m"><nvpair id="{0}-m-t" name="target-role" value="Stopped"/></meta_attributes>'
 
 
@@ -183,11 +179,11 @@ def test_removing_a_pacemaker_clone_removes_its_primitive_and_its_constraints():
     assert 'id="WebServer"' not in text
 
 
-def test_pacemaker_alerts_and_location_constraints_can_be_removed_by_id():
+def test_removal_by_id_removes_a_location_constraint_and_never_a_foreign_alert():
     text, removed = remove_objects(
-        build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), ["webha-node-lost", "HA_VIP-where-ready"]
+        build_live_cib(new=f"</constraints>{ALERTS}", old="</constraints>"), ["own", "HA_VIP-where-ready"]
     )
-    assert sorted(removed) == ["alert webha-node-lost", "rsc_location HA_VIP-where-ready"]
+    assert removed == ["rsc_location HA_VIP-where-ready"]
     assert [item.get("id") for item in find_element(text, "alerts")] == ["own"]
     assert find_element(text, "constraints/rsc_location") is None
 

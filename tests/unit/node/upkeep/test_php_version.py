@@ -1,4 +1,4 @@
-"""After a release upgrade a node runs the newest PHP with the handler that it had."""
+"""After a release upgrade a node runs the newest PHP-FPM."""
 
 import pytest
 
@@ -20,17 +20,10 @@ def create_php_files(root, *paths):
             (root / "php" / version / path).touch()
 
 
-def test_debian_upgrade_switches_mod_php_to_the_newest_php_version(tmp_path, commands):
-    create_php_files(tmp_path, "apache2/conf.d/90-webha.ini")
-    php.enable_newest_php()
-    assert commands == ["a2dismod -q -f php8.2", "a2enmod -q php8.4"]
-    assert [path.parts[-4] for path in tmp_path.rglob("*.ini")] == ["8.4"]
-
-
 def test_debian_upgrade_switches_php_fpm_to_the_newest_php_version(tmp_path, commands):
     create_php_files(tmp_path, "fpm/conf.d/90-webha.ini", "fpm/pool.d/webha.conf")
     php.enable_newest_php()
-    assert commands[1] == "systemctl -q disable --now php8.2-fpm.service"
+    assert commands[:2] == ["a2dismod -q -f php8.2", "systemctl -q disable --now php8.2-fpm.service"]
     assert commands[-2:] == ["a2enmod -q mpm_event", "systemctl -q enable php8.4-fpm.service"]
     assert {path.parts[-4] for path in tmp_path.rglob("*webha.*")} == {"8.4"}
 
