@@ -28,10 +28,8 @@ class DesiredCloud:
     network: str | None = None
     external_network: str | None = None
     security_group: str | None = None
-    corosync_port: int = 5405
-    https: str = "off"
-    # The ports of all layers. If empty, they follow from the two fields above.
-    ports: tuple[stack_ports.Port, ...] = field(default=(), compare=False, repr=False)
+    # The ports of all layers, from which the security group gets its rules.
+    ports: tuple[stack_ports.Port, ...] = field(default=(), repr=False)
 
     @property
     def addresses(self) -> tuple[str, ...]:
@@ -73,8 +71,6 @@ def build_desired_cloud(settings: Settings, nodes: Iterable[Node]) -> DesiredClo
         network=settings.openstack_network,
         external_network=settings.openstack_external_network,
         security_group=settings.openstack_security_group,
-        corosync_port=settings.corosync_port,
-        https=settings.https,
         ports=list_ports(settings),
     )
 

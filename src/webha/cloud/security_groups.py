@@ -13,14 +13,13 @@ from webha.cloud.decisions import (
     find_cluster_network,
 )
 from webha.cloud.state import Cloud, Rule, SecurityGroup
-from webha.layers.lists import list_stack_ports
 
 
 def build_group_rules(desired: DesiredCloud, group_id: str) -> frozenset[Rule]:
     """Return the security group's rules: web ports from anywhere, cluster ports from group members."""
     return frozenset(
         Rule(port.protocol, port.first, port.last, None if port.source == "anywhere" else group_id)
-        for port in desired.ports or list_stack_ports(desired.corosync_port, desired.https)
+        for port in desired.ports
         if port.source in ("anywhere", "nodes")
     )
 

@@ -13,6 +13,7 @@ from webha.cloud.decisions import (
 )
 from webha.cloud.state import Cloud, Network, Port, Subnet, parse_project
 from webha.ground.inventory import Node
+from webha.layers.lists import list_ports
 from webha.settings.schema import Settings
 
 VIP = "10.0.0.250"
@@ -70,7 +71,8 @@ def test_desired_openstack_state_is_built_from_the_settings_and_the_nodes():
     data = {"cluster_name": "c", "vip": "10.1.0.9", "floating_ip": "192.0.2.1", "floating_ip_takeover": True}
     data.update({f"openstack_{name}": name for name in names}, corosync_port=5410, https="files")
     desired = build_desired_cloud(Settings(data), [Node("a", "10.1.0.1", "a.example.org")])
-    assert desired == DesiredCloud("c", "10.1.0.9", (("a", "10.1.0.1"),), "192.0.2.1", True, *names, 5410, "files")
+    ports = list_ports(Settings(data))
+    assert desired == DesiredCloud("c", "10.1.0.9", (("a", "10.1.0.1"),), "192.0.2.1", True, *names, ports)
     assert desired.addresses == ("10.1.0.9", "10.1.0.1")
     assert len({desired.tag, desired.pair_tag, desired.associated_tag}) == 3
     assert build_desired_cloud(Settings(data | {"floating_ip": ""}), []).floating_ip is None

@@ -20,12 +20,12 @@ from webha.ground.probe import SET_ENGLISH_LOCALE
 from webha.run.current import Run
 
 from ..stubs import execute, execute_operation
-from .test_decisions import DESIRED, PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
+from .test_decisions import PAIR, VIP, build_project, instance_port, managed_port, node_ports, unmanaged_port
 from .test_floating_ips import ADDRESS, floating_ip_on_other_port, floating_ip_on_vip
 from .test_neutron import build_response
-from .test_security_groups_and_removal import build_group
+from .test_security_groups_and_removal import DESIRED_WITH_GROUP, build_group
 
-FULL_DESIRED = replace(DESIRED, floating_ip=ADDRESS, security_group="web")
+FULL_DESIRED = replace(DESIRED_WITH_GROUP, floating_ip=ADDRESS)
 OPERATIONS = {
     cloud.vip_port: plan_vip_port,
     cloud.address_pairs: plan_address_pairs,

@@ -25,7 +25,7 @@ from .test_decisions import (
 )
 from .test_floating_ips import build_floating_ip, floating_ip_on_other_port, floating_ip_on_vip, previous_vip_port
 
-DESIRED_WITH_GROUP = replace(DESIRED, security_group="web", corosync_port=5410)
+DESIRED_WITH_GROUP = replace(DESIRED, security_group="web", ports=list_stack_ports(5410))
 RULES = frozenset(
     {
         Rule("tcp", 80, 80, None),
@@ -61,9 +61,9 @@ def list_opened_rules(requests):
 
 def test_security_group_opens_web_ports_to_everyone_and_cluster_ports_only_to_members():
     assert build_group_rules(DESIRED_WITH_GROUP, "sg") == RULES
-    assert build_group_rules(replace(DESIRED_WITH_GROUP, https="self-signed"), "sg") == RULES | {
-        Rule("tcp", 443, 443, None)
-    }
+    assert build_group_rules(
+        replace(DESIRED_WITH_GROUP, ports=list_stack_ports(5410, "self-signed")), "sg"
+    ) == RULES | {Rule("tcp", 443, 443, None)}
 
 
 def test_security_group_does_not_open_the_database_client_port():
