@@ -13,11 +13,12 @@ from webha.cluster.corosync_conf import (
     parse_nodelist,
     parse_nodes_by_id,
 )
-from webha.cluster.state import ClusterNodeState, ClusterNodeStates, CrmStatus
+from webha.cluster.state import ClusterNodeState, ClusterNodeStates
 from webha.ground.inventory import CHANGE_NODES_COMMAND, Node
 from webha.ground.problem import DEPLOY_HINT, SHOW_RESOURCES, Problem, build_problem
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip import manifest as vip
+from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint
 
 

@@ -17,6 +17,7 @@ RUNNING_KEY_DIGEST_PATH = "/run/webha/corosync.authkey.sha256"
 RECOVERY_MARKER_PATH = "/var/lib/webha/recovered"  # exists from tasks/recover.py until new machines have joined
 RUNNING_CONF_PATH = "/run/webha/corosync.conf"
 CIB_PATH = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
+UNREADABLE_PACEMAKER = "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
 
 
 def _build_read_file_command(path: str) -> str:

@@ -14,6 +14,7 @@ from webha.cluster.facts import (
     RECOVERY_MARKER_PATH,
     RUNNING_CONF_PATH,
     RUNNING_KEY_DIGEST_PATH,
+    UNREADABLE_PACEMAKER,
     Cluster,
     LiveCib,
     SitePage,
@@ -219,7 +220,7 @@ def initial_cib() -> Commands:
     With an empty CIB, the first transition fails because there is no fencing device. Pacemaker 3.0's scheduler then
     logs "Configuration errors found" at every transition until it is restarted. Does nothing if the node has a CIB.
     """
-    peer = read_or_refuse(Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker")
+    peer = read_or_refuse(Cluster, UNREADABLE_PACEMAKER)
     if peer.has_cib or peer.pacemaker == "active":
         host.noop("this node has a CIB")
     else:

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from webha.cluster.state import CrmStatus
 from webha.ground.problem import DEPLOY_HINT, Problem, build_problem
+from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint
 
 _SPLIT_BRAIN_PROPERTIES = {

@@ -9,22 +9,7 @@ from webha.cluster.corosync_conf import parse_cluster_name
 from webha.ground.conversions import JsonSerializable
 from webha.ground.manifest import MANAGED_HEADER
 from webha_node.system.attributes import MAINTENANCE_ATTRIBUTE
-from webha_node.system.crm_mon import CrmNode, CrmResource, CrmStatus, Placement, parse_output, parse_score
-
-__all__ = [
-    "CibSummary",
-    "ClusterNodeState",
-    "ClusterNodeStates",
-    "CrmNode",
-    "CrmResource",
-    "CrmStatus",
-    "PageResponse",
-    "Placement",
-    "Ticket",
-    "parse_cib_summary",
-    "parse_crm_mon",
-    "parse_page",
-]
+from webha_node.system.crm_mon import CrmStatus, Placement, parse_output, parse_score
 
 
 @dataclass(frozen=True)

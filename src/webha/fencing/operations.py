@@ -8,7 +8,7 @@ from shlex import quote
 from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
-from webha.cluster.facts import Cluster
+from webha.cluster.facts import UNREADABLE_PACEMAKER, Cluster
 from webha.cluster.online import build_online_wait_command
 from webha.fencing.devices import FenceDevice
 from webha.fencing.manifest import CHECK_MARKER_PATH, TRIAL_SCRIPT_PATH
@@ -44,9 +44,7 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     digest = sha256(repr([(device, device.password) for device in devices]).encode()).hexdigest()
     marker = File(CHECK_MARKER_PATH, f"# {MANAGED_HEADER} (tasks/fencing.py)\n{digest}\n", mode="600")
     stored = read_or_refuse(Files, f"cannot read {marker.path}: check it with ls -l", paths=(marker.path,))[marker.path]
-    status = read_or_refuse(
-        Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
-    ).status
+    status = read_or_refuse(Cluster, UNREADABLE_PACEMAKER).status
     failing = status.fencing_state.failing_devices if status is not None else ()
     if not marker.needs_update(stored) and not any(device.id in failing for device in devices):
         host.noop("this node has reached all fence devices")
@@ -65,9 +63,7 @@ def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
     + ids: the resource ids of the devices
     + seconds: how long to wait for each device
     """
-    status = read_or_refuse(
-        Cluster, "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
-    ).status
+    status = read_or_refuse(Cluster, UNREADABLE_PACEMAKER).status
     pending = [
         device_id
         for device_id in ids

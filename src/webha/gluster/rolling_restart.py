@@ -22,6 +22,7 @@ from webha.gluster.facts import (
     VOLFILE_FILTER_PATH,
     build_peers_connected_condition,
 )
+from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.ground import shell
 from webha.ground.manifest import MANAGED_HEADER, NODE_ARCHIVE, RUNTIME_DIR, build_program_command
 from webha.ground.scripts import load_script
@@ -30,9 +31,6 @@ from webha_node.gluster import heal_pause
 from webha_node.protocol import DrainAddress
 from webha_node.system.hints import TaskHint
 
-DOCROOT_KEEPER_UNITS = (
-    "webha-docroot.timer webha-docroot.service"  # these would restart the processes that are being restarted here
-)
 _REMOUNT_TIMEOUT_SECONDS = 600  # includes the waits for requests, jobs and a load balancer
 SERVER_QUORUM_OPTION = "cluster.server-quorum-type"
 
@@ -280,11 +278,11 @@ class RollingRestart:
 
         The keeper would otherwise restart mounts and bricks on its own.
         """
-        self.run_on_nodes(f"systemctl stop {DOCROOT_KEEPER_UNITS}")
+        self.run_on_nodes(f"systemctl stop {KEEPER_TIMER} {KEEPER_SERVICE}")
         try:
             yield
         finally:
-            self.run_on_nodes("systemctl start webha-docroot.timer 2>/dev/null || :")
+            self.run_on_nodes(f"systemctl start {KEEPER_TIMER} 2>/dev/null || :")
 
     def _set_management_tls(self, mode: str) -> None:
         """Restart every glusterd with TLS ``on`` or ``off``, and wait until they are connected again."""

@@ -219,9 +219,7 @@ def make_common_name(host: str) -> str:
 def split_key_and_certificate(pair: str) -> tuple[str, str]:
     """Split ``pair`` into two PEM texts: the private key and the certificate."""
     key, certificate = _load_key_and_certificate(pair)
-    return _encode_key_and_certificate(key, certificate).removesuffix(
-        text := certificate.public_bytes(Encoding.PEM).decode()
-    ), text
+    return encode_private_key(key), certificate.public_bytes(Encoding.PEM).decode()
 
 
 def _list_extended_key_usages(*, client: bool) -> list[x509.ObjectIdentifier]:

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from webha.cluster.state import ClusterNodeState, CrmStatus
+from webha.cluster.state import ClusterNodeState
 from webha.ground.verdict import Action, Verdict, refuse
 from webha.vip.manifest import VIP_RESOURCE, WEB_RESOURCE
 from webha_node.system import behind
+from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import OptionHint, TaskHint
 
 

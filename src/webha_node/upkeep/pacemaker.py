@@ -55,32 +55,17 @@ def delete_node_attribute(node: str, name: str, lifetime: str = PERMANENT) -> No
 
 def read_out_of_service_note(node: str) -> str | None:
     """Return the note that says since when and why the node is out of service, or None if it is not."""
-    output = capture_stdout(
-        "crm_attribute",
-        "--node",
-        node,
-        "--name",
-        attributes.MAINTENANCE_ATTRIBUTE,
-        "--lifetime",
-        PERMANENT,
-        "--query",
-        "--quiet",
-    )
+    command = _build_attribute_command(node, attributes.MAINTENANCE_ATTRIBUTE, PERMANENT)
+    output = capture_stdout(*command, "--query", "--quiet")
     return (output or "").strip() or None
 
 
+def _build_attribute_command(node: str, name: str, lifetime: str) -> tuple[str, ...]:
+    return ("crm_attribute", "--node", node, "--name", name, "--lifetime", lifetime)
+
+
 def _change_node_attribute(node: str, name: str, lifetime: str, *options: str) -> None:
-    process = run(
-        "crm_attribute",
-        "--node",
-        node,
-        "--name",
-        name,
-        "--lifetime",
-        lifetime,
-        *options,
-        seconds=COMMAND_TIMEOUT_SECONDS,
-    )
+    process = run(*_build_attribute_command(node, name, lifetime), *options, seconds=COMMAND_TIMEOUT_SECONDS)
     if process.returncode != 0:
         output = " ".join((process.stderr or process.stdout).split())
         raise UpkeepError(f"Pacemaker did not change the attribute {name} of {node}: {output}")

@@ -1,14 +1,13 @@
 """Start, stop and restart the cluster's services, in layer order, on a node that is out of service."""
 
 import re
-import time
 from collections.abc import Collection
 from pathlib import Path
 
 from webha_node.galera import grastate
 from webha_node.galera.machine import remove_blank_transaction_log
 from webha_node.gluster import heal_pause
-from webha_node.system.commands import capture_stdout, run
+from webha_node.system.commands import capture_stdout, run, wait_until
 from webha_node.system.hints import TaskHint
 from webha_node.upkeep.outdated import needs_reboot
 from webha_node.upkeep.values import UpkeepError, Values
@@ -97,10 +96,7 @@ def _restart_gluster(values: Values) -> None:
             break
     stop_units(GLUSTERD_UNIT)
     run("pkill", "-TERM", "-f", _GLUSTER_PROCESS_REGEX)
-    for _ in range(50):
-        if run("pgrep", "-U0", "-f", _GLUSTER_PROCESS_REGEX).returncode != 0:
-            break
-        time.sleep(0.2)
+    wait_until(lambda: run("pgrep", "-U0", "-f", _GLUSTER_PROCESS_REGEX).returncode != 0, 10, 0.2)
     run("pkill", "-KILL", "-f", _GLUSTER_PROCESS_REGEX)
     for unit in (GLUSTERD_UNIT, values.unit, DOCROOT_TIMER):
         start_unit(unit)

@@ -8,9 +8,10 @@ from tests.unit.status.healthy_stack import build_cluster_peer, build_nodes_with
 from webha.cluster import operations
 from webha.cluster.admin_overrides import describe_blocking_overrides, describe_overrides
 from webha.cluster.facts import Cluster
-from webha.cluster.state import CrmNode, Placement, parse_cib_summary, parse_crm_mon
+from webha.cluster.state import parse_cib_summary, parse_crm_mon
 from webha.ground.problem import list_messages
 from webha.vip.manifest import CIB_OBJECT_IDS
+from webha_node.system.crm_mon import CrmNode, Placement
 
 from ..captured_facts import CONVERGED, parse_capture, read_capture
 from ..stubs import NAMES, execute_operation

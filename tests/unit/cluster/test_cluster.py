@@ -7,8 +7,9 @@ from webha.cluster.decisions import (
     decide_key_source,
     find_membership_problems,
 )
-from webha.cluster.state import ClusterNodeState, CrmNode, CrmStatus, parse_crm_mon
+from webha.cluster.state import ClusterNodeState, parse_crm_mon
 from webha.ground.problem import list_messages
+from webha_node.system.crm_mon import CrmNode, CrmStatus
 
 NAMES = ("a", "b", "c")
 

@@ -7,8 +7,9 @@ import pytest
 from webha.cluster import operations as cluster
 from webha.cluster.cib import DesiredCib, parse_live_cib
 from webha.cluster.facts import Cluster, LiveCib, SitePage
-from webha.cluster.state import ClusterNodeState, CrmNode, CrmResource, CrmStatus, PageResponse
+from webha.cluster.state import ClusterNodeState, PageResponse
 from webha.reset import operations as reset
+from webha_node.system.crm_mon import CrmNode, CrmResource, CrmStatus
 
 from ..captured_facts import CONVERGED, parse_capture, read_capture
 from ..stubs import NAMES, execute, execute_operation, fake_program

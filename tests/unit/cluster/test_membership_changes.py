@@ -12,9 +12,10 @@ from webha.cluster.decisions import (
     find_departed_nodes,
     find_inventory_mismatches,
 )
-from webha.cluster.state import ClusterNodeState, CrmNode, CrmStatus
+from webha.cluster.state import ClusterNodeState
 from webha.ground.inventory import Node
 from webha.ground.render import render
+from webha_node.system.crm_mon import CrmNode, CrmStatus
 
 NAMES = ("nodoha", "nodoha2", "nodoha3")
 NODES = tuple(Node(name, f"10.0.0.{133 + i}", f"{name}.example.org") for i, name in enumerate(NAMES))

@@ -3,8 +3,8 @@
 import pytest
 
 from webha.cluster.decisions import find_placement_problems
-from webha.cluster.state import CrmResource, CrmStatus
 from webha.ground.problem import list_messages
+from webha_node.system.crm_mon import CrmResource, CrmStatus
 
 NAMES = ("a", "b", "c")
 

@@ -3,9 +3,10 @@
 import pytest
 
 from webha.cluster.safety import find_unsafe_properties
-from webha.cluster.state import CrmStatus, parse_cib_summary, parse_crm_mon
+from webha.cluster.state import parse_cib_summary, parse_crm_mon
 from webha.ground.problem import list_messages
 from webha_node.monitor.fencing import find_fencing_faults, find_recent_fencing
+from webha_node.system.crm_mon import CrmStatus
 
 CRM_MON = """<pacemaker-result>
 <summary><current_dc with_quorum="true"/><cluster_options stonith-enabled="true"/></summary>

@@ -6,12 +6,12 @@ import pytest
 
 from tests.unit.cluster.test_membership_changes import configuration
 from tests.unit.status.healthy_stack import MEMBER, build_cluster_peer
-from webha.cluster.state import CrmNode
 from webha.galera.state import GaleraNodeState
 from webha.gluster.state import PoolMember
 from webha.ground.inventory import Node
 from webha.replace import preflight
 from webha.replace.decisions import Membership, describe_node_changes, find_node_change_problems
+from webha_node.system.crm_mon import CrmNode
 
 from ..gluster.test_gluster import make_node_state
 from ..gluster.test_replacement import A, B, C, make_member_state

@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from webha.cluster.state import CrmNode
 from webha.galera.decisions import decide_bootstrap
 from webha.galera.durability import find_durability_problems
 from webha.status.decisions import LAYERS, build_report
 from webha.status.hosts import DISK_FULL_PERCENT
 from webha.status.state import NodeStatus, UnitStatus
+from webha_node.system.crm_mon import CrmNode
 
 from ..stubs import NAMES
 from .healthy_stack import (

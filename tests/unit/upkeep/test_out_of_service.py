@@ -6,12 +6,12 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from webha.cluster.admin_overrides import describe_overrides
-from webha.cluster.state import CrmResource, parse_cib_summary
+from webha.cluster.state import parse_cib_summary
 from webha.ground.problem import list_messages
 from webha.upkeep import decisions
 from webha.upkeep.facts import PendingWork
 from webha_node.system.behind import SETTINGS, Ban
-from webha_node.system.crm_mon import Placement
+from webha_node.system.crm_mon import CrmResource, Placement
 
 from ..captured_facts import parse_capture, read_capture
 from ..prepared import prepare
