@@ -15,6 +15,7 @@ from webha.machine import operations as machine
 from webha.machine.logs import log_directories
 from webha.machine.resources import read_sizes
 from webha.machine.sizing import describe_sizes
+from webha.programs.values import install_programs
 from webha.run import context, summary
 from webha.site import preflight, upload_links
 from webha.steps import https, object_cache, php, php_version, proxy, site_folders
@@ -32,6 +33,9 @@ if context.is_cluster_node():
     removals = read_removals(data)
     if context.is_first_node():
         upload_links.announce_foreign_links(data)
+    php.check_settings(data)
+    certificate = files.load_site_certificate(data)
+    custom_chain = https.read_custom_chain(data, certificate)
 
     # Choose the numbers of threads and workers from the node's memory and cores.
     sizes = read_sizes(data)
@@ -42,16 +46,18 @@ if context.is_cluster_node():
 
     # §2.2.1: install Apache and PHP. Pacemaker starts Apache later, in tasks/vip.py.
     machine.packages(name="Apache: packages", names=get_packages_by_layer(data)["apache"])
-
     php_version.install_php_packages("Apache", data)
-
     log_directories(name="Apache: log folder", path=manifest.TMPFILES, task="apache", folders=manifest.TMPFILES_DIRS)
+    install_programs("Apache", nodes)
 
-    certificate = files.load_site_certificate(data)
-    custom_chain = https.read_custom_chain(data, certificate)
+    # Give each site its own account and PHP-FPM, before Apache sends requests to it.
+    php.create_site_accounts(data)
+    php.remove_former_sites(data, removals)
+    php.configure_site_php(data, sizes, debian)
+    php.start_site_php(data)
 
-    # Provide what the virtual hosts refer to: PHP-FPM, the optional proxy to it, the certificate and the web roots.
-    php.start_php(data, removals, sizes, debian)
+    # Provide what else the virtual hosts refer to. HAProxy stands between Apache and PHP, and limits each client.
+    machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
     proxy.run_proxy(data, nodes, sizes)
     https.install_credentials(data, certificate)
     site_folders.prepare_web_roots()
@@ -66,13 +72,16 @@ if context.is_cluster_node():
 
     apache.reload_apache(name="Apache: current configuration is active", health_port=data.health_port)
 
-    # Apache now runs the new configuration. Finish what had to wait for it, and remove what only the old one used.
+    # Apache now runs the new virtual hosts. The following changes had to wait for that.
     proxy.remove_unused_proxy(removals)
     object_cache.run_servers(data, sizes, debian)
-
-    php.finish_site_services(data, debian)
+    php.close_first_site(data)
+    php.start_health_php(data, debian)
+    php.activate_pending_changes(data)
     php_version.switch_versions(debian)
-    php.remove_unused_blocks()
     site_folders.publish_writable_folders(data)
     https.configure_acme(data, nodes)
+
+    # Remove what belongs to features that are off.
+    php.remove_unused_blocks()
     php.remove_unused_files(data)

@@ -18,7 +18,6 @@ SHOW_APACHE_UNIT_COMMAND = f"systemctl show -p Type,ActiveState,SubState,UnitFil
 RELOAD_MARKER = "/run/webha/apache.reloaded"  # contains the server's PID; its mtime is the last graceful reload
 
 SERVER_CONF = "webha-server"
-UNREADABLE_CONFIGURATION = "cannot read Apache's configuration: check 'ls -lR /etc/apache2' on this node"
 # PHP-FPM rewrites its PID file on each reload.
 _STALE_FPM_SCRIPT = """for pid in /run/php/php*-fpm.pid; do
   v=${pid#/run/php/php}; v=${v%-fpm.pid}
@@ -41,6 +40,7 @@ done"""
 class WebConfiguration(Probe[state.WebNode]):
     """The sites and the PHP services that a node is configured for."""
 
+    unreadable = "cannot read Apache's configuration: check 'ls -lR /etc/apache2' on this node"
     statuses: ClassVar = {"deployed": (1,), "apache runs": (1,)}
 
     def command(self) -> str:
@@ -76,6 +76,8 @@ class Webroot(Probe[str]):
     + root: the folder of a further site; by default the first site is meant
     """
 
+    unreadable = "cannot read the web root of {root}: check with 'ls -l /var/lib/webha' on this node"
+
     def command(self, root: str = "") -> str:
         link = get_document_root(root)
         return probe.build_script({"link": f"[ ! -L {link} ] || readlink {link}"})
@@ -97,6 +99,7 @@ class Apache(Probe[state.ApacheState]):
         # ApacheState(installed=True, running=True, handed=True, mpm="mpm_event", ...)
     """
 
+    unreadable = "cannot read the state of Apache: check 'apache2ctl -t' on this node"
     statuses: ClassVar = {
         "installed": NOT_FOUND_STATUSES,
         "running": (1,),

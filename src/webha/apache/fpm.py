@@ -11,7 +11,6 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha_node.site import state_folders
 from webha_node.site.layout import RELEASES_DIR
-from webha_node.system.hints import TaskHint
 from webha_node.web.fpm import HEALTH_SOCKET
 
 # A reload with an invalid configuration terminates the master process. A master without this project's sockets was also
@@ -29,12 +28,7 @@ def reload_fpm(debian: int) -> Commands:
     + debian: major version of the node's Debian release
     """
     version, unit = PHP_VERSIONS[debian], get_fpm_unit(debian)
-    if (
-        version
-        not in read_or_refuse(
-            WebConfiguration, f"cannot read the state of PHP-FPM: check 'systemctl status {unit}' on this node"
-        ).stale_fpm
-    ):
+    if version not in read_or_refuse(WebConfiguration).stale_fpm:
         host.noop("PHP-FPM runs the configuration on disk")
         return
     pid_file = f"/run/php/php{version}-fpm.pid"
@@ -61,11 +55,7 @@ def create_state_folders(root: str, owner: str) -> Commands:
     """
     site_paths = f"{root}/{RELEASES_DIR}", f"{root}/sites"
     folders = tuple(f"{root}/{name}" for name in state_folders.SITE_OWNED_DIRS)
-    states = read_or_refuse(
-        Directories,
-        f"cannot read {root}: check the volume's mount with {TaskHint('status')}",
-        paths=(*folders, *site_paths),
-    )
+    states = read_or_refuse(Directories, paths=(*folders, *site_paths))
     if not any(states[path] for path in site_paths):
         host.noop("the volume holds no site yet")
     elif missing := [path for path in folders if states[path] is None]:

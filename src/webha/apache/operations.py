@@ -10,7 +10,6 @@ from webha.apache.facts import (
     APACHE_PID_FILE,
     APACHE_RUNNING_CONDITION,
     RELOAD_MARKER,
-    UNREADABLE_CONFIGURATION,
     Apache,
     Webroot,
 )
@@ -34,7 +33,7 @@ def webroot(docroot: str) -> Commands:
     + docroot: the directory on the volume that a new symlink points to
     """
     link = get_document_root(docroot)
-    target = read_or_refuse(Webroot, f"cannot read {link}: check it with 'ls -ld' on this node", root=docroot)
+    target = read_or_refuse(Webroot, root=docroot)
     if target:
         host.noop(f"it leads to {target}")
     else:
@@ -76,7 +75,7 @@ def sites(
     desired = set(to_tuple(modules))
     conflicting = state.find_conflicting_modules(desired)
     if server is None or states is None:
-        yield shell.build_refusal(UNREADABLE_CONFIGURATION)
+        yield shell.build_refusal(WebConfiguration.unreadable)
     elif not server.installed:
         yield shell.build_refusal(f"Apache is not installed: run {TaskHint('apache')}")
     elif foreign := [path for path, file_state in states.items() if file_state.is_foreign]:
@@ -127,11 +126,7 @@ def reload_apache(health_port: int) -> Commands:
 
         reload_apache(health_port=8081)
     """
-    server = read_or_refuse(
-        Apache,
-        f"cannot read the state of Apache: check 'apache2ctl -t' on this node, and run {TaskHint('status')}",
-        health_port=health_port,
-    )
+    server = read_or_refuse(Apache, health_port=health_port)
     if not server.running:
         host.noop("Apache is not running; it reads its configuration when Pacemaker starts it")
     elif server.has_mpm_mismatch:

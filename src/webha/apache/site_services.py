@@ -26,7 +26,6 @@ from webha_node.web.account import SITE_USER_PREFIX, WEB_SERVER_USER, Account
 MIN_APACHE_VERSION = (2, 4, 67)
 _FIRST_USER = Account(FIRST_SITE).user
 _ACCOUNT_COMMENT = "pyinfra-webha site"
-_UNREADABLE = "cannot read the sites' accounts and services: check 'getent passwd' and systemctl on this node"
 _UNIT = add_label(fpm.SITE_UNIT, "NAME")
 _FIND_OUTDATED_FUNCTION = load_script(
     "apache/find_outdated_master",
@@ -52,6 +51,8 @@ class SiteServiceState(JsonSerializable):
 
 class SiteServices(Probe[SiteServiceState]):
     """The node's Unix accounts and the state of the sites' PHP-FPM masters, as a :class:`SiteServiceState`."""
+
+    unreadable = "cannot read the sites' accounts and services: check 'getent passwd' and systemctl on this node"
 
     def command(self) -> str:
         return probe.build_script(
@@ -111,7 +112,7 @@ def site_accounts(uids: Mapping[str, int]) -> Commands:
 
     + uids: the ID for each site's name
     """
-    state = read_or_refuse(SiteServices, _UNREADABLE)
+    state = read_or_refuse(SiteServices)
     if problems := find_account_problems(state, uids):
         raise shell.RefusedError("; ".join(problems))
     missing = [site for site in uids if site not in state.site_accounts]
@@ -132,7 +133,7 @@ def remove_site_accounts(sites: Iterable[str] | None = None) -> Commands:
 
     + sites: the names of the sites; None for all
     """
-    existing = read_or_refuse(SiteServices, _UNREADABLE).site_accounts
+    existing = read_or_refuse(SiteServices).site_accounts
     users = [Account(site).user for site in existing if sites is None or site in sites]
     for user in users:
         yield shell.build_script(load_script("apache/remove_account"), user)
@@ -143,7 +144,7 @@ def remove_site_accounts(sites: Iterable[str] | None = None) -> Commands:
 @operation()
 def site_masters() -> Commands:
     """Ensure that each site's PHP-FPM is enabled, and runs its configuration. An invalid one is not loaded."""
-    due = read_or_refuse(SiteServices, _UNREADABLE).due
+    due = read_or_refuse(SiteServices).due
     if not due:
         host.noop("every site's PHP-FPM runs the configuration on disk")
         return
@@ -154,7 +155,7 @@ def site_masters() -> Commands:
 @operation()
 def leave_web_group() -> Commands:
     """Take the first site's user out of Apache's group, which it joined for the handover of its files."""
-    if not read_or_refuse(SiteServices, _UNREADABLE).is_first_site_in_web_group:
+    if not read_or_refuse(SiteServices).is_first_site_in_web_group:
         host.noop("the first site has only its own group")
         return
     account = Account(FIRST_SITE)

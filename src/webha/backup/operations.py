@@ -65,11 +65,7 @@ def disable_backups(parts: Iterable[Component], why: str) -> Commands:
     """
     installed_parts = []
     for part in parts:
-        states = read_or_refuse(
-            Files,
-            "cannot read whether backup timers are installed: check systemctl list-timers 'webha-*'",
-            paths=tuple(f"{UNIT_DIR}/{unit}" for unit in part.units),
-        )
+        states = read_or_refuse(Files, paths=tuple(f"{UNIT_DIR}/{unit}" for unit in part.units))
         installed_parts += [part] if any(file.exists and file.ours for file in states.values()) else []
     for part in installed_parts:
         reset_failed = f"systemctl reset-failed {' '.join((*part.units, *part.companions))} 2>/dev/null || :"

@@ -17,7 +17,6 @@ RUNNING_KEY_DIGEST_PATH = "/run/webha/corosync.authkey.sha256"
 RECOVERY_MARKER_PATH = "/var/lib/webha/recovered"  # exists from tasks/recover.py until new machines have joined
 RUNNING_CONF_PATH = "/run/webha/corosync.conf"
 CIB_PATH = "/var/lib/pacemaker/cib/cib.xml"  # the CIB as Pacemaker last wrote it to disk
-UNREADABLE_PACEMAKER = "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
 
 
 def _build_read_file_command(path: str) -> str:
@@ -35,6 +34,7 @@ class Cluster(Probe[state.ClusterNodeState]):
         # ClusterNodeState(installed=True, corosync="active", pacemaker="active", has_cib=True, ...)
     """
 
+    unreadable = "cannot read the state of Pacemaker on this node: check systemctl status pacemaker"
     statuses: ClassVar = {"installed": NOT_FOUND_STATUSES, "status": ANY_EXIT_STATUS}
 
     def command(self) -> str:
@@ -107,6 +107,8 @@ class LiveCib(Probe[cib.Cib]):
         host.get_fact(LiveCib)
         # Cib(version="0.12", configuration="<configuration>...</configuration>")
     """
+
+    unreadable = "Pacemaker does not answer, so its configuration cannot be read: see crm_mon -1rf"
 
     def command(self) -> str:
         return probe.build_script({"cib": "timeout 20 cibadmin --query"})

@@ -14,7 +14,6 @@ from webha.cluster.facts import (
     RECOVERY_MARKER_PATH,
     RUNNING_CONF_PATH,
     RUNNING_KEY_DIGEST_PATH,
-    UNREADABLE_PACEMAKER,
     Cluster,
     LiveCib,
     SitePage,
@@ -220,7 +219,7 @@ def initial_cib() -> Commands:
     With an empty CIB, the first transition fails because there is no fencing device. Pacemaker 3.0's scheduler then
     logs "Configuration errors found" at every transition until it is restarted. Does nothing if the node has a CIB.
     """
-    peer = read_or_refuse(Cluster, UNREADABLE_PACEMAKER)
+    peer = read_or_refuse(Cluster)
     if peer.has_cib or peer.pacemaker == "active":
         host.noop("this node has a CIB")
     else:
@@ -303,9 +302,7 @@ def cib_objects(wanted: cib.DesiredCib) -> Commands:
 
         cib_objects(wanted=DesiredCib(properties={"stonith-enabled": "false"}))
     """
-    live = read_or_refuse(
-        LiveCib, f"Pacemaker does not answer, so its configuration cannot be read; run {TaskHint('cluster')} first"
-    )
+    live = read_or_refuse(LiveCib)
     if problems := conflicts.find_merge_conflicts(live, wanted):
         raise shell.RefusedError("; ".join(problems))
     configuration, changes = cib.merge_desired_objects(live, wanted)

@@ -8,7 +8,7 @@ from shlex import quote
 from pyinfra.api.command import StringCommand
 from pyinfra.context import host
 
-from webha.cluster.facts import UNREADABLE_PACEMAKER, Cluster
+from webha.cluster.facts import Cluster
 from webha.cluster.online import build_online_wait_command
 from webha.fencing.devices import FenceDevice
 from webha.fencing.manifest import CHECK_MARKER_PATH, TRIAL_SCRIPT_PATH
@@ -43,8 +43,8 @@ def check_devices(devices: Sequence[FenceDevice]) -> Commands:
     """
     digest = sha256(repr([(device, device.password) for device in devices]).encode()).hexdigest()
     marker = File(CHECK_MARKER_PATH, f"# {MANAGED_HEADER} (tasks/fencing.py)\n{digest}\n", mode="600")
-    stored = read_or_refuse(Files, f"cannot read {marker.path}: check it with ls -l", paths=(marker.path,))[marker.path]
-    status = read_or_refuse(Cluster, UNREADABLE_PACEMAKER).status
+    stored = read_or_refuse(Files, paths=(marker.path,))[marker.path]
+    status = read_or_refuse(Cluster).status
     failing = status.fencing_state.failing_devices if status is not None else ()
     if not marker.needs_update(stored) and not any(device.id in failing for device in devices):
         host.noop("this node has reached all fence devices")
@@ -63,7 +63,7 @@ def wait_for_devices(ids: Sequence[str], seconds: int = 120) -> Commands:
     + ids: the resource ids of the devices
     + seconds: how long to wait for each device
     """
-    status = read_or_refuse(Cluster, UNREADABLE_PACEMAKER).status
+    status = read_or_refuse(Cluster).status
     pending = [
         device_id
         for device_id in ids
@@ -96,7 +96,7 @@ def switch_off_nodes(devices: Sequence[FenceDevice]) -> Commands:
 @operation()
 def enable_sbd() -> Commands:
     """Make SBD start with Corosync. Refuses in a container, where SBD would reset the host."""
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
+    state = read_or_refuse(Sbd)
     if state.is_container:
         raise shell.RefusedError(
             "this node is a container, where SBD would reset the host: remove the node from sbd_nodes"
@@ -132,7 +132,7 @@ def require_sbd(nodes: Sequence[str], timeout: int) -> Commands:
     + nodes: names of the nodes that must run SBD
     + timeout: the watchdog's timeout in seconds
     """
-    state = read_or_refuse(Sbd, "cannot read the state of SBD on this node: check systemctl status sbd")
+    state = read_or_refuse(Sbd)
     if host.name in nodes and (not state.is_running or state.needs_restart(render_sbd_config(timeout))):
         yield shell.build_refusal(f"SBD is not running with the current settings: run {TaskHint('deploy')}")
     elif host.name not in nodes and state.configuration:

@@ -56,6 +56,7 @@ class SbdState(JsonSerializable):
 class Sbd(Probe[SbdState]):
     """Whether this node can run SBD, and whether it does."""
 
+    unreadable = "cannot read the state of SBD on this node: check systemctl status sbd"
     lasting: ClassVar = False
 
     def command(self) -> str:

@@ -33,6 +33,7 @@ class FirewallState(Probe[Firewall]):
     The value is a :class:`webha.firewall.state.Firewall`.
     """
 
+    unreadable = "cannot read this node's firewall rules: check nft list ruleset"
     statuses: ClassVar = {
         "installed": NOT_FOUND_STATUSES,
         "text": (FILE_EXISTS_STATUS,),

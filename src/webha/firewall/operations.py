@@ -103,7 +103,7 @@ def firewall_rules(
     + site_uids: the users that may not connect to Galera's and Gluster's ports
     + nodes: the addresses at which those ports are
     """
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
+    state = read_or_refuse(FirewallState)
     sources = list(ssh_sources)
     allow_rules = (*decisions.build_ssh_rules(state.ssh, sources), *openings)
     web_ports = sorted({rule.ports for rule in allow_rules if rule.at == vip})
@@ -176,7 +176,7 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
     + vip: the virtual IP address
     + ports: the stack's ports; only those that are open to any source are checked
     """
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
+    state = read_or_refuse(FirewallState)
     if problem := decisions.describe_blocked_web_ports(state, vip, ports):
         yield shell.build_refusal(f"{problem}: run {TaskHint('firewall')} with the same settings first")
     else:
@@ -186,7 +186,7 @@ def assert_web_ports_open(vip: str, ports: Iterable[Port]) -> Commands:
 @operation()
 def remove_firewall() -> Commands:
     """Remove the managed nftables table, its systemd units and its rules file."""
-    state = read_or_refuse(FirewallState, "cannot read this node's firewall rules: check nft list ruleset")
+    state = read_or_refuse(FirewallState)
     if state.rules is None and not state.loaded and not state.unit:
         host.noop("no rules of pyinfra-webha are loaded")
     else:

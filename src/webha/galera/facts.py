@@ -55,6 +55,7 @@ class Galera(Probe[GaleraNodeState]):
         # GaleraNodeState(installed=True, unit="active", status={"wsrep_cluster_size": "3", ...}, ...)
     """
 
+    unreadable = "cannot read the state of the database: run 'systemctl status mariadb' there"
     statuses: ClassVar = {"installed": NOT_FOUND_STATUSES, "status": ANY_EXIT_STATUS, "keeper": ANY_EXIT_STATUS}
 
     def command(self) -> str:
@@ -128,6 +129,7 @@ class AccountGrants(Probe[set[str]]):
     + account: user name of the account at localhost
     """
 
+    unreadable = "cannot read an account's grants from MariaDB: run 'journalctl -u mariadb' there"
     statuses: ClassVar = {"grants": ANY_EXIT_STATUS}
 
     def command(self, account: str) -> str:

@@ -87,7 +87,7 @@ def cluster_scripts() -> Commands:
     """
     failure = "cannot read which parts of MariaDB are installed: run 'dpkg --audit' there"
     installed = read_or_refuse(Packages, failure, names=("mariadb-server",)).installed
-    script = read_or_refuse(Files, failure, paths=(str(GALERA_SCRIPT),))[str(GALERA_SCRIPT)]
+    script = read_or_refuse(Files, paths=(str(GALERA_SCRIPT),))[str(GALERA_SCRIPT)]
     if "mariadb-server" in installed and not script.exists:
         yield from packages._inner(names=GALERA_SCRIPTS_PACKAGE)
     else:
@@ -147,7 +147,7 @@ def reload_tls_keys() -> Commands:
     what mariadbd last read. It does nothing if mariadbd is stopped or does not use TLS, because the next start reads
     the files.
     """
-    member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
+    member = read_or_refuse(Galera)
     if member.keys is None or member.keys == member.keys_taken or member.tls_mode in (None, "off"):
         host.noop("mariadbd has read the keys on disk, or will when it starts")
     else:
@@ -165,7 +165,7 @@ def wait_for_start_or_stop(seconds: int = 1800) -> Commands:
 
     + seconds: how long to wait
     """
-    member = read_or_refuse(Galera, "cannot read the state of the database: run 'systemctl status mariadb' there")
+    member = read_or_refuse(Galera)
     if member.unit in ("activating", "deactivating"):
         yield shell.build_wait_command(
             "case $(systemctl show -p ActiveState --value mariadb) in activating|deactivating) false;; esac",
@@ -220,11 +220,7 @@ def account(account_name: str, grants: str) -> Commands:
             f"account {account_name}: this node is not a Synced member of Galera, so the account cannot be set up; "
             f"run {TaskHint('galera')} first"
         )
-    current_grants = read_or_refuse(
-        AccountGrants,
-        f"account {account_name}: cannot read its grants from MariaDB: run 'journalctl -u mariadb' there",
-        account=account_name,
-    )
+    current_grants = read_or_refuse(AccountGrants, account=account_name)
     # Every account has USAGE, but SHOW GRANTS does not always list it.
     desired_grants = {grant.strip().upper() for grant in grants.split(",")} - {"USAGE"}
     if current_grants and (desired_grants <= current_grants or "ALL PRIVILEGES" in current_grants):

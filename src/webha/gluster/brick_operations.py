@@ -118,8 +118,7 @@ def finish_refill(brick: str, root: str) -> Commands:
 
 
 def _read_state(brick: str, root: str) -> GlusterNodeState:
-    reason = f"cannot read the state of {brick}: check it with 'ls -la' on this node"
-    return read_or_refuse(Gluster, reason, brick=brick, root=root)
+    return read_or_refuse(Gluster, brick=brick, root=root)
 
 
 def _run_and_show(request: protocol.BrickRequest) -> Commands:

@@ -88,6 +88,7 @@ class Gluster(Probe[state.GlusterNodeState]):
         # GlusterNodeState(installed=True, glusterd="active", brick="used", mounted="fuse.glusterfs", ...)
     """
 
+    unreadable = "cannot read the state of Gluster, its brick or its mount: check findmnt and glusterd on this node"
     statuses: ClassVar = {
         "installed": NOT_FOUND_STATUSES,
         "pool": ANY_EXIT_STATUS,

@@ -264,9 +264,7 @@ def brick_directory(brick: str, root: str) -> Commands:
 
         brick_directory(brick="/gluster", root="/var/www/html/drupal")
     """
-    state = read_or_refuse(
-        Gluster, f"cannot read the state of {brick}: check it with 'ls -la' on this node", brick=brick, root=root
-    )
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     if state.brick == "absent":
         yield shell.build_script('mkdir -p -m 755 "$1"', brick)
     else:
@@ -283,9 +281,7 @@ def immutable_mountpoint(brick: str, root: str) -> Commands:
     + brick: path of the brick directory
     + root: path of the docroot
     """
-    state = read_or_refuse(
-        Gluster, f"cannot read the state of {root}: check 'findmnt {root}' on this node", brick=brick, root=root
-    )
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     if state.sealed:
         host.noop(f"the directory under {root} is immutable")
     elif state.mounted:
@@ -320,9 +316,7 @@ def mount_volume(unit: str, brick: str, root: str, seconds: int = 60) -> Command
             unit="var-www-html-drupal.mount", brick="/gluster", root="/var/www/html/drupal"
         )
     """
-    state = read_or_refuse(
-        Gluster, f"cannot tell what is mounted at {root}: check 'findmnt {root}' on this node", brick=brick, root=root
-    )
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     if state.mounted not in (None, "fuse.glusterfs"):
         yield shell.build_refusal(
             f"{root} is a mount of type {state.mounted}, not the Gluster volume: unmount it first"

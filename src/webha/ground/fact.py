@@ -51,6 +51,7 @@ class Probe[T](FactBase[Any]):
     """
 
     abstract = True
+    unreadable: ClassVar[str] = ""  # the refusal if the value is unknown; it may name arguments, as in {paths}
     lasting: ClassVar[bool] = True
     statuses: ClassVar[Mapping[str, Container[int]]] = {}
 

@@ -22,6 +22,8 @@ class Files(Probe[dict[str, FileState]]):
     + paths: path or paths of the files
     """
 
+    unreadable = "cannot read the state of {paths}: check with 'ls -ld' there that each is a regular file or absent"
+
     def command(self, paths: str | tuple[str, ...]) -> str:
         quoted = " ".join(map(quote, to_tuple(paths)))
         return probe.build_script(
@@ -50,6 +52,8 @@ class Directories(Probe[dict[str, str | None]]):
 
     + paths: path or paths of the directories
     """
+
+    unreadable = "cannot read the state of {paths}: check with 'ls -ld' on this node"
 
     def command(self, paths: str | tuple[str, ...]) -> str:
         paths = to_tuple(paths)

@@ -29,9 +29,7 @@ def log_directories(path: str, task: str, folders: Mapping[str, str]) -> Command
     + folders: mapping from each directory's path to its mode, owner and group
     """
     file = File(path, render.render("node/logs.conf.j2", task=task, folders=folders))
-    existing = read_or_refuse(
-        Directories, f"cannot read {', '.join(folders)}: run 'ls -ld' on each there", paths=tuple(folders)
-    )
+    existing = read_or_refuse(Directories, paths=tuple(folders))
     yield from managed_files._inner(files=[file])
     if None in existing.values():
         yield shell.build_command(*build_tmpfiles_command(path).split())

@@ -43,7 +43,6 @@ RELOAD_IF_STALE_SCRIPT = '[ "$(systemctl show -p NeedDaemonReload --value "$1")"
 _START_UNIT_SCRIPT = (
     'timeout 120 systemctl start "$1" || { journalctl -q -n 15 --no-pager -o cat -u "$1" >&2; exit 1; }'
 )
-_CHECK_FILES_ADVICE = "check with 'ls -ld' there that each path is a regular file or absent"
 
 
 @dataclass(frozen=True)
@@ -139,11 +138,7 @@ def managed_files(files: Iterable[File]) -> Commands:
         managed_files(files=[File("/etc/sysctl.d/webha.conf", "# Written by pyinfra-webha\nvm.swappiness = 10\n")])
     """
     desired = list(files)
-    states = read_or_refuse(
-        Files,
-        f"cannot read the state of {', '.join(file.path for file in desired)}: {_CHECK_FILES_ADVICE}",
-        paths=tuple(file.path for file in desired),
-    )
+    states = read_or_refuse(Files, paths=tuple(file.path for file in desired))
     outdated = [file for file in desired if file.needs_update(states[file.path])]
     if not outdated:
         host.noop("files are as they should be: " + ", ".join(file.path for file in desired))
@@ -170,9 +165,7 @@ def remove_managed_files(paths: Iterable[str]) -> Commands:
     + paths: paths of the files to remove
     """
     all_paths = to_tuple(paths)
-    states = read_or_refuse(
-        Files, f"cannot read the state of {', '.join(all_paths)}: {_CHECK_FILES_ADVICE}", paths=all_paths
-    )
+    states = read_or_refuse(Files, paths=all_paths)
     if present := [path for path, file_state in states.items() if file_state.exists and file_state.ours]:
         yield shell.build_command("rm", "-f", "--", *present)
         if any(path.startswith(f"{UNIT_DIR}/") for path in present):

@@ -81,11 +81,7 @@ def repository(
     keyring = File(f"/etc/apt/keyrings/{slug}.asc", openpgp.convert_to_armour(path.read_bytes()))
     stanza = f"Types: deb\nURIs: {uri}\nSuites: {suite}\nComponents: main\nSigned-By: {keyring.path}\n"
     source = File(f"/etc/apt/sources.list.d/{slug}.sources", f"# {MANAGED_HEADER}.\n{stanza}")
-    states = read_or_refuse(
-        Files,
-        f"cannot read the state of the apt sources: run 'ls -ld {keyring.path} {source.path}' there",
-        paths=(keyring.path, source.path),
-    )
+    states = read_or_refuse(Files, paths=(keyring.path, source.path))
     if states[source.path].is_foreign:
         raise shell.RefusedError(f"{source.path} exists, but was not written by pyinfra-webha: move it away first")
     outdated = [file for file in (keyring, source) if file.needs_update(states[file.path])]

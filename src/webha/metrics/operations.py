@@ -54,9 +54,7 @@ def disable_exporters() -> Commands:
     An exporter that this project installed is stopped but stays installed. One that was installed before keeps running
     with its own configuration. Nothing happens if there are no managed drop-ins.
     """
-    states = read_or_refuse(
-        Files, "cannot read whether exporters are set up: check systemctl status 'prometheus-*'", paths=DROP_INS
-    )
+    states = read_or_refuse(Files, paths=DROP_INS)
     if not any(file.exists and file.ours for file in states.values()):
         host.noop("metrics is False: no exporters are set up")
         return

@@ -30,7 +30,7 @@ def mtu_probing() -> Commands:
     """
     content = render.render("network/sysctl.conf.j2")
     file = File(SYSCTL_PATH, content)
-    state = read_or_refuse(Files, f"cannot read {SYSCTL_PATH}: check it with ls -ld", paths=(SYSCTL_PATH,))[SYSCTL_PATH]
+    state = read_or_refuse(Files, paths=(SYSCTL_PATH,))[SYSCTL_PATH]
     if state.is_foreign:
         raise shell.RefusedError(f"{SYSCTL_PATH} exists, but was not written by pyinfra-webha: move it away first")
     if not file.needs_update(state):

@@ -95,7 +95,7 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
     """
     (clients, missing_client), marker = _CLIENTS[APPS[app].family], f"{where.root}/{_CONNECTED_MARKER}"
     paths = (marker, *(f"{get_document_root(where.root)}/{client}" for client in clients))
-    files = read_or_refuse(Files, f"cannot read {marker}: run {TaskHint('status')}", paths=paths)
+    files = read_or_refuse(Files, paths=paths)
     if present and not any(files[path].exists for path in paths[1:]):
         add_final_note(
             f"The site {where.name} does not use its object cache: add {missing_client} to its code, and run "

@@ -102,9 +102,7 @@ def erase_brick(volume: str, nodes: Iterable[str], brick: str, root: str) -> Com
     + brick: path of the node's brick
     + root: mount point of the volume
     """
-    state = read_or_refuse(
-        Gluster, f"cannot read the state of {brick}: run {TaskHint('status')}", brick=brick, root=root
-    )
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     is_erased = state.brick in ("absent", "empty")
     if is_erased and volume not in state.known:
         host.noop(f"{brick} is {state.brick}")
@@ -154,13 +152,11 @@ def remove_pacemaker_objects(ids: Iterable[str], seconds: int = 120) -> Commands
     + ids: IDs of the CIB objects to remove
     + seconds: timeout for the resources to stop
     """
-    peer = read_or_refuse(Cluster, f"cannot read the state of the cluster: run {TaskHint('status')}")
+    peer = read_or_refuse(Cluster)
     if not peer.installed or peer.pacemaker != "active":
         host.noop("pacemaker does not run here")
         return
-    live_cib = read_or_refuse(
-        LiveCib, "Pacemaker does not answer, so its configuration cannot be read: see crm_mon -1rf"
-    )
+    live_cib = read_or_refuse(LiveCib)
     names = to_tuple(ids)
     configuration, removed = cib.remove_objects(live_cib, names)
     if not removed:
@@ -236,11 +232,7 @@ def remove_database_account(account_name: str, grants: str) -> Commands:
     if member is None or not member.is_synced:
         host.noop("MariaDB is not a Synced member here: its accounts are removed together with its data")
         return
-    current_grants = read_or_refuse(
-        AccountGrants,
-        f"account {account_name}: cannot read its grants from MariaDB: check systemctl status mariadb",
-        account=account_name,
-    )
+    current_grants = read_or_refuse(AccountGrants, account=account_name)
     if current_grants != {grant.strip().upper() for grant in grants.split(",")}:
         host.noop(
             f"account {account_name} "

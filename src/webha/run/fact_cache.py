@@ -306,11 +306,12 @@ def is_prefetchable(meta: OperationMeta) -> bool:
     return meta in get_run().get_part(_PrefetchableOperations)
 
 
-def read_or_refuse[T](fact: type[Probe[T]], message: str, **arguments: Any) -> T:
-    """Return a fact of the current host; raise RefusedError with ``message`` if it cannot be read."""
+def read_or_refuse[T](fact: type[Probe[T]], message: str = "", **arguments: Any) -> T:
+    """Return a fact of the current host. If it is unknown, raise RefusedError with ``message`` or the fact's own."""
     value = host.get_fact(fact, **arguments)
     if value is None:
-        raise shell.RefusedError(message)
+        names = arguments | {"paths": ", ".join(arguments.get("paths", ()))}
+        raise shell.RefusedError(message or fact.unreadable.format_map(names))
     return cast("T", value)
 
 

@@ -27,7 +27,7 @@ _REQUIRE_ACCOUNT_SCRIPT = (
 def list_open_folders(root: str, app: str) -> list[str]:
     """Return the first site's folders that exist, and are not yet closed to other sites."""
     paths = tuple(f"{root}/{name}" for name in list_inner_fences(APPS[app]))
-    states = read_or_refuse(Directories, f"cannot read {paths[0]}: run {TaskHint('status')}", paths=paths)
+    states = read_or_refuse(Directories, paths=paths)
     return [path for path in paths if states[path] not in (None, f"{FENCE_MODE:o} {WEB_SERVER_USER}:{_FIRST_USER}")]
 
 
@@ -56,7 +56,7 @@ def further_site_folder(root: str) -> Commands:
     + root: the site's folder
     """
     user, volume = Account(sites.get_site_name(root)).user, sites.get_volume_mount(root)
-    state = read_or_refuse(Directories, f"cannot read {root}: run {TaskHint('status')}", paths=(root,))[root]
+    state = read_or_refuse(Directories, paths=(root,))[root]
     if state == f"{FENCE_MODE:o} {WEB_SERVER_USER}:{user}":
         host.noop(f"{root} is closed to other sites")
         return

@@ -153,9 +153,7 @@ def writable_directories(paths: Iterable[str], owner: str = "www-data") -> Comma
         writable_directories(paths=["/var/www/html/drupal/sites/default/files"])
     """
     directories = to_tuple(paths)
-    state = read_or_refuse(
-        Directories, f"cannot read the state of {', '.join(directories)}: run {TaskHint('status')}", paths=directories
-    )
+    state = read_or_refuse(Directories, paths=directories)
     to_fix = [path for path in directories if state[path] != f"2775 {owner}:{owner}"]
     if not to_fix:
         host.noop("the folders exist and are writable")

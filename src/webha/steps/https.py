@@ -28,7 +28,7 @@ def read_custom_chain(data: Settings, certificate: str | None) -> Sequence[Certi
 
 
 def install_credentials(data: Settings, certificate: str | None) -> None:
-    """Add the operations that install the site's certificate and the status page's password, if they are in use."""
+    """Add the operations that install the site's certificate and the pages' passwords, if they are in use."""
     if certificate:
         certificate_file = machine.File(manifest.SITE_CERTIFICATE_PATH, certificate, mode="600")
 
@@ -40,6 +40,9 @@ def install_credentials(data: Settings, certificate: str | None) -> None:
 
     if data.status_page:
         machine.managed_files(name="Apache: status page's password", files=[files.render_status_password(data)])
+
+    if passwords := files.render_installer_passwords(data):
+        machine.managed_files(name="Apache: password of the web installer", files=passwords)
 
 
 def configure_acme(data: Settings, nodes: Sequence[Node]) -> None:

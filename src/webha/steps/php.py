@@ -12,7 +12,6 @@ from webha.layers.lists import list_site_parts
 from webha.machine import operations as machine
 from webha.machine import validation
 from webha.machine.sizing import Sizes
-from webha.programs.values import install_programs
 from webha.reset.operations import remove_part
 from webha.run import context, summary, survey
 from webha.run.refusal import refuse_run
@@ -26,8 +25,8 @@ from webha_node.system.hints import TaskHint
 from webha_node.web.account import APACHE_ACCOUNT
 
 
-def start_php(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> None:
-    """Add the operations that configure and start PHP, before Apache sends requests to it."""
+def check_settings(data: Settings) -> None:
+    """Stop the run if PHP's limits or the mail settings cannot work, and warn of doubtful ones."""
     for settings in data.by_site.values():
         if problems := limits.find_size_problems(settings.php_settings):
             refuse_run(*(settings.site.message_prefix + problem for problem in problems))
@@ -37,66 +36,9 @@ def start_php(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> 
     if warning := describe_sender_problem(mail):
         summary.add_deploy_note(warning)
 
-    # The operations below call the node programs, so those must be of this version.
-    install_programs("Apache", context.load_inventory_nodes())
 
-    _start_site_services(data, removals, sizes, debian)
-
-    if passwords := files.render_installer_passwords(data):
-        machine.managed_files(name="Apache: password of the web installer", files=passwords)
-
-
-def _try_settings(data: Settings, file: machine.File) -> None:
-    php_reload.try_php_settings(
-        name=f"{data.site.name_step('Apache')}: pages work with PHP's settings",
-        file=file,
-        label=data.site_name,
-        nodes=context.list_run_names(),
-        check_paths=list_check_paths(data),
-        _if=context.is_first_node,
-    )
-
-
-def _block_outbound_connections() -> None:
-    """Add the operations that load the rules of staging and quiet sites, before their PHP runs."""
-    for settings in context.iterate_sites():
-        step = settings.site.name_step("Apache")
-        machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)
-
-
-def remove_unused_blocks() -> None:
-    """Add the operations that let the sites call out again which are no longer staging or quiet."""
-    for settings in context.iterate_sites():
-        site, step = settings.site, settings.site.name_step("Apache")
-        if site.further_name and not site.staging_of:
-            remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
-        if site.staging_of:
-            remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
-
-    remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
-
-
-def remove_unused_files(data: Settings) -> None:
-    """Add the operation that removes the files of features that are off."""
-    machine.remove_managed_files(name="Apache: unused files removed", paths=files.list_unused_files(data))
-
-
-def _run_debian_fpm(data: Settings, debian: int) -> None:
-    """Add the operations that make Debian's PHP-FPM run the health pages."""
-    pools, drop_in = php.render_fpm_files(data, debian)
-    validation.validate_config(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian))
-
-    machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
-
-    machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
-
-    php_reload.reload_running_masters(name="Apache: PHP-FPM reloads after its running requests", labels=[""])
-
-    fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
-
-
-def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debian: int) -> None:
-    """Add the operations that start each site's PHP-FPM, and that take removed sites off the node."""
+def create_site_accounts(data: Settings) -> None:
+    """Add the operations that give each site a Unix account."""
     uids = {site.name: site.uid for site in data.sites}
     if data.has_several_sites:
         preflight.require_site_in_releases(data)
@@ -118,6 +60,9 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
         prepend_script=manifest.PREPEND_SCRIPT_PATH,
     )
 
+
+def remove_former_sites(data: Settings, removals: Removals) -> None:
+    """Add the operations that save the sites which have left the settings, and take them off the node."""
     for name in host.loop(removals.sites):  # type: ignore[no-untyped-call]
         if data.repository is not None and name in removals.unsaved_sites:
             local_points.save_removed_site(
@@ -134,6 +79,9 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
             f"The site {name} is no longer served. Its data stays until you run {TaskHint('erase_site', site=name)}"
         )
 
+
+def configure_site_php(data: Settings, sizes: Sizes, debian: int) -> None:
+    """Add the operations that test and write the configuration of each site's PHP-FPM and mail."""
     site_files = [render_sites_slice(data, sizes)]
     for settings in context.iterate_sites():
         site_files += context.call_or_abort(render_site_files, settings, sizes)
@@ -152,6 +100,9 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
 
     php_version.set_starting_versions(debian)
 
+
+def start_site_php(data: Settings) -> None:
+    """Add the operations that start each site's PHP-FPM, or load its new configuration without ending a request."""
     site_restarts.restart_running_masters(
         name="Apache: PHP-FPM restarts one node at a time",
         sites=[site.name for site in data.sites],
@@ -159,11 +110,9 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
         _if=context.is_first_node,
     )
 
-    php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads", labels=list(uids))
+    php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads", labels=list(data.by_site))
 
     site_services.site_masters(name="Apache: each site's PHP-FPM runs")
-
-    machine.managed_files(name="Apache: health page, resource agent", files=files.render_failover_files(data))
 
     account_migration.share_files(
         name="Apache: first site's uploads and sessions stay usable",
@@ -173,8 +122,8 @@ def _start_site_services(data: Settings, removals: Removals, sizes: Sizes, debia
     )
 
 
-def finish_site_services(data: Settings, debian: int) -> None:
-    """Add the operations that follow once Apache sends each site's requests to its own PHP-FPM."""
+def close_first_site(data: Settings) -> None:
+    """Add the operations that give the first site's files to its account, and close them to other sites."""
     fences.fence_first_site(
         name="Apache: first site's files belong to its account",
         root=data.volume_mount,
@@ -184,13 +133,62 @@ def finish_site_services(data: Settings, debian: int) -> None:
 
     site_services.leave_web_group(name="Apache: first site has only its own group")
 
-    # Until now, Debian's PHP-FPM had to remain able to serve the first site. It keeps the health page.
+
+def start_health_php(data: Settings, debian: int) -> None:
+    """Add the operations that make Debian's PHP-FPM run the health pages. In 0.7.0, it also ran an only site."""
     machine.managed_files(name="Apache: PHP settings", files=php.render_php_settings(debian))
 
-    _run_debian_fpm(data, debian)
+    pools, drop_in = php.render_fpm_files(data, debian)
+    validation.validate_config(name="Apache: PHP-FPM accepts its pools", file=pools, trial=build_fpm_validator(debian))
 
+    machine.managed_files(name="Apache: PHP-FPM pools", files=[pools, drop_in])
+
+    machine.unit(name="Apache: PHP-FPM runs", unit=manifest.get_fpm_unit(debian))
+
+    php_reload.reload_running_masters(name="Apache: PHP-FPM reloads after its running requests", labels=[""])
+
+    fpm.reload_fpm(name="Apache: PHP-FPM's configuration is active", debian=debian)
+
+
+def activate_pending_changes(data: Settings) -> None:
+    """Add the operations that reload each site's PHP-FPM and Apache, if earlier ones have changed what they read."""
     php_reload.reload_running_masters(name="Apache: each site's PHP-FPM reloads at last", labels=list(data.by_site))
 
     site_services.site_masters(name="Apache: each site's PHP-FPM has its final settings")
 
     reload_apache(name="Apache: no change is pending", health_port=data.health_port)
+
+
+def remove_unused_blocks() -> None:
+    """Add the operations that let the sites call out again which are no longer staging or quiet."""
+    for settings in context.iterate_sites():
+        site, step = settings.site, settings.site.name_step("Apache")
+        if site.further_name and not site.staging_of:
+            remove_part(name=f"{step}: no staging rules", part=staging.build_staging_part(site.name))
+        if site.staging_of:
+            remove_part(name=f"{step}: no quiet mode", part=quiet.OutboundBlock(site.account).part)
+
+    remove_part(name="Apache: no block for its own account", part=quiet.OutboundBlock(APACHE_ACCOUNT).part)
+
+
+def remove_unused_files(data: Settings) -> None:
+    """Add the operation that removes the files of features that are off."""
+    machine.remove_managed_files(name="Apache: unused files removed", paths=files.list_unused_files(data))
+
+
+def _try_settings(data: Settings, file: machine.File) -> None:
+    php_reload.try_php_settings(
+        name=f"{data.site.name_step('Apache')}: pages work with PHP's settings",
+        file=file,
+        label=data.site_name,
+        nodes=context.list_run_names(),
+        check_paths=list_check_paths(data),
+        _if=context.is_first_node,
+    )
+
+
+def _block_outbound_connections() -> None:
+    """Add the operations that load the rules of staging and quiet sites, before their PHP runs."""
+    for settings in context.iterate_sites():
+        step = settings.site.name_step("Apache")
+        machine.unit(name=f"{step}: outbound block stays current", unit=quiet.get_block(settings.site).timer)

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import host
 
-from webha.apache.facts import UNREADABLE_CONFIGURATION, WebConfiguration
+from webha.apache.facts import WebConfiguration
 from webha.apache.state import WebNode
 from webha.cluster.facts import Cluster
 from webha.ground import shell
@@ -44,7 +44,7 @@ def starting_php_version(site: str, version: str, default: str) -> Commands:
     + version: the version to start with
     + default: Debian's version
     """
-    node = read_or_refuse(WebConfiguration, UNREADABLE_CONFIGURATION)
+    node = read_or_refuse(WebConfiguration)
     path = str(Account(site).php_version_file)
     if site in node.running_php or node.chosen_php.get(site, default) == version:
         host.noop("the site's PHP-FPM runs, or has its version")

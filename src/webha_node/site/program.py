@@ -20,7 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from webha_node import migrations, protocol
+from webha_node import protocol
 from webha_node.gluster import healing
 from webha_node.site import (
     change,
@@ -30,6 +30,7 @@ from webha_node.site import (
     journal,
     layout,
     local_releases,
+    migrations,
     mode,
     own_settings,
     release_store,

@@ -9,8 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from webha_node import migrations
-from webha_node.site import writable
+from webha_node.site import migrations, writable
 from webha_node.site.apps import DRUPAL
 from webha_node.site.state_folders import SESSIONS_DIR, STATE_DIR
 from webha_node.system.commands import wait_until

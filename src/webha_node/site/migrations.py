@@ -47,9 +47,10 @@ def share_files(root: Path, app_name: str) -> None:
 
 def _change_modes(folders: list[Path], test: tuple[str, ...], mode: str) -> None:
     # Not as root, which the site's symlinks could lead elsewhere. The site may delete files meanwhile.
-    find = ("find", *folders, "-user", account.WEB_SERVER_USER, "(", *test, ")", "-exec", "chmod", mode, "{}", "+")
+    find = ("find", *map(str, folders), "-user", account.WEB_SERVER_USER, "(", *test, ")")
+    command = (*account.APACHE_ACCOUNT.switch_user, *find, "-exec", "chmod", mode, "{}", "+")
     if folders:
-        subprocess.run((*account.APACHE_ACCOUNT.switch_user, *find), cwd="/", stderr=subprocess.DEVNULL, check=False)
+        subprocess.run(command, cwd="/", stderr=subprocess.DEVNULL, check=False)
 
 
 def share_new_sessions(root: Path) -> None:
