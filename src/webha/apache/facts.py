@@ -76,7 +76,7 @@ class Webroot(Probe[str]):
     + root: the folder of a further site; by default the first site is meant
     """
 
-    unreadable = "cannot read the web root of {root}: check with 'ls -l /var/lib/webha' on this node"
+    unreadable = "cannot read the web root: check with 'ls -l /var/lib/webha' on this node"
 
     def command(self, root: str = "") -> str:
         link = get_document_root(root)

@@ -11,6 +11,7 @@ from webha.apache.facts import (
     APACHE_RUNNING_CONDITION,
     RELOAD_MARKER,
     Apache,
+    WebConfiguration,
     Webroot,
 )
 from webha.apache.validation import APPLY_SHELL_FUNCTION, build_sites_validator
