@@ -36,7 +36,7 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
     if site.code == "foreign":
         return refuse(
             "the volume has files that pyinfra-webha did not put there: move them away, "
-            "or unpack your own Drupal with an index.php"
+            "and name your own code in site_source"
         )
     if site.code == "complete" and site.unmarked and site.settings == "ours" and site.made:
         return Verdict(Action.MARK, f"the release on the volume has lost its mark, {RELEASE_MARKER}")

@@ -94,8 +94,8 @@ def writable_folders(folders: Mapping[str, str], app: str, root: str, nodes: Ite
         raise shell.RefusedError(f"{root} does not answer on {', '.join(unreachable)}: run {TaskHint('status')}")
     if "flat" in links_by_node.values():
         raise shell.RefusedError(
-            "writable_folders needs a site that pyinfra-webha deployed, but the site was unpacked by hand: set "
-            f"site_source, run {TaskHint('site')}"
+            "writable_folders needs the site's code in a release, but it is at the top of the volume, as in an old "
+            f"restore point: run {TaskHint('site')} first"
         )
     all_nodes, fact = NodeRunner(_TIMEOUT_SECONDS, root), WritableLinks()
 
