@@ -15,9 +15,9 @@ from webha.machine.operations import Commands
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.node_progress import call_with_progress
 from webha.run.refusal import refuse_run
-from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
-from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.facts import SiteInstallation, read_releases
 from webha.site.state import choose_active_node
 from webha_node import protocol
 from webha_node.backup.consistency import list_final_messages
@@ -75,7 +75,7 @@ def local_repository_folder(folder: str, password: str, nodes: Iterable[str]) ->
 
 
 def _create_point(nodes: Iterable[str], site: Site, tag: str) -> str:
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
+    volumes = read_releases(site, nodes)
     node = choose_active_node(volumes, str(host.name))
     request = protocol.CreateRestorePoint([tag], all(volume and not volume.holds for volume in volumes.values()))
     output = call_with_progress(NodeRunner(_TIMEOUT_SECONDS, site.root), node, request)

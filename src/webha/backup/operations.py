@@ -31,7 +31,7 @@ from webha.run.remote import (
 )
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
-from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.facts import SiteInstallation, read_releases
 from webha.site.state import ReleaseState, choose_active_node
 from webha_node import protocol
 from webha_node.backup import restore
@@ -211,7 +211,7 @@ def restore_backup(
         restore_plan.report_restore_points(where, cluster, target)
         raise shell.RefusedError(verdict.reason)
     all_nodes = NodeRunner(root=where.root)
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     replaces_data = verdict.action == Action.REPLACE and not settings_only
     request = protocol.Restore(**wish)
     yield shell.build_command("true")  # keeps the choice below out of the change detection phase
@@ -278,7 +278,7 @@ def clear_site_caches(nodes: Iterable[str], where: Site) -> Commands:
     + nodes: names of all nodes in the cluster
     + where: the site's docroot, virtual IP, database and database user
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     active_node = _find_active_node(volumes)
     all_nodes = NodeRunner(root=where.root)
     yield from run_or_refuse(lambda: all_nodes.call_program(active_node, protocol.RebuildCaches()))
@@ -296,7 +296,7 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     """
     if target is None:
         raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     passive_nodes = [
         name for name, volume in volumes.items() if volume is not None and volume.mounted and not volume.holds
     ]

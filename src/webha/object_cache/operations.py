@@ -11,10 +11,10 @@ from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, disable_package_service
 from webha.object_cache.facts import OutdatedCaches
 from webha.run.fact_cache import operation, read_or_refuse
-from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.settings.configured_site import ConfiguredSite
-from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.facts import SiteInstallation, read_releases
 from webha.site.state import choose_active_node
 from webha_node import protocol
 from webha_node.site.apps import APPS, DRUPAL
@@ -105,8 +105,7 @@ def cache_connection(where: Site, app: str, nodes: Iterable[str], *, present: bo
         host.noop("the site's caches are where its settings say")
         return
     site = host.get_fact(SiteInstallation, **where.storage)
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    node = choose_active_node(volumes, host.name)
+    node = choose_active_node(read_releases(where, nodes), host.name)
     all_nodes = NodeRunner(root=where.root)
     if site is None or (site.tables and not site.interruption):
         yield shell.build_command("sleep", str(_OPCACHE_SECONDS))

@@ -9,7 +9,6 @@ from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.site.local_files import build_first_changed_file_script
-from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS
 from webha_node import protocol
 from webha_node.system.hints import TaskHint
 
@@ -38,7 +37,7 @@ def repair_code(root: str) -> Commands:
     if not host.get_fact(ChangedCode, root=root):
         host.noop("the code matches the release")
         return
-    name, nodes = host.name, NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, root)
+    name, nodes = host.name, NodeRunner(root=root)
 
     def repair_on_node() -> None:
         if folder := nodes.call_program(name, protocol.RepairCode()).strip():

@@ -10,11 +10,11 @@ from webha.machine.operations import Commands
 from webha.run.current import get_run
 from webha.run.fact_cache import operation
 from webha.run.refusal import refuse_run
-from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import CommandError, NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.secrets import credentials
 from webha.settings.schema import Settings
-from webha.site.facts import SiteReleases
+from webha.site.facts import read_releases
 from webha.site.operations import read_site_state
 from webha.site.settings_files import OVERRIDING_SALT_PREFIX
 from webha.site.state import choose_active_node
@@ -104,7 +104,7 @@ def empty_sessions(where: Site, nodes: Sequence[str]) -> Commands:
     + nodes: names of the nodes
     """
     runner, label = NodeRunner(root=where.root), get_run().get_part(CleanPlan).get_label(where)
-    active = _find_active_node(where, nodes)
+    active = choose_active_node(read_releases(where, nodes), nodes[0])
 
     def empty_on_active_node() -> None:
         add_final_note(runner.call_program(active, protocol.EmptySessions(label)))
@@ -145,7 +145,7 @@ def finish_cleaning(where: Site, nodes: Sequence[str], cluster: str, *, stays_cl
     + stays_closed: whether visitors keep getting 503
     """
     runner, state = NodeRunner(root=where.root), read_site_state(where)
-    active = _find_active_node(where, nodes)
+    active = choose_active_node(read_releases(where, nodes), nodes[0])
 
     def finish() -> None:
         if stays_closed:
@@ -161,8 +161,3 @@ def finish_cleaning(where: Site, nodes: Sequence[str], cluster: str, *, stays_cl
         add_final_note(f"The site {where.name} is open again.")
 
     yield from run_or_refuse(finish)
-
-
-def _find_active_node(where: Site, nodes: Sequence[str]) -> str:
-    states = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
-    return choose_active_node(states, nodes[0])

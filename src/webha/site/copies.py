@@ -12,19 +12,12 @@ from webha.machine.operations import Commands
 from webha.run import context
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
-from webha.run.remote import (
-    CommandError,
-    NodeRefusedError,
-    NodeRunner,
-    get_fact_from_hosts,
-    needs_action,
-    run_or_refuse,
-)
+from webha.run.remote import CommandError, NodeRefusedError, NodeRunner, needs_action, run_or_refuse
 from webha.run.summary import add_closing_note, add_final_note
 from webha.run.undo import add_undo_note
 from webha.site import copy_decisions, staging_notes
-from webha.site.facts import SiteReleases
-from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS, apply_release_change, read_site_state
+from webha.site.facts import SiteReleases, read_releases
+from webha.site.operations import apply_release_change, read_site_state
 from webha.site.release_decisions import decide_activation
 from webha.site.state import ReleaseState
 from webha_node import protocol
@@ -42,7 +35,7 @@ def _plan_copy(
     origin: Site, target: Site, nodes: Iterable[str]
 ) -> tuple[dict[str, ReleaseState], protocol.CopyRelease]:
     """Return the target's releases on each node, and the request that copies the origin's. Raises RefusedError."""
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=target.root, vip=target.vip)
+    volumes = read_releases(target, nodes)
     origin_volume = host.get_fact(SiteReleases, root=origin.root, vip=origin.vip)
     needs_action(copy_decisions.decide_copy(origin.name, origin_volume, read_site_state(origin), volumes))
     return volumes, protocol.CopyRelease(origin.name, origin_volume.running)
@@ -145,7 +138,7 @@ def promote_release(origin: Site, target: Site, nodes: Iterable[str], commands: 
     volumes, request = _plan_copy(origin, target, nodes)
     site = read_site_state(target)
     needs_action(decide_activation(volumes, site, ""))  # refuses before anything is copied
-    all_nodes, output = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, target.root), list[str]()
+    all_nodes, output = NodeRunner(root=target.root), list[str]()
 
     def copy_release() -> None:
         output.append(_copy_release(all_nodes, volumes, request))

@@ -40,19 +40,12 @@ def decide_unpack(site: SiteState | None, checksum: str | None, version: str | N
         )
     if site.code == "complete" and site.unmarked and site.settings == "ours" and site.made:
         return Verdict(Action.MARK, f"the release on the volume has lost its mark, {RELEASE_MARKER}")
+    advice = f"to update, run {TaskHint('site')}"
     if site.code == "complete" and checksum is not None and site.release not in (checksum, None):
-        return Verdict(
-            Action.OTHER,
-            (
-                f"the volume has the release {site.release}, but the settings name {checksum}: to update, run "
-                f"{TaskHint('site')}"
-            ),
-        )
+        reason = f"the volume has the release {site.release}, but the settings name {checksum}"
+        return Verdict(Action.OTHER, f"{reason}: {advice}")
     if site.code == "complete" and version is not None and site.version not in (version, None):
-        return Verdict(
-            Action.OTHER,
-            f"the volume has Drupal {site.version}, but drupal_version is {version}: to update, run {TaskHint('site')}",
-        )
+        return Verdict(Action.OTHER, f"the volume has Drupal {site.version}, but drupal_version is {version}: {advice}")
     if site.code == "complete":
         return Verdict(Action.NOTHING, "the release is on the volume")
     reason = "no release on the volume" if site.code == "none" else "unpacking was interrupted"
@@ -167,13 +160,9 @@ def find_data_conflicts(
     database holds foreign tables; the database lacks the tables of the site on the volume (``confirm`` as in
     :func:`decide_install`); the volume holds an application other than ``app``.
     """
-    messages = []
-    readable = {}
-    for name, site in sites.items():
-        if site is None:
-            messages.append(f"{name}: cannot read {root} and the database: run {TaskHint('status')}")
-        else:
-            readable[name] = site
+    readable = {name: site for name, site in sites.items() if site is not None}
+    unknown_text = f"cannot read {root} and the database: run {TaskHint('status')}"
+    messages = [f"{name}: {unknown_text}" for name in sites if name not in readable]
     is_managed = any(site.is_managed for site in readable.values())
     foreign_sites = [site for site in readable.values() if site.has_foreign_tables]
     if foreign_sites and not is_managed:

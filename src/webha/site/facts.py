@@ -2,9 +2,10 @@
 
 import json
 import re
+from collections.abc import Iterable
 from pathlib import PurePosixPath
 from shlex import quote
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from webha.galera.datadir import MANAGED_DATABASE_COMMENT
 from webha.galera.facts import SQL_COMMAND
@@ -14,6 +15,7 @@ from webha.ground.fact import ANY_EXIT_STATUS, Probe
 from webha.ground.ownership import RELEASE_MARKER, SETTINGS_HEADER, STAGING_DIR
 from webha.ground.scripts import load_script
 from webha.ground.volume import build_enter_script, build_missing_site_check, build_mount_check
+from webha.run.remote import get_fact_from_hosts
 from webha.site.source.archive import PackageCandidate
 from webha.site.state import (
     CLUSTER_SETTINGS_FILE,
@@ -31,6 +33,7 @@ from webha_node.site.apps import APPS, DRUPAL
 from webha_node.site.file_list import PROGRAM_DIGEST_KEY
 from webha_node.site.journal import FILE_NAME, REASON_REQUESTED, UNFINISHED_PHASES, get_rollback_target
 from webha_node.site.layout import CURRENT_LINK, RELEASES_DIR
+from webha_node.site.model import Site
 from webha_node.site.release_store import UNDONE_SUFFIX
 from webha_node.site.state_folders import REPLACEMENT_MARKER
 from webha_node.site.transfer.importer import IMPORT_RECORD_FILE
@@ -198,6 +201,11 @@ class SiteInstallation(Probe[SiteState]):
 _PROGRAM_DIGEST_PATTERN = f'"{PROGRAM_DIGEST_KEY}": "[0-9a-f]*'
 
 
+def _list_stems(filenames: Iterable[str], suffix: str) -> tuple[str, ...]:
+    """Return the names that end in ``suffix``, without it. Hidden files are skipped."""
+    return tuple(name.removesuffix(suffix) for name in filenames if name.endswith(suffix) and not name.startswith("."))
+
+
 class SiteReleases(Probe[ReleaseState]):
     """The releases on the volume and on this node's disk, and which of them is active.
 
@@ -244,20 +252,12 @@ class SiteReleases(Probe[ReleaseState]):
             same_schema=tuple(name for name, number in schemas.items() if number == schemas.get(running)),
             placed=tuple(
                 name
-                for name in (
-                    filename.removesuffix(".json")
-                    for filename in filenames
-                    if filename.endswith(".json") and filename[0] != "."
-                )
+                for name in _list_stems(filenames, ".json")
                 if f"{name}.json" not in (FILE_NAME, PurePosixPath(IMPORT_RECORD_FILE).name)
                 and (not name.endswith(layout.LOCAL_SUFFIX) or f"{name}.tar.gz" in filenames)
             ),
-            dumped=tuple(
-                filename.removesuffix(".sql.gz")
-                for filename in filenames
-                if filename.endswith(".sql.gz") and filename[0] != "."
-            ),
-            undone=tuple(name.removesuffix(UNDONE_SUFFIX) for name in filenames if name.endswith(UNDONE_SUFFIX)),
+            dumped=_list_stems(filenames, ".sql.gz"),
+            undone=_list_stems(filenames, UNDONE_SUFFIX),
             before=get_rollback_target(journal) or None,
             returned=journal.get("phase") in ("done", "returned") and journal.get("why") == REASON_REQUESTED,
             commands_due=journal.get("phase") not in UNFINISHED_PHASES and bool(journal.get("commands_due")),
@@ -267,7 +267,10 @@ class SiteReleases(Probe[ReleaseState]):
             holds=answers["holds"].ok,
             told=answers["told"].text.strip() or None,
             imported=tuple(json.loads(answers["imported"].text or "{}").values()),
-            here=tuple(
-                filename.removesuffix(".json") for filename in answers["here"].lines if filename.endswith(".json")
-            ),
+            here=_list_stems(answers["here"].lines, ".json"),
         )
+
+
+def read_releases(where: Site, nodes: Iterable[str]) -> dict[str, Any]:
+    """Return the site's :class:`ReleaseState` on each of the ``nodes``; it is None for a node that did not answer."""
+    return get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)

@@ -89,10 +89,10 @@ def database(database: str, user: str, password: str, root: str) -> Commands:
         database(database="drupal", user="drupal", password="s3cret", root="/var/www/html/drupal")
     """
     _validate_identifiers(database, user)
-    site = host.get_fact(SiteInstallation, root=root, database=database, user=user)
+    site = read_or_refuse(SiteInstallation, _NO_PRIMARY_MESSAGE, root=root, database=database, user=user)
     password_hash = hash_native_password(password)
-    if site is None or (obstacle := _describe_database_obstacle(site, database, user, password_hash)):
-        raise shell.RefusedError(_NO_PRIMARY_MESSAGE if site is None else obstacle)
+    if obstacle := _describe_database_obstacle(site, database, user, password_hash):
+        raise shell.RefusedError(obstacle)
     statements = []
     if not site.database:
         statements.append(
@@ -241,13 +241,9 @@ def site(
         )
     desired_file = (values or settings) if is_foreign else settings
     extra_files = (File(f"{root}/{REPLACEMENT_MARKER}", ""), *(() if is_foreign else looked_for))
-    files = host.get_fact(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
-    if files is None or verdict.action == Action.REFUSE:
-        raise shell.RefusedError(
-            verdict.reason
-            if verdict.action == Action.REFUSE
-            else f"cannot read {desired_file.path}: run {TaskHint('status')}"
-        )
+    if verdict.action == Action.REFUSE:
+        raise shell.RefusedError(verdict.reason)
+    files = read_or_refuse(Files, paths=(desired_file.path, *(file.path for file in extra_files)))
     missing = [file for file in extra_files if not files[file.path].exists]
     yield from map(build_write_if_absent_command, missing)
     if verdict.action == Action.INSTALL and install:

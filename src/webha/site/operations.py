@@ -24,7 +24,6 @@ from webha.run.remote import (
     NodeRunner,
     build_background_program_call,
     build_program_call,
-    get_fact_from_hosts,
     needs_action,
     run_in_parallel,
     run_or_refuse,
@@ -33,7 +32,7 @@ from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note, add_update_undo_note
 from webha.site import staging_notes
 from webha.site.decisions import decide_unpack
-from webha.site.facts import SiteInstallation, SiteReleases
+from webha.site.facts import SiteInstallation, SiteReleases, read_releases
 from webha.site.release_decisions import (
     NO_ACTIVE_NODE_MESSAGE,
     build_release_name,
@@ -62,8 +61,6 @@ from webha_node.site.local_releases import get_list_path
 from webha_node.site.model import Site
 from webha_node.site.page_checks import NOTE_PREFIX
 from webha_node.system.hints import TaskHint
-
-RELEASE_CHANGE_TIMEOUT_SECONDS = 24 * 3600  # dumps and updates of a large database can take very long
 
 
 @operation()
@@ -145,7 +142,7 @@ def _fetch_file_list(root: str, release: str, all_nodes: NodeRunner) -> FileList
     """Return the files of a release on the volume. There are none if it has no readable list."""
     command = shell.build_script('[ ! -e "$1" ] || base64 -w 65536 "$1"', str(get_list_path(Path(root), release)))
     try:
-        return decode_list(base64.b64decode(all_nodes.run(host.name, command, RELEASE_CHANGE_TIMEOUT_SECONDS)))
+        return decode_list(base64.b64decode(all_nodes.run(host.name, command, all_nodes.timeout_seconds)))
     except LayoutError, PyinfraError:
         return {}
 
@@ -165,17 +162,12 @@ def activate_release(
     + where: location of the site
     + commands: the owner's commands; only those that change the database run here
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     site = read_site_state(where)
     verdict = decide_activation(volumes, site, wanted.name)
     previous_name = build_release_name(site.version, site.release or "") if site is not None else ""
-    yield from apply_release_change(
-        verdict,
-        volumes,
-        protocol.ActivateRelease(release=wanted.name, before=previous_name, **(vars(commands) if commands else {})),
-        wanted.name,
-        where,
-    )
+    request = protocol.ActivateRelease(wanted.name, previous_name, **(vars(commands) if commands else {}))
+    yield from apply_release_change(verdict, volumes, request, wanted.name, where)
 
 
 @operation()
@@ -193,7 +185,7 @@ def rollback(
     + confirmed: whether the user confirmed the database restore by giving the cluster's name
     + dumps_database: whether to dump the database before a rollback of only the code
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     verdict = decide_rollback(volumes, read_site_state(where), release, confirmed)
     volume = next((state for state in volumes.values() if state is not None), None)
     target = release or (volume.before if volume else None)
@@ -240,8 +232,9 @@ def activate_first_release(
     verdict = decide_unpack(read_site_state(where), named.checksum if named else None, version)
     if verdict.action == Action.OTHER:
         add_final_note(verdict.reason)
-    if verdict.action in (Action.NOTHING, Action.OTHER):
         host.noop(verdict.reason)
+        return
+    if not needs_action(verdict):
         return
     if verdict.action == Action.MARK:  # the release's identity can no longer be determined
         marker = json.dumps({"archive": "unknown", "checksum": "unknown"})
@@ -249,13 +242,12 @@ def activate_first_release(
             f'cd "$1"; printf %s "$2" > .webha-new; sync .webha-new; mv .webha-new {RELEASE_MARKER}', where.root, marker
         )
         return
-    if verdict.action == Action.REFUSE or wanted is None:
-        missing_message = "the release on the volume has disappeared: run this again"
-        raise shell.RefusedError(verdict.reason if verdict.action == Action.REFUSE else missing_message)
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    if wanted is None:
+        raise shell.RefusedError("the release on the volume has disappeared: run this again")
+    volumes = read_releases(where, nodes)
     if volumes.get(host.name) is None:
         raise shell.RefusedError(f"cannot read the volume: run {TaskHint('status')}")
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
+    all_nodes = NodeRunner(root=where.root)
 
     def activate_on_nodes() -> None:
         _distribute_release(volumes if wait else [host.name], wanted.name, all_nodes)
@@ -286,13 +278,8 @@ def sync_release(wanted: RequestedRelease | None, nodes: Iterable[str], root: st
     if wanted is None:
         host.noop("a release was there when this run began")
         return
-    yield from run_or_refuse(
-        partial(
-            NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, root).call_program_on_all,
-            to_tuple(nodes),
-            protocol.ServeCurrentRelease(),
-        )
-    )
+    names, all_nodes = to_tuple(nodes), NodeRunner(root=root)
+    yield from run_or_refuse(lambda: all_nodes.call_program_on_all(names, protocol.ServeCurrentRelease()))
 
 
 @operation()
@@ -305,7 +292,7 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
     + nodes: names of all nodes in the cluster
     + where: location of the site
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     own_volume = volumes.get(host.name)
     obsolete = select_releases_to_prune(own_volume, keep)
     stale_by_node = {
@@ -315,7 +302,7 @@ def prune_releases(keep: int, nodes: Iterable[str], where: Site) -> Commands:
         host.noop("no old release to remove")
         return
     to_remove_here = [*obsolete, *(release for release in stale_by_node.pop(host.name, ()) if release not in obsolete)]
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
+    all_nodes = NodeRunner(root=where.root)
     if to_remove_here:
         yield build_program_call(protocol.RemoveReleases(releases=to_remove_here), where.root)
     removals = {
@@ -347,7 +334,7 @@ def report_code_files(app: str, root: str, brick: str, downloads: Iterable[str] 
 
 
 def read_site_state(where: Site) -> SiteState | None:
-    site: SiteState | None = host.get_fact(SiteInstallation, root=where.root, database=where.database, user=where.user)
+    site: SiteState | None = host.get_fact(SiteInstallation, **where.storage)
     return site
 
 
@@ -371,9 +358,9 @@ def apply_release_change(
     """Yield the commands that send ``request`` to the active node, and make all nodes follow it."""
     if not needs_action(verdict):
         return
-    active_node = next(name for name, volume in volumes.items() if volume.holds)
+    active_node = find_active_node(volumes)
     others = [name for name in volumes if name != active_node]
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
+    all_nodes = NodeRunner(root=where.root)
 
     def change_on_nodes() -> None:
         _distribute_release(volumes, release, all_nodes)

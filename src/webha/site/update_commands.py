@@ -16,8 +16,8 @@ from webha.run.fact_cache import operation
 from webha.run.remote import NodeRunner, get_fact_from_hosts, run_or_refuse
 from webha.settings.schema import Settings
 from webha.site import wp_cli
-from webha.site.facts import SiteReleases
-from webha.site.operations import RELEASE_CHANGE_TIMEOUT_SECONDS, find_active_node
+from webha.site.facts import SiteReleases, read_releases
+from webha.site.operations import find_active_node
 from webha_node import protocol
 from webha_node.site.application import UpdateCommands
 from webha_node.site.layout import get_release_dir
@@ -97,12 +97,12 @@ def run_after_commands(commands: UpdateCommands, nodes: Iterable[str], where: Si
     + nodes: names of all nodes in the cluster
     + where: location of the site
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     active_node = find_active_node(volumes)
     if not volumes[active_node].commands_due:
         host.noop("no command is due")
         return
-    all_nodes = NodeRunner(RELEASE_CHANGE_TIMEOUT_SECONDS, where.root)
+    all_nodes = NodeRunner(root=where.root)
     request = protocol.RunAfterCommands(commands.after_commands, commands.url, commands.wp_cli)
     yield from run_or_refuse(
         lambda: all_nodes.call_program(active_node, request),

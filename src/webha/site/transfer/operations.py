@@ -20,9 +20,9 @@ from webha.ground.verdict import Action
 from webha.machine.operations import Commands, build_upload_dir_command, require_free_space
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
-from webha.run.remote import CommandError, NodeRunner, get_fact_from_hosts, needs_action, run_or_refuse
+from webha.run.remote import CommandError, NodeRunner, needs_action, run_or_refuse
 from webha.run.summary import add_final_note, add_program_output
-from webha.site.facts import SiteReleases
+from webha.site.facts import read_releases
 from webha.site.operations import find_active_node, read_site_state
 from webha.site.release_decisions import decide_import
 from webha.site.transfer import large_files
@@ -69,7 +69,7 @@ def import_data(
     if path is None:
         host.noop(f"no {what} given")
         return
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     site, uploads = read_site_state(where), path if isinstance(path, UploadsArchive) else None
     verdict = decide_import(volumes.get(host.name), site, what, path.checksum)
     needs_repair = False
@@ -127,7 +127,7 @@ def export_site(into: str | None, name_of: str, nodes: Iterable[str], where: Sit
     + nodes: names of all nodes in the cluster
     + where: location of the site
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     active_node = find_active_node(volumes)
     site = read_site_state(where)
     folder = Path(into or f"export-{name_of}-{time.strftime('%Y%m%d-%H%M%S')}").expanduser()
@@ -169,7 +169,7 @@ def drush(line: str | None, nodes: Iterable[str], where: Site) -> Commands:
     """
     if line is None:
         raise shell.RefusedError('no drush command was given; say what to run: --data run="status"')
-    active_node = find_active_node(get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip))
+    active_node = find_active_node(read_releases(where, nodes))
     all_nodes = NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
 
     def run_drush() -> None:

@@ -20,12 +20,12 @@ from webha.run.context import call_or_abort
 from webha.run.fact_cache import operation
 from webha.run.node_progress import call_with_progress
 from webha.run.refusal import refuse_run
-from webha.run.remote import NodeRefusedError, NodeRunner, get_fact_from_hosts, run_or_refuse
+from webha.run.remote import NodeRefusedError, NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
 from webha.run.undo import add_undo_note
 from webha.settings.configured_site import ConfiguredSite
 from webha.settings.schema import Settings
-from webha.site.facts import SiteReleases
+from webha.site.facts import read_releases
 from webha.site.modes import read_mode
 from webha.site.operations import find_active_node, read_site_state
 from webha.site.release_decisions import decide_replacement
@@ -71,7 +71,7 @@ def plan_replacement(
     site = data.site
     if data.repository is None:  # the nodes could not even list their uploads
         refuse_run(site.message_prefix + differences.describe_missing_consent(data, has_data=True))
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=site.root, vip=site.vip)
+    volumes = read_releases(site, nodes)
     state = read_site_state(site)
     verdict = decide_replacement(volumes, state)
     if state is None or verdict.action == Action.REFUSE:
@@ -121,7 +121,7 @@ def require_no_other_uploads(
     + nodes: names of all nodes in the cluster
     + where: the site
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     volume = volumes.get(host.name)
     kinds = [what for what in uploads if volume and volume.running and uploads[what].checksum not in volume.imported]
     if kinds and host.state.is_executing:
@@ -172,7 +172,7 @@ def replace_site_data(plan: ReplacementPlan, nodes: Iterable[str], where: Site) 
     + nodes: names of all nodes in the cluster
     + where: location of the site
     """
-    volumes = get_fact_from_hosts(SiteReleases, nodes, root=where.root, vip=where.vip)
+    volumes = read_releases(where, nodes)
     node, all_nodes = find_active_node(volumes), NodeRunner(TRANSFER_TIMEOUT_SECONDS, where.root)
     dump, dump_path = plan.dump, f"{UPLOAD_DIR}/webha-import-database"
 
