@@ -33,11 +33,9 @@ def reload_fpm(debian: int) -> Commands:
         return
     pid_file = f"/run/php/php{version}-fpm.pid"
     yield shell.build_script(_RELOAD_SCRIPT, version, unit, HEALTH_SOCKET)
+    newer_files = f"find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer {pid_file}"
     yield shell.build_wait_command(
-        (
-            f'[ -e {pid_file} ] && [ -z "$(find /etc/php/{version}/fpm /etc/php/{version}/mods-available -newer '
-            f'{pid_file})" ]'
-        ),
+        f'[ -e {pid_file} ] && [ -z "$({newer_files})" ]',
         60,
         "PHP-FPM to read its configuration",
         f"journalctl -q -n 15 --no-pager -o cat -u {unit}",

@@ -75,17 +75,18 @@ def get_cli_ini_path(debian: int) -> str:
     return f"/etc/php/{PHP_VERSIONS[debian]}/cli/conf.d/90-webha.ini"
 
 
+def list_config_paths(kind: str, *names: str) -> list[str]:
+    """Return the links and then the files of Apache's ``kind`` of configuration, which is "sites" or "conf"."""
+    return [f"/etc/apache2/{kind}-{state}/{name}.conf" for state in ("enabled", "available") for name in names]
+
+
 def build_apache_manifest(debian: int) -> Component:
     """Return the manifest of Apache and PHP on this Debian release."""
     return Component(
         "Apache and PHP",
         files=(
-            *(f"/etc/apache2/sites-enabled/{site}.conf" for site in SITE_NAMES),
-            *(f"/etc/apache2/sites-available/{site}.conf" for site in SITE_NAMES),
-            f"/etc/apache2/conf-enabled/{PROTECTION_CONF}.conf",
-            f"/etc/apache2/conf-available/{PROTECTION_CONF}.conf",
-            f"/etc/apache2/conf-enabled/{SERVER_CONF}.conf",
-            f"/etc/apache2/conf-available/{SERVER_CONF}.conf",
+            *list_config_paths("sites", *SITE_NAMES),
+            *list_config_paths("conf", PROTECTION_CONF, SERVER_CONF),
             get_fpm_pools_path(debian),
             get_drop_in_path(get_fpm_unit(debian)),
             *php_packages.REPOSITORY_FILES,

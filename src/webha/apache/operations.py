@@ -6,14 +6,7 @@ from collections.abc import Iterable, Mapping
 from pyinfra.context import host
 
 from webha.apache import state
-from webha.apache.facts import (
-    APACHE_PID_FILE,
-    APACHE_RUNNING_CONDITION,
-    RELOAD_MARKER,
-    Apache,
-    WebConfiguration,
-    Webroot,
-)
+from webha.apache.facts import APACHE_PID_FILE, APACHE_RUNNING_CONDITION, RELOAD_MARKER, Apache, Webroot
 from webha.apache.validation import APPLY_SHELL_FUNCTION, build_sites_validator
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
@@ -68,16 +61,14 @@ def sites(
             health_port=8081,
         )
     """
-    server = host.get_fact(Apache, health_port=health_port)
+    server = read_or_refuse(Apache, health_port=health_port)
     texts = [("conf", "conf", *item) for item in protections.items()]
     texts += [("site", "sites", *item) for item in contents.items()]
     files = [File(f"/etc/apache2/{folder}-available/{name}.conf", text) for _, folder, name, text in texts]
-    states = host.get_fact(Files, paths=tuple(file.path for file in files))
+    states = read_or_refuse(Files, paths=tuple(file.path for file in files))
     desired = set(to_tuple(modules))
     conflicting = state.find_conflicting_modules(desired)
-    if server is None or states is None:
-        yield shell.build_refusal(WebConfiguration.unreadable)
-    elif not server.installed:
+    if not server.installed:
         yield shell.build_refusal(f"Apache is not installed: run {TaskHint('apache')}")
     elif foreign := [path for path, file_state in states.items() if file_state.is_foreign]:
         yield shell.build_refusal(

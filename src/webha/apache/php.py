@@ -17,7 +17,6 @@ from webha_node.failover import stall_probe
 from webha_node.monitor.watch.checks import get_overload_marker
 from webha_node.site import state_folders
 from webha_node.site.webroot import get_document_root
-from webha_node.system.sites import add_label
 from webha_node.web.account import Account
 from webha_node.web.fpm import HEALTH_SOCKET
 
@@ -49,12 +48,8 @@ def _collect_ini_values(data: Settings) -> dict[str, Any]:
         **({"sendmail_path": f"{quiet.get_block(site).sendmail} -t"} if site.is_quiet else {}),
     }
     if values.get("open_basedir"):
-        required_paths = (
-            manifest.get_site_file(manifest.PREPEND_SCRIPT_PATH, site.account),
-            build_site_php(data).publish_script,
-            add_label(manifest.PHP_RUNTIME_DIR, site.name),
-            f"{site.root}/{state_folders.STATE_DIR}",
-        )
+        php, state_dir = build_site_php(data), f"{site.root}/{state_folders.STATE_DIR}"
+        required_paths = (php.prepend_script, php.publish_script, php.runtime_dir, state_dir)
         values["open_basedir"] = ":".join((str(values["open_basedir"]), *required_paths))
     return values
 

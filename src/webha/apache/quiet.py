@@ -78,16 +78,13 @@ def render_quiet_files(site: ConfiguredSite) -> list[File]:
         networks=list(filter(None, networks.values())),
         names=[name for name, network in networks.items() if not network],
     )
+    service = render.render("apache/block-outbound.service.j2", block=block, label=site.name)
+    timer = render.render("apache/block-outbound.timer.j2", block=block, label=site.name)
     return [
         File(block.script, rules, mode="700"),
         File(block.sendmail, render.render("apache/discard-mail.sh.j2", block=block), mode="755"),
-        File(
-            f"{UNIT_DIR}/{block.name}.service",
-            render.render("apache/block-outbound.service.j2", block=block, label=site.name),
-        ),
-        File(
-            f"{UNIT_DIR}/{block.timer}", render.render("apache/block-outbound.timer.j2", block=block, label=site.name)
-        ),
+        File(f"{UNIT_DIR}/{block.name}.service", service),
+        File(f"{UNIT_DIR}/{block.timer}", timer),
     ]
 
 

@@ -89,11 +89,8 @@ def render_site_description(data: Settings) -> File:
 
 def build_site_part(name: str) -> Component:
     """Return what the Apache step installs for a site. Its account is not part of it."""
-    apache_files = [
-        f"/etc/apache2/{kind}-{state}/{add_label(file, name)}.conf"
-        for kind, file in (("sites", "webha"), ("conf", manifest.PROTECTION_CONF))
-        for state in ("enabled", "available")
-    ]
+    apache_files = manifest.list_config_paths("sites", add_label("webha", name))
+    apache_files += manifest.list_config_paths("conf", add_label(manifest.PROTECTION_CONF, name))
     labelled = (
         manifest.INSTALLER_HTPASSWD_PATH,
         _TMPFILES,

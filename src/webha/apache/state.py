@@ -76,11 +76,9 @@ def is_unit_managed_by_pacemaker(output: str) -> bool | None:
     Returns None if the output lacks the required properties.
     """
     properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
-    return (
-        None
-        if not properties.keys() >= _PACEMAKER_UNIT_PROPERTIES.keys()
-        else {key: properties[key] for key in _PACEMAKER_UNIT_PROPERTIES} == _PACEMAKER_UNIT_PROPERTIES
-    )
+    if not properties.keys() >= _PACEMAKER_UNIT_PROPERTIES.keys():
+        return None
+    return properties.items() >= _PACEMAKER_UNIT_PROPERTIES.items()
 
 
 def parse_running_mpm(status: str) -> str | None:

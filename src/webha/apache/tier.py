@@ -49,16 +49,19 @@ def read_removals(data: Settings) -> Removals:
     return context.call_or_abort(find_removals, survey.query_all_nodes(WebConfiguration()), data)
 
 
+def list_web_nodes() -> list[WebNode]:
+    """Return the configuration of each node that answers."""
+    return [node for node in survey.query_all_nodes(WebConfiguration()).values() if node is not None]
+
+
 def list_deployed_caches() -> list[str]:
     """Return the sites that have an object cache on any node."""
-    nodes = survey.query_all_nodes(WebConfiguration()).values()
-    return sorted({name for node in nodes if node is not None for name in node.cached_sites})
+    return sorted({name for node in list_web_nodes() for name in node.cached_sites})
 
 
 def list_site_accounts() -> list[str]:
     """Return the sites that have a Unix account on any node, including those removed from the settings."""
-    nodes = survey.query_all_nodes(WebConfiguration()).values()
-    if not any(node is not None and node.sites for node in nodes):
+    if not any(node.sites for node in list_web_nodes()):
         return []
     states = survey.query_all_nodes(SiteServices()).values()
     return sorted({name for state in states if state is not None for name in state.site_accounts})
@@ -98,8 +101,7 @@ def require_deployed_php(data: Settings) -> None:
 
 def require_debian_php(data: Settings) -> None:
     """Stop an upgrade of Debian if a site has a PHP version of its own, whose packages may not survive it."""
-    nodes = [node for node in survey.query_all_nodes(WebConfiguration()).values() if node is not None]
-    is_chosen = any(site.php_version for site in data.sites) or any(node.chosen_php for node in nodes)
+    is_chosen = any(site.php_version for site in data.sites) or any(node.chosen_php for node in list_web_nodes())
     if is_chosen or data.php_repository:
         refuse_run(
             "Debian cannot be upgraded while a site has a php_version, or php_repository is set: remove those settings "

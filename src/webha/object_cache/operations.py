@@ -9,11 +9,12 @@ from webha.ground.conversions import to_tuple
 from webha.ground.manifest import UNIT_DIR
 from webha.machine.facts import Files
 from webha.machine.operations import Commands, File, disable_package_service
+from webha.machine.sizing import Sizes
 from webha.object_cache.facts import OutdatedCaches
 from webha.run.fact_cache import operation, read_or_refuse
 from webha.run.remote import NodeRunner, run_or_refuse
 from webha.run.summary import add_final_note
-from webha.settings.configured_site import ConfiguredSite
+from webha.settings.schema import Settings
 from webha.site.facts import SiteInstallation, read_releases
 from webha.site.state import choose_active_node
 from webha_node import protocol
@@ -40,17 +41,18 @@ _CLIENTS = {
 }
 
 
-def render_cache_unit(site: ConfiguredSite, megabytes: int, *, is_shared: bool = False) -> File:
-    """Return the unit of a site's cache. ``is_shared`` admits the PHP proxy."""
+def render_cache_unit(data: Settings, sizes: Sizes) -> File:
+    """Return the unit of a site's cache. With render_on_all_nodes, it admits the PHP proxy."""
+    site = data.site
     text = render.render(
         "object_cache/webha-cache.service.j2",
         site=site.name,
         user=site.account.user,
-        is_shared=is_shared,
+        is_shared=data.render_on_all_nodes,
         slice=site.account.slice,
         runtime=add_label(object_cache.RUNTIME_DIR_NAME, site.name),
         socket=object_cache.get_socket_path(site.name),
-        megabytes=megabytes,
+        megabytes=sizes.object_cache_mb[data.site_name],
         # Drupal's module clears a bin by writing a marker without expiry, which must outlive the bin's entries
         # (CacheBase::deleteAll). Most of WordPress's keys have no expiry.
         eviction_policy="volatile-lru" if site.app is DRUPAL else "allkeys-lru",

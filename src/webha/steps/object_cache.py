@@ -19,17 +19,8 @@ def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
 
     machine.packages(name="Apache: object cache's server", names=SERVER_PACKAGES[debian])
 
-    machine.managed_files(
-        name="Apache: object cache's units",
-        files=[
-            render_cache_unit(
-                cached.site,
-                sizes.object_cache_mb[cached.site_name],
-                is_shared=cached.render_on_all_nodes,
-            )
-            for cached in data.cached_sites
-        ],
-    )
+    units = [render_cache_unit(settings, sizes) for settings in data.cached_sites]
+    machine.managed_files(name="Apache: object cache's units", files=units)
 
     restart_running_caches(
         name="Apache: object caches restart one node at a time",

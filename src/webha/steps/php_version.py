@@ -1,11 +1,11 @@
 """Install the sites' PHP versions and extensions, and move each site to its version."""
 
 from webha.apache import manifest, php_packages
-from webha.apache.facts import WebConfiguration
+from webha.apache.tier import list_web_nodes
 from webha.ground.php_versions import PHP_VERSIONS
 from webha.machine import operations as machine
 from webha.machine.repository import repository, require_key_file
-from webha.run import context, summary, survey
+from webha.run import context, summary
 from webha.settings.schema import Settings
 from webha.site.update_commands import list_check_paths
 from webha.upkeep import php_switch
@@ -58,7 +58,7 @@ def install_php_packages(step: str, data: Settings) -> None:
 
 def set_starting_versions(debian: int) -> None:
     """Add the operations that choose the version of each site's PHP-FPM, before its first start on a node."""
-    nodes, default = survey.query_all_nodes(WebConfiguration()).values(), PHP_VERSIONS[debian]
+    nodes, default = list_web_nodes(), PHP_VERSIONS[debian]
     for settings in context.iterate_sites():
         if _has_other_version(settings, default):
             php_switch.starting_php_version(
@@ -89,6 +89,6 @@ def switch_versions(debian: int) -> None:
 
 def _has_other_version(data: Settings, default: str) -> bool:
     """Return True if the settings or any node give the site another PHP version than Debian's."""
-    nodes = [node for node in survey.query_all_nodes(WebConfiguration()).values() if node is not None]
+    nodes = list_web_nodes()
     found = {versions.get(data.site_name) for node in nodes for versions in (node.chosen_php, node.running_php)}
     return bool({data.php_version, *found} - {None, default})
