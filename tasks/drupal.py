@@ -14,7 +14,7 @@ from webha.site import deploy_plan, installation, preflight, settings_files
 from webha.site import operations as releases
 from webha.site.changed_code import repair_code
 from webha.site.writable_folders import writable_folders
-from webha.steps import object_cache, proxy, site_setup
+from webha.steps import object_cache, proxy, site_setup, site_update
 from webha_node.site.apps import DRUPAL
 
 if context.is_cluster_node():
@@ -30,7 +30,7 @@ if context.is_cluster_node():
         preflight.require_no_conflicting_data(data)
         first_release = deploy_plan.plan_first_release(data)
 
-        site_setup.register_site(data)
+        site_setup.register_site(step, data)
 
         # §2.5.2.1: create the database and its user, and grant the privileges.
         installation.database(
@@ -40,7 +40,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        site_setup.limit_database_account(data)
+        site_setup.limit_database_account(step, data)
 
         # §2.5.2.2: download the release and unpack it.
         releases.unpack_release(
@@ -64,8 +64,8 @@ if context.is_cluster_node():
         )
 
         # §2.5.2.2: instead of chown -R www-data, the code stays root's, and the site owns only these folders.
-        site_setup.create_writable_folders(data)
-        site_setup.install_scripts(data)
+        site_setup.create_writable_folders(step, data)
+        site_setup.install_scripts(step, data)
 
         # §2.5.2.2: run the installer, which the how-to does in a browser.
         installation.site(
@@ -83,7 +83,7 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        site_setup.separate_from_other_sites(data)
+        site_setup.separate_from_other_sites(step, data)
 
         machine.managed_files(
             name=f"{step}: programs on the nodes",
@@ -101,19 +101,12 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        object_cache.connect_site(data, names, is_deployed=site.name in deployed_caches)
+        object_cache.connect_site(step, data, names, is_deployed=site.name in deployed_caches)
 
         # Only now do the settings and the object cache fit, so only now may other nodes render pages.
-        proxy.share_rendering(data)
+        proxy.share_rendering(step, data)
 
-        releases.report_code_files(
-            name=f"{step}: scripts and settings among the code",
-            app=app.name,
-            root=site.root,
-            brick=data.site_brick,
-            downloads=data.site_downloads,
-            _if=context.is_first_node,
-        )
+        site_update.report_code_files(step, data)
 
         installation.revoke_old_passwords(
             name=f"{step}: old database password revoked",
@@ -122,4 +115,4 @@ if context.is_cluster_node():
             _if=context.is_first_node,
         )
 
-        site_setup.schedule_cron(data)
+        site_setup.schedule_cron(step, data)

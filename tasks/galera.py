@@ -123,25 +123,15 @@ if context.is_cluster_node() and not context.lacks_nodes():
 
     restart_order = sort_nodes_for_update(names, (), active)
 
-    for node_name, is_here in context.iterate_node_turns(restart_order):
-        galera.activate_configuration(
-            name="Galera: current configuration is active",
-            node=node_name,
-            nodes=names,
-            is_active=node_name in active,
-            _if=is_here,
-        )
+    def activate_on_each_node(name: str) -> None:
+        for node, is_turn in context.iterate_node_turns(restart_order):
+            galera.activate_configuration(name=name, node=node, nodes=names, is_active=node in active, _if=is_turn)
+
+    activate_on_each_node("Galera: current configuration is active")
 
     machine.managed_files(name="Galera: configuration with final TLS setting", files=[configuration])
 
-    for node_name, is_here in context.iterate_node_turns(restart_order):
-        galera.activate_configuration(
-            name="Galera: final TLS setting is active",
-            node=node_name,
-            nodes=names,
-            is_active=node_name in active,
-            _if=is_here,
-        )
+    activate_on_each_node("Galera: final TLS setting is active")
 
     if not encrypted:
         machine.remove_managed_files(name="Galera: unused TLS keys removed", paths=(TLS_KEY_PAIR_PATH, TLS_CA_PATH))

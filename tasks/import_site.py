@@ -41,7 +41,6 @@ if context.is_cluster_node():
     names = context.list_run_names()
     data = context.get_site_settings()
     step = data.site.name_step("Site")
-    location = data.site
     dump_path, uploads_path, private_path = context.call_or_abort(
         inputs.parse_import_paths, data.database, data.files, data.private
     )
@@ -75,7 +74,7 @@ if context.is_cluster_node():
             name=f"{step}: no other uploads have these names",
             uploads=uploads,
             nodes=names,
-            where=location,
+            where=data.site,
             _if=context.is_first_node,
         )
 
@@ -88,7 +87,7 @@ if context.is_cluster_node():
                 what=what,
                 path=uploads.get(what),
                 nodes=names,
-                where=location,
+                where=data.site,
                 _if=context.is_first_node,
             )
 
@@ -97,7 +96,7 @@ if context.is_cluster_node():
             what="database",
             path=dump,
             nodes=names,
-            where=location,
+            where=data.site,
             salts=salts,
             accepts_damage=data.force,
             _if=context.is_first_node,
@@ -107,7 +106,7 @@ if context.is_cluster_node():
             name=f"{step}: replace its data",
             plan=replacing.plan_replacement(data, names, dump, uploads, salts),
             nodes=names,
-            where=location,
+            where=data.site,
         )
 
     modes.finish_arrival(step, data, names, goes_live=data.live)

@@ -17,19 +17,18 @@ Options:
 While a node is down, it restores only the data, and deploys nothing. See docs/restore.md.
 """
 
-from webha.apache.site_files import render_site_description
 from webha.backup import decisions, operations, restore_plan
 from webha.deployment import run as deployment
 from webha.layers.lists import list_steps
-from webha.machine import operations as machine
 from webha.programs.values import install_programs
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
 from webha.run.folder import include_steps
 from webha.secrets.credentials import get_or_create_secret
 from webha.settings.further_sites import ALL_SITES
-from webha.site import fences, installation, modes, preflight
+from webha.site import installation, modes, preflight
 from webha.steps.proxy import render_on_active_node
+from webha.steps.site_setup import register_site
 
 data = context.get_settings()
 selection = {key: str(getattr(data, key)) for key in ("point", "part", "table", "path", "until") if getattr(data, key)}
@@ -62,9 +61,7 @@ if context.is_cluster_node():
     for settings in context.iterate_sites(requested_site):
         site, step = settings.site, settings.site.name_step("Restore")
         if is_full_restore and site.further_name:
-            fences.further_site_folder(name=f"{step}: folder on the volume", root=site.root, _if=context.is_first_node)
-
-            machine.managed_files(name=f"{step}: known to the programs", files=[render_site_description(settings)])
+            register_site(step, settings)
 
         if is_full_restore:
             installation.database(

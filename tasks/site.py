@@ -15,7 +15,7 @@ from webha.apache.tier import require_deployed_php
 from webha.deployment import run as deployment
 from webha.replace.absence import tolerate_absent_nodes
 from webha.run import context
-from webha.site import operations, preflight, update_commands
+from webha.site import preflight, update_commands
 from webha.site.changed_code import repair_code
 from webha.site.deploy_plan import plan_update
 from webha.steps import site_update
@@ -27,7 +27,6 @@ if context.is_cluster_node():
     data = context.get_site_settings()
     step = data.site.name_step("Site")
     names = context.list_run_names()
-    site = data.site
 
     preflight.require_same_application(data)
     require_deployed_php(data)
@@ -44,13 +43,6 @@ if context.is_cluster_node():
 
         site_update.run_after_commands_and_prune(step, data, names, commands)
 
-        operations.report_code_files(
-            name=f"{step}: scripts and settings among the code",
-            app=site.app.name,
-            root=site.root,
-            brick=data.site_brick,
-            downloads=data.site_downloads,
-            _if=context.is_first_node,
-        )
+        site_update.report_code_files(step, data)
 
-    repair_code(name=f"{step}: each node's code matches the release", root=site.root)
+    repair_code(name=f"{step}: each node's code matches the release", root=data.site.root)

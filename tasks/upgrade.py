@@ -40,7 +40,6 @@ if context.is_cluster_node():
     else:
         target_codename = context.call_or_abort(release_checks.parse_target_release, data.release, data.reboot)
         target_version = release_checks.VERSION_BY_CODENAME[target_codename]
-        location = data.site
         require_debian_php(data)
 
         next_debian.repair_python(name="Upgrade: Python runs on the nodes")
@@ -49,7 +48,7 @@ if context.is_cluster_node():
             name=f"Upgrade: nodes can go to Debian {target_version}",
             nodes=names,
             to=target_codename,
-            where=location,
+            where=data.site,
             further=data.sites[1:],
             safe=data.repository is not None or data.confirm == data.cluster_name,
             cluster=data.cluster_name,

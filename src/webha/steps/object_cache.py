@@ -32,13 +32,12 @@ def run_servers(data: Settings, sizes: Sizes, debian: int) -> None:
     cache_servers(name="Apache: object caches run", sites=list(sizes.object_cache_mb), package=SERVER_PACKAGES[debian])
 
 
-def connect_site(data: Settings, names: Sequence[str], *, is_deployed: bool) -> None:
+def connect_site(step: str, data: Settings, names: Sequence[str], *, is_deployed: bool) -> None:
     """Add the operations that move a site's caches into its object cache, or back into the database.
 
     ``is_deployed`` is true if any of the nodes ``names`` already has an object cache for the site.
     """
     site, app = data.site, data.site.app
-    step = site.name_step(app.title)
 
     if app.program and (data.object_cache or is_deployed):
         cache_connection(

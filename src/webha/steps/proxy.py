@@ -60,10 +60,9 @@ def remove_unused_proxy(removals: Removals) -> None:
         remove_part(name="Apache: unused PHP proxy removed", part=manifest.PROXY_PART)
 
 
-def share_rendering(data: Settings) -> None:
+def share_rendering(step: str, data: Settings) -> None:
     """Add the operation that lets the other nodes render a site's pages, if it has render_on_all_nodes."""
     site, app = data.site, data.site.app
-    step = site.name_step(app.title)
 
     if data.render_on_all_nodes:
         shared_rendering(

@@ -1,4 +1,7 @@
-"""The parts of tasks/drupal.py that differ between the first site, a further site and a staging site."""
+"""The parts of tasks/drupal.py that differ between the first site, a further site and a staging site.
+
+``step`` begins the names of their operations.
+"""
 
 from webha.apache.fpm import create_state_folders
 from webha.apache.manifest import SENDMAIL_PATH, get_site_file
@@ -25,10 +28,9 @@ from webha.site.manifest import (
 from webha_node.protocol import CheckUpdates
 
 
-def register_site(data: Settings) -> None:
+def register_site(step: str, data: Settings) -> None:
     """Add the operations that make a further site known to the nodes, or create the health page's account."""
     site = data.site
-    step = site.name_step(site.app.title)
 
     if site.further_name:
         fences.further_site_folder(name=f"{step}: folder on the volume", root=site.root, _if=context.is_first_node)
@@ -38,7 +40,7 @@ def register_site(data: Settings) -> None:
         galera.account(name=f"{step}: health page's database account", **HEALTH_ACCOUNT, _if=context.is_first_node)
 
 
-def limit_database_account(data: Settings) -> None:
+def limit_database_account(step: str, data: Settings) -> None:
     """Add the operation that gives a site its share of the connections. The largest node decides."""
     machines = filter(None, survey.query_all_nodes(NodeResources()).values())
     limits = [
@@ -46,7 +48,7 @@ def limit_database_account(data: Settings) -> None:
     ]
 
     account_limits(
-        name=f"{data.site.name_step(data.site.app.title)}: share of the database connections",
+        name=f"{step}: share of the database connections",
         database=data.site.database,
         user=data.site.user,
         connections=max((limit.database_connections for limit in limits), default=0),
@@ -54,10 +56,9 @@ def limit_database_account(data: Settings) -> None:
     )
 
 
-def create_writable_folders(data: Settings) -> None:
+def create_writable_folders(step: str, data: Settings) -> None:
     """Add the operations that create the folders for uploads, sessions and temporary files on the volume."""
     site, app = data.site, data.site.app
-    step = site.name_step(app.title)
 
     installation.writable_directories(
         name=f"{step}: writable folders",
@@ -74,10 +75,9 @@ def create_writable_folders(data: Settings) -> None:
     )
 
 
-def install_scripts(data: Settings) -> None:
+def install_scripts(step: str, data: Settings) -> None:
     """Add the operations that install the application's scripts and cron units."""
     site, app = data.site, data.site.app
-    step = site.name_step(app.title)
     update_check = None
     if data.has_update_checks:
         update_check = CheckUpdates(site.release.feed or "", site=site.further_name)
@@ -96,10 +96,9 @@ def install_scripts(data: Settings) -> None:
     )
 
 
-def separate_from_other_sites(data: Settings) -> None:
+def separate_from_other_sites(step: str, data: Settings) -> None:
     """Add the operation that gives a further site its own code on each node, or closes the first site's folder."""
     site, app = data.site, data.site.app
-    step = site.name_step(app.title)
 
     if site.further_name:
         local_release(name=f"{step}: code on each node's disk", root=site.root)
@@ -109,10 +108,9 @@ def separate_from_other_sites(data: Settings) -> None:
         )
 
 
-def schedule_cron(data: Settings) -> None:
+def schedule_cron(step: str, data: Settings) -> None:
     """Add the operations that start the site's cron and its mail queue. A staging site has neither."""
     site = data.site
-    step = site.name_step(site.app.title)
 
     modes.site_mode(
         name=f"{step}: quiet or live",

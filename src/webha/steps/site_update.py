@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from webha.ground.inventory import Node
 from webha.machine import operations as machine
 from webha.programs.values import build_program_files
+from webha.run import context
 from webha.settings.schema import Settings
 from webha.site import operations, update_commands
 from webha.site.settings_files import render_update_script
@@ -54,3 +55,15 @@ def run_after_commands_and_prune(step: str, data: Settings, nodes: list[str], co
         name=f"{step}: commands after the update", commands=commands, nodes=nodes, where=site
     )
     operations.prune_releases(name=f"{step}: old releases removed", keep=site.releases_to_keep, nodes=nodes, where=site)
+
+
+def report_code_files(step: str, data: Settings) -> None:
+    """Add the operation that names the stray scripts, ignored settings and denied files in the site's code."""
+    operations.report_code_files(
+        name=f"{step}: scripts and settings among the code",
+        app=data.site.app.name,
+        root=data.site.root,
+        brick=data.site_brick,
+        downloads=data.site_downloads,
+        _if=context.is_first_node,
+    )
