@@ -3,7 +3,7 @@
 import subprocess
 import sys
 from collections.abc import Mapping
-from contextlib import nullcontext
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import SimpleNamespace
@@ -15,6 +15,7 @@ from pyinfra.context import ctx_host
 
 from webha.ground.shell import Refusal
 from webha.run.remote import _OUTPUT_MARKER
+from webha.site import facts as site_facts
 
 NAMES = ("nodoha", "nodoha2", "nodoha3")
 ROOT = Path(__file__).parents[2]
@@ -95,14 +96,15 @@ def execute_operation(
     host = Host(on, facts or {})
     previous_host = ctx_host.get()
     ctx_host.set(host)
-    module = sys.modules[operation._inner.__module__]
-    patches = (
-        {}
-        if peers is None
-        else {"get_fact_from_hosts": lambda _fact, names, **_arguments: {name: peers[name] for name in names}}
-    )
+    modules = () if peers is None else (sys.modules[operation._inner.__module__], site_facts)
+
+    def get_peer_facts(_fact: type, names: Any, **_arguments: Any) -> dict[str, Any]:
+        return {name: (peers or {})[name] for name in names}
+
     try:
-        with patch.multiple(module, **patches) if patches else nullcontext():
+        with ExitStack() as stack:
+            for module in modules:
+                stack.enter_context(patch.object(module, "get_fact_from_hosts", get_peer_facts, create=True))
             return Outcome(list(operation._inner(*arguments, **keywords)), host.noops)
     finally:
         ctx_host.set(previous_host)
