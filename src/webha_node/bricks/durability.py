@@ -14,7 +14,6 @@ from pathlib import Path
 from webha_node.gluster.verification import BRICK_STATE_DIR
 from webha_node.system import files
 from webha_node.system.commands import capture_stdout
-from webha_node.system.files import hold_local_lock
 from webha_node.trees.paths import TOP, join_path, scan_folder
 
 MARKER_NAME = f"{BRICK_STATE_DIR}/synchronous"  # written after the last attribute; it inherits the attribute too
@@ -35,7 +34,7 @@ def make_synchronous(brick: Path) -> None:
     """Set the attribute on everything in the brick, or record that the file system lacks it. Raises OSError."""
     marker = brick / MARKER_NAME
     marker.parent.mkdir(mode=0o700, exist_ok=True)
-    with hold_local_lock(marker.with_suffix(".lock")):  # a deploy and the docroot keeper may both begin
+    with files.hold_local_lock(marker.with_suffix(".lock")):  # a deploy and the docroot keeper may both begin
         if not needs_attribute(brick):
             return
         marker.unlink(missing_ok=True)
@@ -114,28 +113,21 @@ def _flag_tree(tree: Path) -> int:
 def _set_flag(path: str) -> int:
     """Set the attribute on one file or folder, and return the number of changes."""
     try:
-        descriptor = os.open(path, _OPEN_FLAGS)
+        with files.open_descriptor(path, _OPEN_FLAGS) as descriptor:
+            flags = _read_flags(descriptor)
+            if flags & _SYNC_FLAG:
+                return 0
+            fcntl.ioctl(descriptor, _SET_FLAGS, struct.pack("I", flags | _SYNC_FLAG))
+            return 1
     except OSError as error:
         if error.errno in (errno.ENOENT, errno.ELOOP):  # the site has just deleted or replaced it
             return 0
         raise
-    try:
-        flags = _read_flags(descriptor)
-        if flags & _SYNC_FLAG:
-            return 0
-        fcntl.ioctl(descriptor, _SET_FLAGS, struct.pack("I", flags | _SYNC_FLAG))
-        return 1
-    finally:
-        os.close(descriptor)
 
 
 def _has_flag(path: Path) -> bool:
-    with suppress(OSError):
-        descriptor = os.open(path, _OPEN_FLAGS)
-        try:
-            return bool(_read_flags(descriptor) & _SYNC_FLAG)
-        finally:
-            os.close(descriptor)
+    with suppress(OSError), files.open_descriptor(path, _OPEN_FLAGS) as descriptor:
+        return bool(_read_flags(descriptor) & _SYNC_FLAG)
     return False
 
 

@@ -32,6 +32,10 @@ class Values:
         """The brick's copy of that folder. Reading it needs no network, and cannot hang."""
         return Path(self.brick, EXCHANGE_DIR_NAME)
 
+    def get_kept_dir(self, label: str) -> Path:
+        """Return the brick's folder for the copies that the repair ``label`` replaces."""
+        return Path(self.brick, KEPT_DIR, Path(label).name)
+
     def read_brick_nodes(self) -> dict[str, str]:
         """Return the node of each brick ID. Raises OSError."""
         return heal_report.read_brick_nodes(GLUSTERD_VOLUMES_DIR / self.volume)

@@ -16,10 +16,14 @@ from webha_node.values import Members, ValuesError, load_values
 
 __all__ = ["Values", "main"]
 
+_REQUESTS_NEEDING_MOUNT = (protocol.CompareBricks, protocol.RepairBricks, protocol.RunScheduledComparison)
+
 
 def main(values: Values) -> None:
     try:
         request = protocol.decode_request(sys.stdin.read(), ACTIONS)
+        if isinstance(request, _REQUESTS_NEEDING_MOUNT) and not Path(values.root).is_mount():
+            raise ChangeRefusedError(f"the volume is not available at {values.root}: run {TaskHint('status')}")
         ACTIONS[type(request)](values, **vars(request))
     except (ChangeError, OSError, ValueError) as error:
         exit_with_error(error)
@@ -38,11 +42,6 @@ def check_brick_age(values: Values) -> None:
 
 def release_brick(values: Values) -> None:
     counters.release_brick(Path(values.brick))
-
-
-def compare_bricks(values: Values) -> None:
-    _require_mount(values)
-    comparison.compare_bricks(values)
 
 
 def require_equal_bricks(values: Values, without: Sequence[str]) -> None:
@@ -68,18 +67,7 @@ def require_equal_bricks(values: Values, without: Sequence[str]) -> None:
 
 
 def repair_bricks(values: Values, **options: Any) -> None:
-    _require_mount(values)
     repair.repair_bricks(values, protocol.RepairBricks(**options))
-
-
-def run_scheduled_comparison(values: Values) -> None:
-    _require_mount(values)
-    schedule.run_scheduled_comparison(values)
-
-
-def _require_mount(values: Values) -> None:
-    if not Path(values.root).is_mount():
-        raise ChangeRefusedError(f"the volume is not available at {values.root}: run {TaskHint('status')}")
 
 
 ACTIONS: dict[type[protocol.BrickRequest], Callable[..., None]] = {
@@ -89,9 +77,9 @@ ACTIONS: dict[type[protocol.BrickRequest], Callable[..., None]] = {
     protocol.EmptyBrick: refill.empty_brick,
     protocol.PruneOldFiles: refill.prune_old_files,
     protocol.AnswerBrickQuestion: worker.answer_question,
-    protocol.CompareBricks: compare_bricks,
+    protocol.CompareBricks: comparison.compare_bricks,
     protocol.RequireEqualBricks: require_equal_bricks,
     protocol.RepairBricks: repair_bricks,
-    protocol.RunScheduledComparison: run_scheduled_comparison,
+    protocol.RunScheduledComparison: schedule.run_scheduled_comparison,
     protocol.ResumeHealing: stalled_heals.resume_healing,
 }

@@ -9,7 +9,7 @@ from webha_node import protocol
 from webha_node.bricks import decisions, exchange, record
 from webha_node.bricks.comparison import Comparison, compare_bricks
 from webha_node.bricks.decisions import Differences
-from webha_node.bricks.model import FILE, KEPT_DIR, LINK, MISSING, Copy, Values
+from webha_node.bricks.model import FILE, LINK, MISSING, Copy, Values
 from webha_node.gluster.healing import run_heal_command
 from webha_node.system.hints import OptionHint, TaskHint
 from webha_node.system.refusal import ChangeError, ChangeRefusedError
@@ -91,7 +91,7 @@ def replace_losers(values: Values, differences: Differences, winners: Mapping[st
     _run_job(values, "keep", losing, label=label)
     print_differences({path: differences[path] for path in winners}, winners, _MAX_LISTED_PATHS)
     if losing:
-        print(f"The replaced copies are in {values.brick}/{KEPT_DIR}/{label} on {', '.join(sorted(losing))}.")
+        print(f"The replaced copies are in {values.get_kept_dir(label)} on {', '.join(sorted(losing))}.")
     _run_job(values, "delete", deleted)
     _run_job(values, "remove", conflicting, label=label)
     _run_job(values, "spread", winning, label=label)

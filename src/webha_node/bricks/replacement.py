@@ -32,21 +32,22 @@ def iterate_unchanged(brick: Path, copies: Mapping[str, Copy]) -> Iterator[tuple
                 yield path, pinned
 
 
-def keep_copies(brick: Path, copies: Mapping[str, Copy], kept_dir: Path) -> None:
-    """Save the brick's files and links in ``kept_dir``. Raises OSError or NoSpaceError."""
+def keep_copies(values: Values, copies: Mapping[str, Copy], label: str) -> None:
+    """Save the brick's files and links in the folder of the repair ``label``. Raises OSError or NoSpaceError."""
+    brick, kept_dir = Path(values.brick), values.get_kept_dir(label)
     require_free_space({kept_dir: sum(copy.size for copy in copies.values())}, "keeping the replaced files")
     for path, source in iterate_unchanged(brick, copies):
         _keep_entry(source, kept_dir / path, copies[path])
     files.sync_file_system(brick)
 
 
-def remove_copies(brick: Path, copies: Mapping[str, Copy], kept_dir: Path) -> None:
+def remove_copies(values: Values, copies: Mapping[str, Copy], label: str) -> None:
     """Remove entries from the brick, which Gluster's guide to split-brain prescribes for a name with two IDs.
 
     They must have been kept. What a folder still contains is kept here.
     """
-    for path, pinned in iterate_unchanged(brick, copies):
-        _remove_entry(brick, path, pinned, kept_dir)
+    for path, pinned in iterate_unchanged(Path(values.brick), copies):
+        _remove_entry(Path(values.brick), path, pinned, values.get_kept_dir(label))
 
 
 def delete_files(values: Values, copies: Mapping[str, Copy]) -> None:
@@ -106,7 +107,7 @@ def copy_file(source: Path, target: Path) -> None:
         os.fsync(file.fileno())
 
 
-def spread_copies(values: Values, copies: Mapping[str, Copy], kept_dir: Path) -> None:
+def spread_copies(values: Values, copies: Mapping[str, Copy], label: str) -> None:
     """Give all bricks this brick's copies. Raises OSError or ChangeError.
 
     A lookup makes Gluster create a missing name (afr-self-heal-name.c). A file is also written again under a new ID and
@@ -118,7 +119,7 @@ def spread_copies(values: Values, copies: Mapping[str, Copy], kept_dir: Path) ->
             with exchange.reserve_prefix(folder) as prefix, listing.pin_path(mount, path) as target:
                 if _is_undecidable(target):
                     _copy_tree(Path(values.brick), path, new_entry := folder / f"{prefix}.file")
-                    _remove_entry(Path(values.brick), path, source, kept_dir)
+                    _remove_entry(Path(values.brick), path, source, values.get_kept_dir(label))
                     new_entry.replace(target)
                 elif copies[path].kind == FILE:
                     copy_file(source, new_file := folder / f"{prefix}.file")

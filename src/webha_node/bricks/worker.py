@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from webha_node.bricks import durability, exchange, listing, replacement, unfinished
-from webha_node.bricks.model import KEPT_DIR, Copy, Values
+from webha_node.bricks.model import Copy, Values
 from webha_node.gluster import counters, verification
 from webha_node.gluster.healing import LocalBrick
 from webha_node.system.boot import read_boot_id
@@ -13,12 +13,16 @@ from webha_node.system.refusal import ChangeError
 
 _MAX_PENDING_HEALS = 2000  # with more, the comparison would mostly list what Gluster already knows
 
-EncodedCopies = Mapping[str, Sequence[Any]]  # by path
-
 
 def answer_question(values: Values, question: str) -> None:
     """Answer the question in the exchange folder that has this file name."""
-    exchange.answer_question(values.exchange_dir / question, lambda job, arguments: JOBS[job](values, **arguments))
+
+    def run_job(job: str, arguments: dict[str, Any]) -> object:
+        if "copies" in arguments:  # JSON has turned each one into a list
+            arguments["copies"] = {path: Copy(*fields) for path, fields in arguments["copies"].items()}
+        return JOBS[job](values, **arguments)
+
+    exchange.answer_question(values.exchange_dir / question, run_job)
 
 
 def summarize_brick(values: Values, top: str, skipped: str, with_contents: bool) -> dict[str, object]:
@@ -48,37 +52,13 @@ def inspect_paths(values: Values, paths: Sequence[str]) -> dict[str, Copy]:
     return {path: listing.inspect_path(Path(values.brick), path, node_by_brick_id) for path in paths}
 
 
-def send_files(values: Values, copies: EncodedCopies, prefix: str) -> dict[str, str]:
+def send_files(values: Values, copies: Mapping[str, Copy], prefix: str) -> dict[str, str]:
     """Copy files and empty folders from the brick into the exchange folder, and return their names there by path."""
     names: dict[str, str] = {}
-    for path, source in replacement.iterate_unchanged(Path(values.brick), _decode_copies(copies)):
+    for path, source in replacement.iterate_unchanged(Path(values.brick), copies):
         names[path] = Path(f"{prefix}.{values.name}.{len(names)}").name
         replacement.copy_entry(source, values.exchange_dir / names[path])
     return names
-
-
-def keep_copies(values: Values, copies: EncodedCopies, label: str) -> None:
-    replacement.keep_copies(Path(values.brick), _decode_copies(copies), _get_kept_dir(values, label))
-
-
-def delete_files(values: Values, copies: EncodedCopies) -> None:
-    replacement.delete_files(values, _decode_copies(copies))
-
-
-def remove_copies(values: Values, copies: EncodedCopies, label: str) -> None:
-    replacement.remove_copies(Path(values.brick), _decode_copies(copies), _get_kept_dir(values, label))
-
-
-def spread_copies(values: Values, copies: EncodedCopies, label: str) -> None:
-    replacement.spread_copies(values, _decode_copies(copies), _get_kept_dir(values, label))
-
-
-def _get_kept_dir(values: Values, label: str) -> Path:
-    return Path(values.brick, KEPT_DIR, Path(label).name)
-
-
-def _decode_copies(copies: EncodedCopies) -> dict[str, Copy]:
-    return {path: Copy(*fields) for path, fields in copies.items()}
 
 
 JOBS: dict[str, Callable[..., object]] = {
@@ -86,8 +66,8 @@ JOBS: dict[str, Callable[..., object]] = {
     "list": list_entries,
     "inspect": inspect_paths,
     "send": send_files,
-    "keep": keep_copies,
-    "delete": delete_files,
-    "remove": remove_copies,
-    "spread": spread_copies,
+    "keep": replacement.keep_copies,
+    "delete": replacement.delete_files,
+    "remove": replacement.remove_copies,
+    "spread": replacement.spread_copies,
 }

@@ -34,11 +34,8 @@ def describe_heal_problem(counts_by_brick: Mapping[str, BrickHealCounts]) -> str
     """Describe any split-brain or pending heals while all bricks are connected; "" if there are none."""
     if split_bricks := [name for name, brick in counts_by_brick.items() if brick.split]:
         return f"{_SPLIT_BRAIN} on {', '.join(split_bricks)}"
-    return (
-        _describe_pending_heals({name: brick.pending for name, brick in counts_by_brick.items()})
-        if any(brick.pending for brick in counts_by_brick.values())
-        else ""
-    )
+    pending_counts = {name: brick.pending for name, brick in counts_by_brick.items()}
+    return _describe_pending_heals(pending_counts) if any(pending_counts.values()) else ""
 
 
 def describe_degraded_heal_problem(
@@ -57,11 +54,8 @@ def describe_degraded_heal_problem(
     local_count = second_counts.get(local_brick)
     if local_count is None:
         return _describe_disconnected_brick(local_brick)
-    return (
-        _describe_pending_heals(first_counts)
-        if any((count or 0) > local_count for count in first_counts.values())
-        else ""
-    )
+    may_lack_files = any((count or 0) > local_count for count in first_counts.values())
+    return _describe_pending_heals(first_counts) if may_lack_files else ""
 
 
 @dataclass(frozen=True)
@@ -144,7 +138,7 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
     files whose client died in the middle of a write.
     """
     volume, local_brick = brick.volume, str(brick)
-    pending_counts = parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout)
+    pending_counts = _query_heal_counts(volume)
     if not pending_counts:
         reported = [count for heartbeat in brick.read_heartbeats() for count in heartbeat.pending.values()]
         if max(reported, default=0) > MAX_INSPECTED_FILES:  # the summary would take many minutes
@@ -155,9 +149,7 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
             f"node active, run {TaskHint('maintenance', node=brick.name)} and then {TaskHint('back', node=brick.name)}"
         )
     if None in pending_counts.values():
-        return describe_degraded_heal_problem(
-            pending_counts, parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout), local_brick
-        )
+        return describe_degraded_heal_problem(pending_counts, _query_heal_counts(volume), local_brick)
     backlog = max((count or 0 for count in pending_counts.values()), default=0)
     is_confirmed = bool(backlog) and _is_confirmed_complete(brick, pending_counts, since)
     if backlog > MAX_INSPECTED_FILES:
@@ -172,6 +164,10 @@ def _query_heal_problem(brick: LocalBrick, since: float) -> str:
     if is_confirmed and not any(counts.split for counts in summary.values()):
         return ""
     return describe_heal_problem(summary)
+
+
+def _query_heal_counts(volume: str) -> dict[str, int | None]:
+    return parse_heal_counts(run_heal_command(volume, "statistics", "heal-count").stdout)
 
 
 def _is_confirmed_complete(brick: LocalBrick, pending_counts: Mapping[str, int | None], since: float) -> bool:

@@ -140,13 +140,13 @@ def test_missing_node_makes_a_backup_unverified_only_if_its_brick_was_never_comp
 
 
 def test_repair_keeps_what_it_removes_and_skips_changed_files_and_links(bricks):
-    brick, kept = bricks.folder / "a", bricks.folder / "kept"
+    brick, kept = bricks.folder / "a", bricks.folder / "a/.glusterfs/webha/kept/repair"
     for path in ("folder/inner/x", "changed", "swapped/y"):
         bricks.write(path, "old", "a")
     copies = {path: listing.read_copy(brick / path) for path in ("folder", "changed", "swapped/y")}
     bricks.write("changed", "newer", "a")
     (brick / "swapped").symlink_to((brick / "swapped").rename(bricks.folder / "outside"))
-    replacement.remove_copies(brick, copies, kept)
+    replacement.remove_copies(bricks.get_values(), copies, "repair")
     assert not (brick / "folder").exists()
     assert (kept / "folder/inner/x").read_text() == "old"
     assert (brick / "changed").read_text() == "newer"
