@@ -86,11 +86,9 @@ def _snapshot_with_local_pause(take_snapshot: Callable[[], None], label: str) ->
     with _reopen_gate_in_time(closed_gate, limit):
         take_snapshot()
         elapsed = time.monotonic() - closed_gate.closed_at
-    return (
-        ""
-        if elapsed < limit
-        else f"the snapshot took {elapsed:.1f} s, but requests are paused for at most {limit:.0f} s"
-    )
+    if elapsed < limit:
+        return ""
+    return f"the snapshot took {elapsed:.1f} s, but requests are paused for at most {limit:.0f} s"
 
 
 @contextmanager
@@ -123,14 +121,11 @@ def _snapshot_with_remote_pause(folder: Path, take_snapshot: Callable[[], None],
         take_snapshot()
         elapsed = time.monotonic() - started_at
         (folder / f"{request_id}.taken").touch()
-        answer = _wait_for_answer(folder, request_id, ("late", "intime"))
+        if _wait_for_answer(folder, request_id, ("late", "intime")) == "intime":
+            return ""
         return (
-            ""
-            if answer == "intime"
-            else (
-                f"the snapshot took longer than the {limit:.0f} s for which requests may be paused, "
-                f"{elapsed:.1f} s of it on this node"
-            )
+            f"the snapshot took longer than the {limit:.0f} s for which requests may be paused, "
+            f"{elapsed:.1f} s of it on this node"
         )
     finally:
         for path in folder.glob(f"{request_id}.*"):

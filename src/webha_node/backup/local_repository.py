@@ -45,13 +45,9 @@ def require_room(root: str, folder: Path, size: int, cluster: str = "", tag: str
 
 def _measure_own_bytes(points: Sequence[repository.RestorePoint]) -> int:
     """Return the size of the data that only these points have."""
-
-    def measure_bytes(*ids: str) -> int:
-        return int(json.loads(repository.run_restic("stats", "--json", "--mode", "raw-data", *ids))["total_size"])
-
     all_ids = {snapshot["id"] for snapshot in json.loads(repository.run_restic("snapshots", "--json"))}
     other_ids = [name for name in sorted(all_ids) if not name.startswith(tuple(point.id for point in points))]
-    return measure_bytes() - (measure_bytes(*other_ids) if other_ids else 0)
+    return repository.get_stored_bytes() - (repository.get_stored_bytes(*other_ids) if other_ids else 0)
 
 
 def _measure_new_bytes(folder: Path) -> int:

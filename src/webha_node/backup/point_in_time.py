@@ -52,20 +52,10 @@ def fetch_binlogs(
             f"{coverage}"
         )
     # The newest has the most data; the oldest may have logs that were purged since
-    for snapshot in (
-        covering[-1],
-        covering[0],
-    ):
-        logs = sorted(
-            extraction.extract_snapshot(snapshot.id, binlog.BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR).iterdir()
-        )
-        needed_logs = [log for log in logs if log.name >= backup_record.log]
-        if (
-            needed_logs
-            and needed_logs[0].name == backup_record.log
-            and record.is_same_binlog(needed_logs[0], backup_record.head)
-        ):
-            return needed_logs
+    for snapshot in (covering[-1], covering[0]):
+        log_dir = extraction.extract_snapshot(snapshot.id, binlog.BINLOG_STAGING_DIR, folder, _BINLOG_SPACE_FACTOR)
+        if record.is_same_binlog(log_dir / backup_record.log, backup_record.head):
+            return sorted(log for log in log_dir.iterdir() if log.name >= backup_record.log)
     raise MissingBinlogsError(
         f"{backup_record.node}'s binary logs no longer reach back to the restore point {point.id}: "
         "the node took a full copy of the database since, or galera_binlog_days have passed"
@@ -80,11 +70,12 @@ def roll_dump_forward(backup_record: record.BackupRecord, folder: Path, logs: li
     """
     dump, replay_file = folder / record.DUMP_FILE_NAME, folder / "replay.sql"
     scratch_database.require_space(folder, backup_record.table_bytes or dump.stat().st_size)
+    stop_time = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(until))
     command = (
         # By default mariadb-binlog stops at a GTID that is lower than an earlier one, but a session may choose its own
         # GTID (gtid_seq_no).
         *("mariadb-binlog", "--no-defaults", "--skip-annotate-row-events", "--skip-gtid-strict-mode"),
-        *(f"--start-position={backup_record.position}", f"--stop-datetime={_format_utc_time(until)}"),
+        *(f"--start-position={backup_record.position}", f"--stop-datetime={stop_time}"),
     )
     log_paths = [str(log) for log in logs]
     unfiltered = _decode_binlogs((*command, "--base64-output=decode-rows", *log_paths), replay_file)
@@ -110,7 +101,3 @@ def _decode_binlogs(command: tuple[str, ...], path: Path) -> transactions.Binlog
     )
     with path.open("rb") as lines:
         return transactions.summarize_binlog(lines)
-
-
-def _format_utc_time(timestamp: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(timestamp))

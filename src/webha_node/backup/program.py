@@ -109,14 +109,8 @@ def print_repository_exists(_: Values) -> None:
 
 def print_restore_points(values: Values) -> None:
     """Print the site's restore points as JSON, oldest first."""
-    print(
-        json.dumps(
-            [
-                {**vars(point), "when": point.timestamp}
-                for point in repository.list_restore_points(values.cluster, values.tag)
-            ]
-        )
-    )
+    points = repository.list_restore_points(values.cluster, values.tag)
+    print(json.dumps([{**vars(point), "when": point.timestamp} for point in points]))
 
 
 def run_restore(values: Values, **options: Any) -> None:

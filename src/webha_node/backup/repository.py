@@ -150,37 +150,27 @@ def run_restic(
     """
     environment = read_environment() | ({"RESTIC_PASSWORD": password} if password else {})
     CACHE_DIR.mkdir(parents=True, exist_ok=True)
-    sftp_options = (
-        ("-o", f"sftp.command={environment[SFTP_COMMAND_VARIABLE]}") if SFTP_COMMAND_VARIABLE in environment else ()
-    )
-    limit_options = ("--limit-upload", str(upload_limit)) if upload_limit else ()
-    priority_prefix, cpu_limit = (
-        ((), {}) if args[0] in _INTERACTIVE_COMMANDS else (_LOW_PRIORITY_PREFIX, {"GOMAXPROCS": "1"})
-    )
-    command = (
-        *priority_prefix,
-        "restic",
-        "--cache-dir",
-        str(CACHE_DIR),
-        "--json",
-        *sftp_options,
-        *limit_options,
-        *args,
-    )
+    command = ["restic", "--cache-dir", str(CACHE_DIR), "--json"]
+    if SFTP_COMMAND_VARIABLE in environment:
+        command += ["-o", f"sftp.command={environment[SFTP_COMMAND_VARIABLE]}"]
+    if upload_limit:
+        command += ["--limit-upload", str(upload_limit)]
     variables = {
         **os.environ,
         # With --json, restic reports progress up to 60 times a second even without a terminal.
         "RESTIC_PROGRESS_FPS": "0.5" if on_line else "0.01",
         "GOGC": "30",  # by default, its heap grows to twice the size of the data in it
         **environment,
-        **cpu_limit,
         "LC_ALL": "C.UTF-8",
         "TZ": "UTC",
     }
+    if args[0] not in _INTERACTIVE_COMMANDS:
+        command = [*_LOW_PRIORITY_PREFIX, *command]
+        variables["GOMAXPROCS"] = "1"
     if REST_URL_VARIABLE in environment:
         variables["RESTIC_REPOSITORY"] = environment[REST_URL_VARIABLE]
     try:
-        result = run_by_line(command, variables, timeout, on_line)
+        result = run_by_line((*command, *args), variables, timeout, on_line)
     except subprocess.TimeoutExpired as error:
         if TLS_ERROR_TEXT in (output := os.fsdecode(error.stderr or b"")):
             raise BackupError(explain_restic_error(output, environment["RESTIC_REPOSITORY"])) from error
@@ -229,15 +219,20 @@ def run_with_progress(action: str, *args: str, upload_limit: int = 0) -> dict[st
     return summary
 
 
-def is_initialized() -> bool:
-    """Return True if the repository exists. Raises BackupError if that cannot be determined."""
+def _can_open(expected_error: str, password: str = "") -> bool:
+    """Return False if opening the repository fails with ``expected_error``. Raises BackupError for any other."""
     try:
-        run_restic("cat", "config", "--no-lock", timeout=120)
+        run_restic("cat", "config", "--no-lock", timeout=120, password=password)
     except BackupError as error:
-        if NO_REPOSITORY_TEXT in str(error):
+        if expected_error in str(error):
             return False
         raise
     return True
+
+
+def is_initialized() -> bool:
+    """Return True if the repository exists. Raises BackupError if that cannot be determined."""
+    return _can_open(NO_REPOSITORY_TEXT)
 
 
 def add_password(password: str) -> None:
@@ -245,12 +240,7 @@ def add_password(password: str) -> None:
 
     The password stays valid until someone removes it with ``restic key remove``.
     """
-    try:
-        run_restic("cat", "config", "--no-lock", timeout=120, password=password)
-    except BackupError as error:
-        if WRONG_PASSWORD_TEXT not in str(error):
-            raise
-    else:
+    if _can_open(WRONG_PASSWORD_TEXT, password):
         return
     with tempfile.NamedTemporaryFile("w", dir="/run") as file:  # mode 0600 from the start, and never on disk
         file.write(password)
@@ -263,10 +253,9 @@ def save_snapshot(
 ) -> dict[str, Any]:
     """Back up ``folder`` as a new snapshot and return restic's summary. Files as in ``parent`` are not read."""
     tags, time_tag = tuple(tags), f"at={timestamp:.3f}"
-    options = (
-        *_build_snapshot_options(cluster, (*tags, time_tag), timestamp),
-        *(("--parent", parent) if parent else ()),
-    )
+    options = _build_snapshot_options(cluster, (*tags, time_tag), timestamp)
+    if parent:
+        options += ("--parent", parent)
     try:
         summary = run_with_progress("saving", "backup", *options, str(folder), upload_limit=upload_limit)
     except IncompleteSnapshotError:
@@ -321,14 +310,10 @@ def find_restore_point_id(summary: Mapping[str, Any], cluster: str, tag: str = R
     """
     reported_id = str(summary["snapshot_id"])
     with suppress(BackupError):
-        return next(
-            (
-                point.id
-                for point in list_restore_points(cluster, tag)
-                if point.id.startswith(reported_id[:_MIN_ID_LENGTH])
-            ),
-            reported_id,
-        )
+        for point in list_restore_points(cluster, tag):
+            if point.id.startswith(reported_id[:_MIN_ID_LENGTH]):
+                return point.id
+        return reported_id
     return shorten_snapshot_id(reported_id)
 
 
@@ -387,10 +372,10 @@ def remove_stale_locks() -> None:
     run_restic("unlock", timeout=600)
 
 
-def get_stored_bytes() -> int:
-    return int(
-        json.loads(run_restic("stats", "--mode", "raw-data", "--no-lock", timeout=3600).splitlines()[-1])["total_size"]
-    )
+def get_stored_bytes(*snapshot_ids: str) -> int:
+    """Return the size of the data of these snapshots, or of the whole repository."""
+    output = run_restic("stats", "--mode", "raw-data", "--no-lock", *snapshot_ids, timeout=3600)
+    return int(json.loads(output.splitlines()[-1])["total_size"])
 
 
 def check_integrity(subset: str) -> None:

@@ -93,11 +93,9 @@ def explain_restic_error(output: str, target: str, password: str = "") -> str:
 
 
 def _shorten_output(output: str) -> str:
-    return (
-        output
-        if len(output) <= _MAX_OUTPUT_CHARS
-        else f"{output[: _MAX_OUTPUT_CHARS // 2]} … {output[-_MAX_OUTPUT_CHARS // 2 :]}"
-    )
+    if len(output) <= _MAX_OUTPUT_CHARS:
+        return output
+    return f"{output[: _MAX_OUTPUT_CHARS // 2]} … {output[-_MAX_OUTPUT_CHARS // 2 :]}"
 
 
 def _flatten_output(output: str) -> str:

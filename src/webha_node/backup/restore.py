@@ -7,8 +7,8 @@ then is the current state saved and replaced, so a refusal changes nothing.
 import math
 import os
 import shutil
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -115,7 +115,10 @@ def restore_from_repository(values: Values, request: Restore) -> None:
                 app = importer.detect_current_app(root)
                 request = replace(request, path=file_restore.locate_on_volume(request.path, root, app))
         repository.remove_stale_locks()
-        with _extract_chosen_point(values, request) as extracted:
+        remove_abandoned_scratch()
+        with use_scratch_dir(RESTORE_DIR):
+            candidates = _list_candidates(values, request.point)
+            extracted = _extract_first_usable_point(request, candidates, partial(_extract_point, values.stage, request))
             ownership.adopt_files(extracted.files, extracted.backup_record.owner, root, extracted.app)
             notes = _choose_method(request, earlier_point)(values, request, extracted)
     point = extracted.point
@@ -153,15 +156,6 @@ def _require_complete_result(values: Values, request: Restore) -> None:
         raise BackupRefusedError(
             "an update of the site was interrupted, and its rollback would overwrite the restored data. Restore the "
             f"whole site, or first run {TaskHint('rollback', site=values.site.name)}"
-        )
-
-
-@contextmanager
-def _extract_chosen_point(values: Values, request: Restore) -> Iterator[ExtractedPoint]:
-    remove_abandoned_scratch()
-    with use_scratch_dir(RESTORE_DIR):
-        yield _extract_first_usable_point(
-            request, _list_candidates(values, request.point), partial(_extract_point, values.stage, request)
         )
 
 
@@ -220,9 +214,9 @@ def _choose_method(request: Restore, earlier_point: str) -> Callable[[Values, Re
         return _restore_path
     if request.table:
         return _restore_table
-    return (
-        _restore_machine_settings if request.part == "settings" else partial(_restore_part, earlier_point=earlier_point)
-    )
+    if request.part == "settings":
+        return _restore_machine_settings
+    return partial(_restore_part, earlier_point=earlier_point)
 
 
 def _save_if_requested(stack: ExitStack, values: Values, request: Restore, earlier_point: str = "") -> str:
@@ -279,13 +273,13 @@ def _restore_table(values: Values, request: Restore, extracted: ExtractedPoint) 
         if existed:
             _save_if_requested(stack, values, request)
         stack.callback(object_cache.empty_cache, values.root)
-        restoring.restore_database(values.database, table_dump, values.user, find_account(values.root), is_partial=True)
-        _sync_database()
+        _load_dump(values, table_dump, is_partial=True)
     return [] if existed else [NOTHING_REPLACED]
 
 
-def _sync_database() -> None:
-    """Flush MariaDB's files. A commit does that only for InnoDB, but a restored table keeps its engine."""
+def _load_dump(values: Values, dump: Path, *, is_partial: bool = False) -> None:
+    """Load a dump and flush MariaDB's files. A commit does that only for InnoDB, but a table keeps its engine."""
+    restoring.restore_database(values.database, dump, values.user, find_account(values.root), is_partial=is_partial)
     sync_file_system(database.get_data_dir())
 
 
@@ -331,9 +325,8 @@ def _restore_part(values: Values, request: Restore, extracted: ExtractedPoint, e
                     "changed since"
                 )
             importer.forget_imports(root, "files", "private")
-        if request.part != "files":
-            restoring.restore_database(values.database, extracted.dump, values.user, find_account(root))
-            _sync_database()
+        else:
+            _load_dump(values, extracted.dump)
         writable.remove_cache_folders(root, app)
         web_server.follow_current_release(root)  # or the former code could migrate the restored database
         with suppress(layout.LayoutError):  # the run reports this later, and the site must still open

@@ -83,9 +83,8 @@ def select_expired_points(points: Sequence[RestorePoint], keep: Mapping[str, str
         return []
     trusted = [point for point in points if DOUBTED_TAG not in point.tags]
     kept = _select_by_period(regular, keep) | _select_around_recoveries(trusted)
-    if good := [
-        point for point in trusted if point.is_regular and FIRST_TAG not in point.tags
-    ]:  # points from doubted bricks displace no others
+    good = [point for point in trusted if point.is_regular and FIRST_TAG not in point.tags]
+    if good:  # points from doubted bricks displace no others
         kept |= {good[-1], *_select_by_period(good, keep)}
     for point in points:
         days = KEEP_UNDO_DAYS if _is_undo(point) else KEEP_ALL_DAYS

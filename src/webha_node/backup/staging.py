@@ -294,7 +294,7 @@ class StagingArea:
             cluster=cluster,
             database=self.database,
             root=str(self.root),
-            app=self._detect_app_name(),
+            app=(self._detect_app() or apps.PHP).name,
             rows=record.count_dump_rows(dump),
             files=totals.files,
             size=dump.stat().st_size + totals.size,
@@ -326,16 +326,10 @@ class StagingArea:
         """Return why the brick lacks files although no connected brick has heals pending, or ""."""
         if UNFILLED_MARKER_PATH.exists():
             return "this node's brick is new, and no other node has reported it as filled"
-        return self._describe_missing_directory()
-
-    def _describe_missing_directory(self) -> str:
-        """Name a writable directory that is on the volume but not on the local brick, or return ""."""
-        missing = [
-            folder
-            for folder in self._list_writable_dirs()
-            if (self.root / folder).is_dir() and not (self._source / folder).is_dir()
-        ]
-        return f"{self._source / missing[0]} is on the volume, but not on this node's brick" if missing else ""
+        for folder in self._list_writable_dirs():
+            if (self.root / folder).is_dir() and not (self._source / folder).is_dir():
+                return f"{self._source / folder} is on the volume, but not on this node's brick"
+        return ""
 
     def read_release_state(self) -> tuple[str | None, str]:
         """Return the running release and the phase of an unfinished release change ("" if there is none).
@@ -344,9 +338,8 @@ class StagingArea:
         """
         try:
             entry = journal.read_entry(self.root)
-            return layout.get_current_release(
-                self.root
-            ), entry.phase if entry is not None and entry.is_unfinished else ""
+            phase = entry.phase if entry is not None and entry.is_unfinished else ""
+            return layout.get_current_release(self.root), phase
         except layout.LayoutError as error:
             return str(error), ""
 
@@ -355,20 +348,17 @@ class StagingArea:
 
         If the code is at the top of the volume, the site may write anywhere; "" stands for the whole docroot.
         """
-        try:
-            app = self._detect_app()
-        except layout.LayoutError:  # the code is missing: back up whatever is left
+        app = self._detect_app()
+        if app is None:  # back up whatever is left
             return [""]
         return [app.shared] if app.tables else [app.shared, ""]
 
-    def _detect_app(self) -> apps.App:
-        return layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root)))
-
-    def _detect_app_name(self) -> str:
+    def _detect_app(self) -> apps.App | None:
+        """Return the site's application, or None if its code is missing."""
         try:
-            return self._detect_app().name
+            return layout.detect_app(layout.get_code_dir(self.root, layout.get_current_release(self.root)))
         except layout.LayoutError:
-            return apps.PHP.name
+            return None
 
     def _read_binlog_position(self) -> dict[str, Any]:
         """Return the dump's position in this node's binary logs, or an empty dict if they are off."""
