@@ -52,14 +52,10 @@ def build_target_environment(target: str) -> dict[str, str]:
     if is_rest_target(target):
         password = read_supplied_secret(REST_PASSWORD_NAME, f"{target} asks for its user's password")
         return {REST_URL_VARIABLE: target.replace("@", f":{quote(password, safe='')}@", 1)}
-    return (
-        {
-            variable: read_supplied_secret(name, f"{target} asks for an access key")
-            for variable, name in S3_SECRET_NAMES.items()
-        }
-        if is_s3_target(target)
-        else {}
-    )
+    if is_s3_target(target):
+        reason = f"{target} asks for an access key"
+        return {variable: read_supplied_secret(name, reason) for variable, name in S3_SECRET_NAMES.items()}
+    return {}
 
 
 def build_ssh_files(target: str, host_key: str | None) -> dict[str, str]:

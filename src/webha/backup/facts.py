@@ -1,7 +1,6 @@
 """The facts that report the backup state and the restore points, as seen from one node."""
 
 import json
-from collections.abc import Iterable
 from dataclasses import replace
 from shlex import quote
 from typing import Any, ClassVar
@@ -62,6 +61,7 @@ class RestorePoints(Probe[BackupState]):
         """Parse the probe's output. Raises an exception if the state file has an unexpected format."""
         stored_state = json.loads(answers["state"].text or "{}")
         full = answers["full"].text.strip().rstrip("%")
+        local_state = dict(line.partition(" ")[::2] for line in answers["installed"].lines)
         return BackupState(
             last=_build_dataclass(LastBackup, stored_state.get("last")),
             failed=_build_dataclass(BackupFailure, stored_state.get("failed")),
@@ -75,7 +75,12 @@ class RestorePoints(Probe[BackupState]):
             second=str(stored_state.get("second", "")),
             restored_at=float(stored_state.get("restored_at", 0)),
             moved_at=float(stored_state.get("moved_at", 0)),
-            **_parse_local_state(answers["installed"].lines),
+            activity=local_state.get("activity", ""),
+            usable_bytes=_parse_usable_bytes(local_state["disk"]) if "disk" in local_state else None,
+            is_timer_stopped="inactive" in local_state,
+            is_staged="staged" in local_state,
+            logs_scheduled_at=float(local_state.get("logs", 0)),
+            scheduled_at=float(local_state.get("scheduled", 0)),
         )
 
 
@@ -90,20 +95,9 @@ def _build_scratch_script(root: str) -> str:
     )
 
 
-def _parse_local_state(lines: Iterable[str]) -> dict[str, Any]:
-    fields = dict(line.partition(" ")[::2] for line in lines)
-    usable_bytes = None
-    if "disk" in fields:
-        block_bytes, total_blocks, free_blocks = map(int, fields["disk"].split())
-        usable_bytes = free_blocks * block_bytes - compute_reserve(total_blocks * block_bytes)
-    return {
-        "activity": fields.get("activity", ""),
-        "usable_bytes": usable_bytes,
-        "is_timer_stopped": "inactive" in fields,
-        "is_staged": "staged" in fields,
-        "logs_scheduled_at": float(fields.get("logs", 0)),
-        "scheduled_at": float(fields.get("scheduled", 0)),
-    }
+def _parse_usable_bytes(disk: str) -> int:
+    block_bytes, total_blocks, free_blocks = map(int, disk.split())
+    return free_blocks * block_bytes - compute_reserve(total_blocks * block_bytes)
 
 
 class RepositoryListing(Probe[Listing]):

@@ -43,24 +43,22 @@ def build_unit_files(data: Settings, rights: object) -> list[File]:
         )
         return File(f"{UNIT_DIR}/{data.site.get_path(unit)}", text)
 
+    def build_timer(unit: str, description: str, schedule: str) -> File:
+        text = render("backup/points.timer.j2", description=description, at=schedule)
+        return File(f"{UNIT_DIR}/{data.site.get_path(unit)}", text)
+
     files = [
         build_service(manifest.BACKUP_SERVICE, "A restore point of database and files", protocol.RunScheduledBackup),
         build_service(
             manifest.DRILL_SERVICE, "The newest restore point is restored to try it", protocol.RunScheduledDrill
         ),
-        _build_timer(data.site.get_path(manifest.BACKUP_TIMER), "A restore point every day", f"*-*-* {data.backup_at}"),
-        _build_timer(
-            data.site.get_path(manifest.DRILL_TIMER), "A restore point is tried every week", data.backup_drill_at
-        ),
+        build_timer(manifest.BACKUP_TIMER, "A restore point every day", f"*-*-* {data.backup_at}"),
+        build_timer(manifest.DRILL_TIMER, "A restore point is tried every week", data.backup_drill_at),
     ]
     if data.galera_binlog and not data.site.further_name:
         schedule = f"*:0/{data.backup_log_minutes}"
         files += [
             build_service(manifest.LOGS_SERVICE, "The binary logs are saved", protocol.SaveBinlogs),
-            _build_timer(manifest.LOGS_TIMER, "The binary logs are saved every few minutes", schedule),
+            build_timer(manifest.LOGS_TIMER, "The binary logs are saved every few minutes", schedule),
         ]
     return files
-
-
-def _build_timer(unit: str, description: str, schedule: str) -> File:
-    return File(f"{UNIT_DIR}/{unit}", render("backup/points.timer.j2", description=description, at=schedule))

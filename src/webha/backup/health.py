@@ -128,12 +128,8 @@ def describe_last_backup(states: Mapping[str, BackupState | None], now: float) -
     state = next((candidate for candidate in states.values() if candidate is not None), None)
     if state is None or state.last is None:
         return ""
-    drill_note = (
-        f", drill {format_duration(now - state.drill.at)} ago"
-        if state.drill is not None and not state.drill.why
-        else ""
-    )
-    last = state.last
+    last, drill = state.last, state.drill
+    drill_note = f", drill {format_duration(now - drill.at)} ago" if drill and not drill.why else ""
     return (
         f"last point {last.point}, {format_duration(now - last.when)} ago ({last.files} files, {last.rows} rows, "
         f"{last.size / 1e6:.0f} MB, {last.seconds:.0f} s){drill_note}"

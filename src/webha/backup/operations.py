@@ -91,7 +91,7 @@ def restic_repository(target: str, nodes: Iterable[str], where: Site, password: 
     + second: an additional password that must also open the repository, or empty for none
     """
     states = get_fact_from_hosts(RestorePoints, nodes, root=where.root, target=target)
-    verdict = decisions.decide_repository_init(states, target, _get_site_fact(where))
+    verdict = decisions.decide_repository_init(states, target, host.get_fact(SiteInstallation, **where.storage))
     if verdict.action == Action.REFUSE:
         raise shell.RefusedError(verdict.reason)
     initialized = all(
@@ -200,13 +200,9 @@ def restore_backup(
     if target is None:
         raise shell.RefusedError(BACKUPS_DISABLED_MESSAGE)
     settings_only = wish.get("part") == "settings"  # settings are only extracted for reference, never applied
-    verdict = decisions.decide_restore(
-        _get_site_fact(where),
-        confirmed or settings_only,
-        cluster,
-        target,
-        host.get_fact(RestorePoints, root=where.root, target=target),
-    )
+    site = host.get_fact(SiteInstallation, **where.storage)
+    state = host.get_fact(RestorePoints, root=where.root, target=target)
+    verdict = decisions.decide_restore(site, confirmed or settings_only, cluster, target, state)
     if verdict.action == Action.REFUSE:
         restore_plan.report_restore_points(where, cluster, target)
         raise shell.RefusedError(verdict.reason)
@@ -226,10 +222,9 @@ def restore_backup(
 
     def save_and_restore() -> None:
         if request.until and binlog:
-            for line in run_in_parallel(
-                {name: partial(_try_save_binlogs, name, all_nodes) for name in volumes}
-            ).values():
-                add_final_note(line) if line else None
+            warnings = run_in_parallel({name: partial(_try_save_binlogs, name, all_nodes) for name in volumes})
+            for warning in filter(None, warnings.values()):
+                add_final_note(warning)
         try:
             output = call_with_progress(all_nodes, _find_active_node(volumes), request)
         except CommandError as error:
@@ -303,9 +298,8 @@ def run_restore_drill(target: str | None, nodes: Iterable[str], where: Site) -> 
     all_nodes = NodeRunner(root=where.root)
 
     def run_drill_and_report() -> None:
-        for line in call_with_progress(
-            all_nodes, next(iter(passive_nodes), host.name), protocol.RunDrill()
-        ).splitlines():
+        output = call_with_progress(all_nodes, next(iter(passive_nodes), host.name), protocol.RunDrill())
+        for line in output.splitlines():
             add_final_note(where.message_prefix + line)
 
     yield from run_or_refuse(run_drill_and_report)
@@ -320,10 +314,6 @@ def _try_save_binlogs(node: str, all_nodes: NodeRunner) -> str:
         return all_nodes.run(node, build_program_call(protocol.SaveBinlogs()), BACKUP_TIMEOUT_SECONDS) and ""
     except PyinfraError as error:
         return f"binary logs of the last minutes could not be saved: {error}"
-
-
-def _get_site_fact(where: Site) -> Any:
-    return host.get_fact(SiteInstallation, **where.storage)
 
 
 def _find_active_node(volumes: Mapping[str, ReleaseState | None]) -> str:

@@ -74,11 +74,8 @@ def start_backup_and_wait(names: list[str], where: Site, all_nodes: NodeRunner) 
         # After a failure that is local to one node, keep waiting while another node takes over.
         if failed.get("at", 0) > request_time and (idle_polls > _MAX_IDLE_POLLS or not failed.get("own")):
             raise (NodeRefusedError if failed.get("refused") else PyinfraError)(f"{failed['node']}: {failed['why']}")
-        idle_polls = (
-            0
-            if any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values())
-            else idle_polls + 1
-        )
+        is_running = any(lines[0] in ("active", "activating", "deactivating") for lines in answers.values())
+        idle_polls = 0 if is_running else idle_polls + 1
         if idle_polls > _MAX_IDLE_POLLS + 1:
             raise PyinfraError(f"no node made a restore point: journalctl -u {service} on the nodes shows why")
     raise PyinfraError(

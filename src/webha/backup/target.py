@@ -2,7 +2,7 @@
 
 import re
 from dataclasses import dataclass
-from shlex import join
+from shlex import join, quote
 
 from webha.backup.manifest import KNOWN_HOSTS_PATH, SSH_KEY_PATH
 
@@ -31,22 +31,9 @@ class SftpServer:
             "ConnectTimeout": "20",
             "ServerAliveInterval": "20",
         }
-        option_args = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
-        return join(
-            [
-                "ssh",
-                "-F",
-                "none",
-                *option_args,
-                "-i",
-                SSH_KEY_PATH,
-                "-p",
-                str(self.port),
-                f"{self.user}@{self.host}",
-                "-s",
-                "sftp",
-            ]
-        )
+        option_args = join(word for name, value in options.items() for word in ("-o", f"{name}={value}"))
+        login = quote(f"{self.user}@{self.host}")
+        return f"ssh -F none {option_args} -i {SSH_KEY_PATH} -p {self.port} {login} -s sftp"
 
     def format_known_hosts_line(self, key: str) -> str:
         """Return the server's line for an ssh(1) known_hosts file."""
