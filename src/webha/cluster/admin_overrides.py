@@ -4,6 +4,7 @@ Each message includes the command that undoes the change.
 """
 
 from collections.abc import Collection, Iterator, Mapping
+from functools import partial
 
 from webha.cluster.state import ClusterNodeState
 from webha.ground.problem import (
@@ -15,6 +16,8 @@ from webha_node.failover.ready import SCORE_PER_SERVICE
 from webha_node.system import behind
 from webha_node.system.crm_mon import INFINITY, CrmStatus, Placement
 from webha_node.system.hints import TaskHint
+
+_build_override = partial(build_problem, "resource-override")
 
 
 def describe_overrides(peer: ClusterNodeState, resource_ids: Collection[str]) -> list[Problem]:
@@ -52,9 +55,7 @@ def _find_disabled_objects(peer: ClusterNodeState, resource_ids: Collection[str]
         if constraint.resource in resource_ids and constraint.ticket not in peer.status.granted:
             text = f"{constraint.resource} needs the ticket {constraint.ticket}, which is not granted ({constraint.id})"
             command = f"crm_ticket --ticket {constraint.ticket} --grant --force"
-            yield build_problem(
-                "resource-override", text, command, f"{command}, or crm configure delete {constraint.id}"
-            )
+            yield _build_override(text, command, f"{command}, or crm configure delete {constraint.id}")
 
 
 def _find_cluster_overrides(status: CrmStatus) -> Iterator[Problem]:
@@ -62,26 +63,22 @@ def _find_cluster_overrides(status: CrmStatus) -> Iterator[Problem]:
         text = "maintenance-mode is on, so failed resources are neither restarted nor moved"
         yield build_problem("maintenance", text, "crm configure property maintenance-mode=false")
     if status.stopped:
-        yield build_problem(
-            "resource-override", "stop-all-resources is on", "crm configure property stop-all-resources=false"
-        )
+        yield _build_override("stop-all-resources is on", "crm configure property stop-all-resources=false")
     if status.asymmetric:
         text = "symmetric-cluster is off, so resources run only where a constraint allows it"
-        yield build_problem("resource-override", text, "crm configure property symmetric-cluster=true")
+        yield _build_override(text, "crm configure property symmetric-cluster=true")
 
 
 def _find_node_overrides(status: CrmStatus, notes: Mapping[str, str]) -> Iterator[Problem]:
     for node in status.nodes:
         name = node.name
         if node.standby and name not in notes:
-            yield build_problem("resource-override", f"{name} is in standby", TaskHint("back", node=name), nodes=[name])
+            yield _build_override(f"{name} is in standby", TaskHint("back", node=name), nodes=[name])
         if node.maintenance:
-            yield build_problem(
-                "resource-override", f"{name} is in maintenance", f"crm node ready {name}", nodes=[name]
-            )
+            yield _build_override(f"{name} is in maintenance", f"crm node ready {name}", nodes=[name])
     for name, since in sorted(notes.items()):
         text, command = f"{name} is out of service for planned work since {since}", TaskHint("back", node=name)
-        yield build_problem("resource-override", text, command, f"{command} brings it back", [name])
+        yield _build_override(text, command, f"{command} brings it back", [name])
 
 
 def _find_resource_overrides(status: CrmStatus, resource_ids: Collection[str]) -> Iterator[Problem]:
@@ -90,12 +87,12 @@ def _find_resource_overrides(status: CrmStatus, resource_ids: Collection[str]) -
         instances = status.get_instances(resource_id)
         if any(instance.stopped for instance in instances):
             text = f"{resource_id} was stopped by an administrator"
-            yield build_problem("resource-override", text, f"crm resource start {resource_id}")
+            yield _build_override(text, f"crm resource start {resource_id}")
         if not status.maintenance and any(
             not instance.managed and not set(instance.nodes) & nodes_in_maintenance for instance in instances
         ):
             text = f"{resource_id} is unmanaged, so Pacemaker neither moves nor restarts it"
-            yield build_problem("resource-override", text, f"crm resource manage {resource_id}")
+            yield _build_override(text, f"crm resource manage {resource_id}")
 
 
 def _find_overriding_constraints(
@@ -122,15 +119,12 @@ def _find_overriding_constraints(
         delete = f"crm configure delete {placement.id}"
         if placement.id.startswith("cli-"):
             if node:
-                yield (
-                    build_problem("resource-override", text, f"crm resource clear {resource}", nodes=[node]),
-                    placement,
-                )
+                yield _build_override(text, f"crm resource clear {resource}", nodes=[node]), placement
         elif resource in cloned_ids:
             if placement in status.bans and placement.score <= -INFINITY:
-                yield build_problem("resource-override", text, delete, nodes=[node]), placement
+                yield _build_override(text, delete, nodes=[node]), placement
         elif placement.score >= SCORE_PER_SERVICE:
             score = "INFINITY" if placement.score == INFINITY else placement.score
             text = f"{resource} prefers {node} by {score} ({placement.id}), which outweighs whether a node is ready"
             advice = f"{delete}, or a score below {SCORE_PER_SERVICE}"
-            yield build_problem("resource-override", text, delete, advice, [node]), placement
+            yield _build_override(text, delete, advice, [node]), placement

@@ -276,9 +276,7 @@ def _merge_overrides(primitive: ET.Element, desired: Primitive) -> None:
 
 
 def _merge_operations(primitive: ET.Element, desired: Primitive, used_ids: set[str]) -> None:
-    operations = primitive.find("operations")
-    if operations is None:
-        operations = ET.SubElement(primitive, "operations")
+    operations = _get_or_create_section(primitive, "operations")
     on_fail = {op.name: op.on_fail for op in desired.operations if op.on_fail}
     enabled_operations = {
         (op_element.get("name"), op_element.get("interval"), op_element.get("timeout"))

@@ -35,11 +35,9 @@ def find_merge_conflicts(live: Cib, desired: DesiredCib) -> list[str]:
     clone_id_by_primitive = {desired_clone.of: desired_clone.id for desired_clone in desired.clones}
     for clone in desired.clones:
         existing_clone = references.find_object(root, clone.id)
-        member_ids = (
-            []
-            if existing_clone is None
-            else [inner.get("id") for inner in existing_clone if inner.tag in ("primitive", "group")]
-        )
+        if existing_clone is None:
+            continue
+        member_ids = [inner.get("id") for inner in existing_clone if inner.tag in ("primitive", "group")]
         if member_ids and member_ids != [clone.of]:
             problems.append(
                 f"the Pacemaker clone {clone.id} contains your own {member_ids[0]}, but pyinfra-webha needs that "

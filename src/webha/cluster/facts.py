@@ -2,7 +2,6 @@
 
 from shlex import quote
 from typing import ClassVar
-from xml.etree.ElementTree import ParseError
 
 from webha.cluster import cib, state
 from webha.ground import probe
@@ -74,16 +73,8 @@ class Cluster(Probe[state.ClusterNodeState]):
         configuration, cib_text = (
             "" if is_blank(answers[name].text) else answers[name].text for name in ("configuration", "cib")
         )
-        status = None
-        if answers["status"].ok:
-            try:
-                status = state.parse_crm_mon(answers["status"].text)
-            except ParseError as error:
-                raise probe.ProbeError(f"crm_mon: {error}") from error
-        try:
-            stored_cib = state.parse_cib_summary(cib_text)
-        except ParseError as error:
-            raise probe.ProbeError(f"{CIB_PATH}: {error}") from error
+        stored_cib = state.parse_cib_summary(cib_text)  # an error names the query that was read last
+        status = state.parse_crm_mon(answers["status"].text) if answers["status"].ok else None
         return state.ClusterNodeState(
             installed=answers["installed"].ok,
             corosync=corosync,

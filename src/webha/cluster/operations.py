@@ -33,6 +33,10 @@ from webha_node.system.hints import TaskHint
 
 _FIRST_PAGE_TIMEOUT_SECONDS = 300
 _INSTALL_KEY_SCRIPT = 'chmod 400 "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "${1%/*}"'
+_RECORD_RUNNING_CONFIG_SCRIPT = (
+    f"mkdir -p /run/webha; sha256sum < {AUTHKEY_PATH} > {RUNNING_KEY_DIGEST_PATH}; "
+    f"cp {COROSYNC_CONF_PATH} {RUNNING_CONF_PATH}.new; mv {RUNNING_CONF_PATH}.new {RUNNING_CONF_PATH}"
+)
 
 
 @operation()
@@ -69,14 +73,12 @@ def generate_authkey(nodes: Iterable[str]) -> Commands:
         generate_authkey(nodes=["web1", "web2", "web3"])
     """
     verdict = decisions.decide_key_source(get_fact_from_hosts(Cluster, nodes))
-    if verdict.action == Action.REFUSE:
-        yield shell.build_refusal(verdict.reason)
-    elif verdict.action == Action.MAKE:
+    if verdict.action == Action.CARRY:
+        host.noop(verdict.reason)
+    elif needs_action(verdict):
         yield shell.build_script(
             f'umask 077; corosync-keygen -k "$1.new" >/dev/null; {_INSTALL_KEY_SCRIPT}', AUTHKEY_PATH
         )
-    else:
-        host.noop(verdict.reason)
 
 
 @operation()
@@ -121,15 +123,11 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand]:
             f"Corosync on {', '.join(missing)} is not running or does not answer: that node would keep the old key, "
             "so the Corosync key cannot be rotated"
         )
-    if problems := [
-        line
-        for peer in peers.values()
-        if peer is not None
-        for line in list_messages(decisions.find_membership_problems(peer.status, names))
-    ]:
+    statuses = [peer.status for peer in peers.values() if peer is not None]
+    problems = [problem for status in statuses for problem in decisions.find_membership_problems(status, names)]
+    if messages := dict.fromkeys(list_messages(problems)):
         raise shell.RefusedError(
-            f"{'; '.join(dict.fromkeys(problems))}: an offline node would keep the old key, so the Corosync key "
-            "cannot be rotated"
+            f"{'; '.join(messages)}: an offline node would keep the old key, so the Corosync key cannot be rotated"
         )
     all_nodes = NodeRunner()
 
@@ -145,17 +143,10 @@ def rotate_authkey(nodes: Iterable[str]) -> Generator[PyinfraCommand]:
             run_on_node(name, _INSTALL_KEY_SCRIPT)
         run_on_node(local_name, "corosync-cfgtool -R")
         for name in names:
-            run_on_node(name, _build_record_running_config_script())
+            run_on_node(name, _RECORD_RUNNING_CONFIG_SCRIPT)
 
     if (yield from run_or_refuse(distribute_and_reload_key, "{}: run this again".format)):
         yield build_online_wait_command(names, 60)
-
-
-def _build_record_running_config_script() -> str:
-    return (
-        f"mkdir -p /run/webha; sha256sum < {AUTHKEY_PATH} > {RUNNING_KEY_DIGEST_PATH}; "
-        f"cp {COROSYNC_CONF_PATH} {RUNNING_CONF_PATH}.new; mv {RUNNING_CONF_PATH}.new {RUNNING_CONF_PATH}"
-    )
 
 
 @operation()
@@ -186,7 +177,7 @@ def activate_configuration(seconds: int = 120) -> Commands:
         )
     elif verdict.action == Action.RELOAD:
         yield shell.build_script(
-            f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_build_record_running_config_script()}; "
+            f"corosync -t -c {COROSYNC_CONF_PATH}; corosync-cfgtool -R; {_RECORD_RUNNING_CONFIG_SCRIPT}; "
             # A reload resets the expected votes, which would stop a recovered node before the new ones have joined.
             f"[ ! -e {RECOVERY_MARKER_PATH} ] || corosync-quorumtool -s >/dev/null || corosync-quorumtool -e 1"
         )

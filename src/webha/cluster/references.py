@@ -120,11 +120,9 @@ def describe_removal_blockers(root: ET.Element, ids: Iterable[str]) -> list[str]
             ]
     pruned_root = deepcopy(root)
     remove_with_dependents(pruned_root, ids)
-    for owner, target in dict.fromkeys(
-        reference
-        for reference in find_dangling_references(pruned_root)
-        if reference not in set(find_dangling_references(root))
-    ):
+    already_dangling = set(find_dangling_references(root))
+    broken = [reference for reference in find_dangling_references(pruned_root) if reference not in already_dangling]
+    for owner, target in dict.fromkeys(broken):
         problems.append(
             f"in Pacemaker, {owner} refers to values of {target}, which will be removed: copy those values into it "
             f"with crm configure edit {owner}"

@@ -135,7 +135,7 @@ def parse_cib_summary(text: str) -> CibSummary:
     return CibSummary(
         tuple(element.get("id", "") for element in resources),
         any(element.get("provider") == "webha" for element in resources),
-        *_parse_constraints(root.find("configuration/constraints")),
+        *_parse_constraints(root),
         notes={
             node.get("uname", ""): nvpair.get("value", "")
             for node in root.iterfind("configuration/nodes/node")
@@ -147,24 +147,22 @@ def parse_cib_summary(text: str) -> CibSummary:
     )
 
 
-def _parse_constraints(root: ET.Element | None) -> tuple[tuple[Placement, ...], tuple[Ticket, ...]]:
+def _parse_constraints(root: ET.Element) -> tuple[tuple[Placement, ...], tuple[Ticket, ...]]:
     """Parse the location preferences and ticket constraints in the CIB's constraints section.
 
     A rule counts only if it names nodes without a time limit, because a temporary move stays in the configuration after
     it has expired.
     """
-    if root is None:
-        return (), ()
     placements = [
         Placement(constraint.get("id", ""), resource, node, ban=False, score=score)
-        for constraint in root.findall("rsc_location")
+        for constraint in root.findall("configuration/constraints/rsc_location")
         for resource in _get_constrained_resource_ids(constraint)
         for node, score in _parse_node_scores(constraint)
         if node and score > 0
     ]
     tickets = [
         Ticket(constraint.get("id", ""), resource, constraint.get("ticket", ""))
-        for constraint in root.findall("rsc_ticket")
+        for constraint in root.findall("configuration/constraints/rsc_ticket")
         for resource in _get_constrained_resource_ids(constraint)
     ]
     return tuple(placements), tuple(tickets)
