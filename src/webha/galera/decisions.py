@@ -27,12 +27,12 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
     unknown = sorted(name for name, member in members.items() if member is None)
     known = {name: member for name, member in members.items() if member is not None}
     primary = sorted(name for name, member in known.items() if member.is_primary)
+    has_history = any(member.has_history for member in known.values())
     lockouts = _find_root_lockouts(known)
     if lockouts and not primary:
         return refuse("; ".join(lockouts))
     if unknown:
         message = f"cannot read the database state of {', '.join(unknown)}, so no cluster is bootstrapped"
-        has_history = any(member.grastate and member.grastate.has_history for member in known.values())
         if has_history and not primary:
             return refuse(f"{message}. {describe_recovery_options(members)}")
         return refuse(f"{message}: run systemctl status mariadb there")
@@ -44,7 +44,7 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
             f"mariadbd runs on {', '.join(running)} without a primary component. Bootstrapping would make a second "
             f"cluster, so it was not done. See 'journalctl -u mariadb' there. {describe_recovery_options(members)}"
         )
-    if any(member.grastate and member.grastate.has_history for member in known.values()):
+    if has_history:
         return refuse(
             "the nodes hold data of an existing cluster, so no new one is bootstrapped. "
             f"{describe_recovery_options(members)}"
@@ -56,13 +56,8 @@ def decide_bootstrap(members: GaleraNodeStates) -> Verdict:  # noqa: PLR0911  # 
 
 def _find_root_lockouts(members: Mapping[str, GaleraNodeState]) -> list[str]:
     """Describe each node that reports no status because root cannot log in."""
-    lockouts = []
-    for name, member in members.items():
-        if member.status:
-            continue
-        if message := describe_root_lockout(name, member):
-            lockouts.append(message)
-    return lockouts
+    messages = [describe_root_lockout(name, member) for name, member in members.items() if not member.status]
+    return [message for message in messages if message]
 
 
 def describe_root_lockout(name: str, member: GaleraNodeState | None) -> str:
@@ -283,7 +278,7 @@ def _describe_foreign_data(
             f"unit), but only {DATADIR} is supported: move the data there, or make {DATADIR} a link to them, "
             "and remove that line"
         )
-    if member.configured is None and (member.is_primary or (member.grastate and member.grastate.has_history)):
+    if member.configured is None and member.was_member:
         saved_uuid = member.grastate.uuid if member.grastate else "unknown"
         uuid = member.uuid or saved_uuid
         if uuid not in managed_uuids:

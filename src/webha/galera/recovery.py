@@ -107,11 +107,7 @@ def _describe_node_state(member: GaleraNodeState | None) -> str:
 
 def _describe_recovery_steps(members: GaleraNodeStates) -> str:
     unreachable = sorted(name for name, member in members.items() if member is None)
-    with_history = {
-        name: member
-        for name, member in sorted(members.items())
-        if member and member.grastate and member.grastate.has_history
-    }
+    with_history = {name: member for name, member in sorted(members.items()) if member and member.has_history}
     if len({member.grastate.uuid for member in with_history.values() if member.grastate}) > 1:
         return "These are different clusters: decide whose data to keep, and save the other's /var/lib/mysql first"
     without_position = sorted(_find_databases_of_unknown_age(members))

@@ -49,9 +49,14 @@ class GaleraNodeState(JsonSerializable):
         return self.status.get("wsrep_cluster_status") == "Primary"
 
     @property
+    def has_history(self) -> bool:
+        """True if the node's grastate.dat names a cluster."""
+        return self.grastate is not None and self.grastate.has_history
+
+    @property
     def was_member(self) -> bool:
         """True if the node's data belongs, or once belonged, to a Galera cluster."""
-        return self.is_primary or (self.grastate is not None and self.grastate.has_history)
+        return self.is_primary or self.has_history
 
     @property
     def has_lost_history(self) -> bool:
