@@ -7,7 +7,6 @@ from pyinfra.context import host
 
 from webha.gluster.facts import RELEASED_MARKER_PATH, UNFILLED_MARKER_PATH, Gluster
 from webha.gluster.manifest import KEEPER_TIMER
-from webha.gluster.state import GlusterNodeState
 from webha.ground import shell
 from webha.ground.conversions import to_tuple
 from webha.ground.manifest import MANAGED_HEADER
@@ -30,7 +29,7 @@ def synchronous_brick(brick: str, root: str) -> Commands:
     + brick: path of the brick directory
     + root: path of the docroot
     """
-    state = _read_state(brick, root)
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     if state.brick == "used" and not state.synchronous:
         yield build_program_call(protocol.MakeBrickSynchronous())
     else:
@@ -82,7 +81,7 @@ def empty_outdated_brick(brick: str, root: str, *, discard: bool = False) -> Com
     + root: path of the docroot
     + discard: whether to delete the files instead
     """
-    state = _read_state(brick, root)
+    state = read_or_refuse(Gluster, brick=brick, root=root)
     if state.outdated:
         yield from _run_and_show(protocol.EmptyBrick(discard))
     if state.outdated or state.refilling:
@@ -96,7 +95,7 @@ def release_outdated_brick(brick: str, root: str) -> Commands:
     + brick: path of the brick directory
     + root: path of the docroot
     """
-    if _read_state(brick, root).needs_repair:
+    if read_or_refuse(Gluster, brick=brick, root=root).needs_repair:
         yield shell.build_script(f'echo "# {MANAGED_HEADER}" > "$1"; sync -f "$1"', RELEASED_MARKER_PATH)
         yield build_program_call(protocol.ReleaseBrick())
         yield shell.build_script(_START_GLUSTERD_SCRIPT)
@@ -109,16 +108,12 @@ def finish_refill(brick: str, root: str) -> Commands:
     + brick: path of the brick directory
     + root: path of the docroot
     """
-    if _read_state(brick, root).refilling:
+    if read_or_refuse(Gluster, brick=brick, root=root).refilling:
         yield shell.build_command("systemctl", "start", KEEPER_TIMER)  # an interrupted reset may have left it stopped
         yield shell.build_wait_command(
             f"[ ! -e {UNFILLED_MARKER_PATH} ]", 300, "the other nodes to report this brick as filled", ":"
         )
         yield from _run_and_show(protocol.PruneOldFiles())
-
-
-def _read_state(brick: str, root: str) -> GlusterNodeState:
-    return read_or_refuse(Gluster, brick=brick, root=root)
 
 
 def _run_and_show(request: protocol.BrickRequest) -> Commands:

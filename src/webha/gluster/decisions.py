@@ -40,9 +40,7 @@ def decide_peer_probes(
                 f"'{CHANGE_NODES_COMMAND.line}' removes nodes that are powered off"
             ),
         )
-    known_hostnames: set[str] = set()
-    for peer in pool:
-        known_hostnames.update(peer.hostnames)
+    known_hostnames = {hostname for peer in pool for hostname in peer.hostnames}
     missing = tuple(name for name in names if name != local_name and name not in known_hostnames)
     if missing:
         return PoolVerdict(Action.PROBE, f"{', '.join(missing)} not in the pool of {local_name} by name", missing)
@@ -139,7 +137,7 @@ def describe_foreign_data(
     if existing_volume is not None and desired_bricks and not _has_expected_bricks(existing_volume, desired_bricks):
         return [_describe_brick_mismatch(existing_volume, desired_bricks)]
     problems = []
-    managed_ids = {state.known[volume] for state in states.values() if state is not None and volume in state.known}
+    managed_ids = collect_volume_ids(states.values(), volume)
     for name, state in states.items():
         if state is None:
             problems.append(f"{name}: cannot read {brick} and {root}: check them with 'ls -la' on that node")

@@ -1,11 +1,14 @@
 """Facts about a node's glusterd, its brick directory and its docroot mount."""
 
 import re
+from collections.abc import Mapping
 from shlex import quote
 from typing import ClassVar
 
+from pyinfra.api.command import StringCommand
+
 from webha.gluster import state
-from webha.ground import probe
+from webha.ground import probe, shell
 from webha.ground.fact import ANY_EXIT_STATUS, NOT_FOUND_STATUSES, Probe
 from webha.ground.ownership import LIST_MARKS_SCRIPT
 from webha.ground.scripts import load_script
@@ -214,6 +217,17 @@ def _parse_volume_id_line(line: str) -> tuple[str, str]:
     """
     path, _, volume_id = line.partition(":volume-id=")
     return path.split("/")[-2], volume_id.strip().replace("-", "")
+
+
+def build_change_command(subcommand: str, *arguments: str) -> StringCommand:
+    """Return a gluster command that changes something. ``subcommand`` is shell text that uses ``arguments``."""
+    return shell.build_script(f"{CHANGE_GLUSTER_FUNCTION}change_gluster {subcommand}", *arguments)
+
+
+def build_set_options_command(volume: str, options: Mapping[str, str]) -> StringCommand:
+    """Return the command that sets ``options`` on the volume."""
+    words = [word for pair in sorted(options.items()) for word in pair]
+    return build_change_command('volume set "$@"', volume, *words)
 
 
 def build_peers_connected_condition(count: int | str) -> str:

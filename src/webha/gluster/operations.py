@@ -7,12 +7,13 @@ from pyinfra.context import host
 
 from webha.gluster import decisions, encryption, identity
 from webha.gluster.facts import (
-    CHANGE_GLUSTER_FUNCTION,
     GLUSTER_CLI,
     SECURE_ACCESS_PATH,
     Gluster,
     PoolPeers,
+    build_change_command,
     build_peers_connected_condition,
+    build_set_options_command,
 )
 from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION, RollingRestart
 from webha.gluster.state import CHECK_GLUSTERD_HINT
@@ -52,7 +53,7 @@ def peers(nodes: Iterable[str], aliases: Mapping[str, tuple[str, ...]], seconds:
         yield shell.build_refusal(verdict.reason)
     elif verdict.action == Action.PROBE or not all(peer.is_connected_member for peer in pool or ()):
         for name in verdict.names:
-            yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster peer probe "$1"', name)
+            yield build_change_command('peer probe "$1"', name)
         yield shell.build_wait_command(
             build_peers_connected_condition(len(names) - 1),
             seconds,
@@ -228,25 +229,15 @@ def volume(volume: str, nodes: Iterable[str], brick: str, root: str, options: Ma
     existing = local_state.get_volume(volume) if local_state is not None else None
     if verdict.action == Action.CREATE:
         # "force" is needed, as in the how-to, because the bricks are on the root file system.
-        yield shell.build_script(
-            f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume create "$@" force',
-            volume,
-            "replica",
-            str(len(names)),
-            *bricks,
-        )
+        yield build_change_command('volume create "$@" force', volume, "replica", str(len(names)), *bricks)
     changed = decisions.find_differing_options(existing, options) if existing is not None else dict(options)
     # An existing volume is switched to TLS by :func:`volume_tls`, not here.
     if existing is not None and not encryption.is_tls_enabled(existing):
         changed = {name: value for name, value in changed.items() if ".ssl" not in name}
     if changed:
-        yield shell.build_script(
-            f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"',
-            volume,
-            *(word for pair in sorted(changed.items()) for word in pair),
-        )
+        yield build_set_options_command(volume, changed)
     if verdict.action in (Action.CREATE, Action.START):
-        yield shell.build_script(f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume start "$1"', volume)
+        yield build_change_command('volume start "$1"', volume)
     if verdict.action == Action.NOTHING and not changed:
         host.noop(f"volume {volume} is started with its options")
 

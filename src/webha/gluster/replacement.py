@@ -17,6 +17,7 @@ from webha.gluster.facts import (
     UNFILLED_MARKER_PATH,
     Gluster,
     build_peers_connected_condition,
+    build_set_options_command,
 )
 from webha.gluster.heal_progress import HealProgress
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
@@ -73,6 +74,8 @@ mkdir -p {REPLACING_MARKER_PATH.rpartition("/")[0]} "$1"; : > {REPLACING_MARKER_
 chattr +S "$1/." 2>/dev/null || :
 [ ! -d "$1/lost+found" ] || rmdir "$1/lost+found"
 """
+# $1 is the peer, and $2 the node that probes it.
+_PROBE_PEER_SCRIPT = f'{CHANGE_GLUSTER_FUNCTION}[ "$1" = "$2" ] || change_gluster peer probe "$1"'
 # A probed node imports the volume in the background (glusterd-utils.c, glusterd_compare_friend_data). Until it has
 # finished, each attempt to move the brick fails and slows that node down.
 _WAIT_FOR_VOLUME_SCRIPT = shell.build_wait_loop(
@@ -101,10 +104,7 @@ class _PoolEditor:
         return self.runner.run(name, shell.build_script(text, *arguments), CHANGE_TIMEOUT_SECONDS)
 
     def set_options(self, options: Mapping[str, str]) -> None:
-        arguments = (word for pair in sorted(options.items()) for word in pair)
-        self.run_script(
-            self.local_name, f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"', self.volume, *arguments
-        )
+        self.runner.run(self.local_name, build_set_options_command(self.volume, options), CHANGE_TIMEOUT_SECONDS)
 
     def move_bricks(self, moves: Mapping[str, str], brick_count: int) -> bool:
         """Replace or remove each lost brick; return True if all new bricks are marked for healing.
@@ -120,18 +120,11 @@ class _PoolEditor:
                 continue
             Progress.detail = f"waiting for {new_node} to join the pool"
             self.run_script(new_node, _PREPARE_BRICK_SCRIPT, self.brick)
-            self.run_script(
-                self.local_name,
-                f'{CHANGE_GLUSTER_FUNCTION}[ "$1" = "$2" ] || change_gluster peer probe "$1"',
-                new_node,
-                self.local_name,
-            )
+            self.run_script(self.local_name, _PROBE_PEER_SCRIPT, new_node, self.local_name)
             self.run_script(new_node, _WAIT_FOR_VOLUME_SCRIPT, self.volume)
             Progress.detail = f"waiting for {new_node} to start its brick"
-            if (
-                "committed"
-                in self.run_script(self.local_name, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick).split()
-            ):
+            output = self.run_script(self.local_name, _MOVE_BRICK_SCRIPT, self.volume, old_brick, new_brick)
+            if "committed" in output.split():
                 self.run_script(new_node, _RECORD_JOINED_BRICK_SCRIPT)
             else:
                 all_marked = False

@@ -21,6 +21,7 @@ from webha.gluster.facts import (
     SECURE_ACCESS_PATH,
     VOLFILE_FILTER_PATH,
     build_peers_connected_condition,
+    build_set_options_command,
 )
 from webha.gluster.manifest import KEEPER_SERVICE, KEEPER_TIMER
 from webha.ground import shell
@@ -133,10 +134,7 @@ class RollingRestart:
 
     def set_volume_options(self, options: Mapping[str, str]) -> None:
         """Set options on the volume, which makes glusterd rewrite all volfiles."""
-        arguments = [word for pair in sorted(options.items()) for word in pair]
-        self.run_on_node(
-            self.names[0], f'{CHANGE_GLUSTER_FUNCTION}change_gluster volume set "$@"', self.volume, *arguments
-        )
+        self.runner.run(self.names[0], build_set_options_command(self.volume, options), CHANGE_TIMEOUT_SECONDS)
 
     def start_volume_processes(self, name: str) -> None:
         """Start the volume's processes that are not running on the node (``volume start force``)."""
@@ -158,11 +156,8 @@ class RollingRestart:
 
     def wait_for_peers(self) -> None:
         """Wait until each glusterd is connected to all others."""
-        self.run_on_nodes(
-            shell.build_wait_loop(
-                build_peers_connected_condition(len(self.names) - 1), 60, "its glusterd to connect to all others"
-            )
-        )
+        condition = build_peers_connected_condition(len(self.names) - 1)
+        self.run_on_nodes(shell.build_wait_loop(condition, 60, "its glusterd to connect to all others"))
 
     def wait_for_heal(self) -> None:
         """Wait until every mount is connected to every brick and no heals are pending."""
@@ -178,14 +173,9 @@ class RollingRestart:
             'timeout 120 gluster --mode=script volume heal "$1" info summary 2>/dev/null | grep -c "^Total Number of '
             'entries: 0$"'
         )
-        self.run_on_node(
-            self.names[0],
-            shell.build_wait_loop(
-                f'[ "$({count_healed_bricks})" = {len(self.brick_nodes)} ]', 1800, "all files to heal"
-            ),
-            self.volume,
-            seconds=1900,
-        )
+        is_healed = f'[ "$({count_healed_bricks})" = {len(self.brick_nodes)} ]'
+        wait_loop = shell.build_wait_loop(is_healed, 1800, "all files to heal")
+        self.run_on_node(self.names[0], wait_loop, self.volume, seconds=1900)
 
     def remount_clients(self, names: Iterable[str] | None = None) -> None:
         """Remount the volume on all nodes, or on ``names``, and then restart the self-heal daemons.

@@ -1,5 +1,6 @@
 """Data classes and parsers for the Gluster pool, volume and mount state that a node reports."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from xml.etree import ElementTree as ET
@@ -129,15 +130,10 @@ def _parse_cli_xml(text: str) -> ET.Element:
 
 def get_mount_unit_name(path: str) -> str:
     """Return the name of the systemd mount unit of ``path`` (systemd.unit(5), "String escaping")."""
-
-    def escape_character(character: str, is_first: bool) -> str:
-        if character == "/":
-            return "-"
-        if character.isascii() and (character.isalnum() or character in ":_" or (character == "." and not is_first)):
-            return character
-        return "".join(f"\\x{byte:02x}" for byte in character.encode())
-
     normalized_path = "/".join(part for part in path.split("/") if part) or "/"
-    return (
-        "".join(escape_character(character, index == 0) for index, character in enumerate(normalized_path)) + ".mount"
-    )
+    escaped_path = re.sub(r"^\.|[^A-Za-z0-9:_./]", _escape_bytes, normalized_path)
+    return escaped_path.replace("/", "-") + ".mount"
+
+
+def _escape_bytes(match: re.Match[str]) -> str:
+    return "".join(f"\\x{byte:02x}" for byte in match[0].encode())

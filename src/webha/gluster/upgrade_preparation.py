@@ -11,6 +11,7 @@ from webha.gluster.rolling_restart import SERVER_QUORUM_OPTION, RollingRestart
 
 _VOLUME_INFO_GLOB = "/var/lib/glusterd/vols/*/info"
 _FIND_NFS_OPTIONS_SCRIPT = f"! grep -qs '^nfs\\.' {_VOLUME_INFO_GLOB} || echo there"
+_QUERY_QUORUM_SCRIPT = f'{GLUSTER_CLI} volume get "$1" "$2" | awk \'$1 == "{SERVER_QUORUM_OPTION}" {{ print $2 }}\''
 # All glusterds stop and start again seconds later, because one that contacted a peer with an unchanged file would be
 # rejected. Bricks and clients keep running.
 _REMOVE_NFS_OPTIONS_SCRIPT = f"""
@@ -26,20 +27,12 @@ def remove_nfs_options(rolling: RollingRestart, quorum: str) -> None:
 
     ``quorum`` is the server quorum type that the volume has afterwards.
     """
-    first_node = rolling.names[0]
     if any(output.strip() for output in rolling.run_on_nodes(_FIND_NFS_OPTIONS_SCRIPT).values()):
         with rolling.pause_docroot_keeper():
             # A glusterd without a majority would stop its brick
             rolling.set_volume_options({SERVER_QUORUM_OPTION: "none"})
             rolling.run_on_nodes(_REMOVE_NFS_OPTIONS_SCRIPT)
             rolling.wait_for_peers()
-    if (
-        rolling.run_on_node(
-            first_node,
-            f'{GLUSTER_CLI} volume get "$1" "$2" | awk \'$1 == "{SERVER_QUORUM_OPTION}" {{ print $2 }}\'',
-            rolling.volume,
-            SERVER_QUORUM_OPTION,
-        ).strip()
-        != quorum
-    ):
+    current_quorum = rolling.run_on_node(rolling.names[0], _QUERY_QUORUM_SCRIPT, rolling.volume, SERVER_QUORUM_OPTION)
+    if current_quorum.strip() != quorum:
         rolling.set_volume_options({SERVER_QUORUM_OPTION: quorum})

@@ -1,6 +1,7 @@
 """A volume's switch to or from TLS, interrupted at every command: clients keep two bricks, and the next run resumes."""
 
 from dataclasses import dataclass, field
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
@@ -9,6 +10,7 @@ from pyinfra.api.exceptions import PyinfraError
 from webha.gluster import rolling_restart
 from webha.gluster.encryption import build_tls_options
 from webha.gluster.rolling_restart import RollingRestart
+from webha.ground import shell
 from webha.run import remote
 
 NODES = ("a", "b", "c")
@@ -116,11 +118,12 @@ class FakeCluster:
 
 
 def switch_tls(cluster, options, *, tls, resumed=False):
-    rolling = RollingRestart(NODES, "fs_ha", "/gluster", "/srv", "srv.mount", "10.0.0.250", {})
+    def run(name, command, _seconds):
+        return cluster.run_on_node(name, *command.words, stdin=command.stdin)
+
+    rolling = RollingRestart(NODES, "fs_ha", "/gluster", "/srv", "srv.mount", "10.0.0.250", SimpleNamespace(run=run))
     with (
-        patch.object(
-            RollingRestart, "run_on_node", lambda _self, *arguments, **named: cluster.run_on_node(*arguments, **named)
-        ),
+        patch.object(shell, "build_script", lambda *words, stdin=None: SimpleNamespace(words=words, stdin=stdin)),
         patch.object(remote, "run_in_parallel", lambda calls: {name: call() for name, call in calls.items()}),
     ):
         rolling.switch_tls(options, "server", tls=tls, resumed=resumed)
