@@ -198,6 +198,14 @@ def is_managed(resource: Port | FloatingIp, desired: DesiredCloud) -> bool:
     return desired.tag in resource.tags or resource.description == desired.description
 
 
+def find_removable_ports(cloud: Cloud, desired: DesiredCloud) -> list[Port]:
+    """Return the managed ports that no machine is using.
+
+    Ports in use are left out because Neutron would allow deleting them from under the machine.
+    """
+    return [port for port in cloud.ports if is_managed(port, desired) and not port.is_bound]
+
+
 def plan_vip_port(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
     """Return the requests that ensure an unbound port with the virtual IP as its only address.
 
@@ -219,7 +227,7 @@ def plan_vip_port(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
                 "POST",
                 "/ports",
                 {"port": body},
-                then=(build_tag_request("ports", "{id}", desired.tag, f"tag it {desired.tag}"),),
+                then=(build_tag_request("ports", "{id}", desired.tag),),
             )
         ]
     requests = []
@@ -229,7 +237,7 @@ def plan_vip_port(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequest]:
         if changes:
             requests.append(build_port_update(port, f"set {' and '.join(changes)} of port {port.label}", changes))
         if desired.tag not in port.tags:
-            requests.append(build_tag_request("ports", port.id, desired.tag, f"tag port {name} {desired.tag}"))
+            requests.append(build_tag_request("ports", port.id, desired.tag, f"port {name}"))
     return requests
 
 
@@ -240,9 +248,9 @@ def build_port_update(
     return NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}, port.revision, then)
 
 
-def build_tag_request(resource_type: str, resource_id: str, tag_name: str, description: str) -> NeutronRequest:
-    """Return a request that adds a tag to a Neutron resource."""
-    return NeutronRequest(description, "PUT", f"/{resource_type}/{resource_id}/tags/{tag_name}")
+def build_tag_request(resource_type: str, resource_id: str, tag_name: str, label: str = "it") -> NeutronRequest:
+    """Return a request that adds a tag to a Neutron resource, which its description calls ``label``."""
+    return NeutronRequest(f"tag {label} {tag_name}", "PUT", f"/{resource_type}/{resource_id}/tags/{tag_name}")
 
 
 def build_untag_request(resource_type: str, resource_id: str, tag_name: str, description: str) -> NeutronRequest:
@@ -287,6 +295,6 @@ def plan_address_pairs(cloud: Cloud, desired: DesiredCloud) -> list[NeutronReque
         outdated_pair = find_managed_pair(port, desired.vip) if desired.pair_tag in port.tags else None
         pairs = [pair for pair in port.pairs if pair != outdated_pair]
         changes = {"allowed_address_pairs": [*pairs, {"ip_address": desired.vip}]}
-        tag_request = build_tag_request("ports", port.id, desired.pair_tag, f"tag it {desired.pair_tag}")
+        tag_request = build_tag_request("ports", port.id, desired.pair_tag)
         requests.append(build_port_update(port, f"allow {desired.vip} on the port of {node}", changes, (tag_request,)))
     return requests

@@ -1,5 +1,6 @@
 """Planning of the Neutron requests that associate a floating IP with the virtual IP's port."""
 
+from webha.cloud import decisions
 from webha.cloud.decisions import DesiredCloud, NeutronRequest, build_tag_request, find_vip_port, is_managed
 from webha.cloud.state import Cloud, FloatingIp, Port
 
@@ -41,7 +42,7 @@ def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[Fl
     """
     if desired.floating_ip is not None:
         return next((floating_ip for floating_ip in cloud.floating if floating_ip.address == desired.floating_ip), None)
-    unused_port_ids = {"", *(port.id for port in cloud.ports if is_managed(port, desired) and not port.is_bound)}
+    unused_port_ids = {"", *(port.id for port in decisions.find_removable_ports(cloud, desired))}
     leftover_ips = [
         floating_ip
         for floating_ip in cloud.floating
@@ -52,9 +53,7 @@ def _choose_floating_ip(cloud: Cloud, desired: DesiredCloud, associated: list[Fl
 
 def _require_takeover_allowed(cloud: Cloud, desired: DesiredCloud, floating: FloatingIp) -> None:
     current_port = next((port for port in cloud.ports if port.id == floating.port), None)
-    if desired.takeover or (
-        current_port is not None and is_managed(current_port, desired) and not current_port.is_bound
-    ):
+    if desired.takeover or current_port in decisions.find_removable_ports(cloud, desired):
         return
     port_label = f"port {current_port.label}" if current_port else f"port {floating.port}"
     raise ValueError(
@@ -93,9 +92,7 @@ def _build_associate_request(floating: FloatingIp, port: Port, desired: DesiredC
         "PUT",
         f"/floatingips/{floating.id}",
         {"floatingip": {"port_id": port.id, "fixed_ip_address": desired.vip}},
-        then=(
-            build_tag_request("floatingips", floating.id, desired.associated_tag, f"tag it {desired.associated_tag}"),
-        ),
+        then=(build_tag_request("floatingips", floating.id, desired.associated_tag),),
     )
 
 
@@ -112,16 +109,14 @@ def _build_allocate_request(
     }
     if desired.floating_ip is not None:
         body["floating_ip_address"] = desired.floating_ip
+    label = f"the floating IP {desired.floating_ip}" if desired.floating_ip else "a floating IP"
     return NeutronRequest(
-        (
-            f"allocate {f'the floating IP {desired.floating_ip}' if desired.floating_ip else 'a floating IP'} and "
-            f"associate it with {desired.vip}"
-        ),
+        f"allocate {label} and associate it with {desired.vip}",
         "POST",
         "/floatingips",
         {"floatingip": body},
         then=(
-            build_tag_request("floatingips", "{id}", desired.tag, f"tag it {desired.tag}"),
+            build_tag_request("floatingips", "{id}", desired.tag),
             *((*disassociations, switch) if disassociations else ()),
         ),
     )

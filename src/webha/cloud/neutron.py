@@ -8,8 +8,6 @@ remedy. That includes a missing openstacksdk, which is an optional dependency be
 OpenStack.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import logging
@@ -150,14 +148,9 @@ def query_project(
         security_groups = pool.submit(_list_resources, connection, "security-groups") if groups else None
         ports = {port["id"]: port for port in [*address_ports.result(), *tagged_ports.result()]}
         for floating_entry in floating.result():
-            if (
-                floating_entry["floating_ip_address"] == floating_ip
-                and floating_entry["port_id"]
-                and floating_entry["port_id"] not in ports
-            ):
-                ports |= {
-                    port["id"]: port for port in _list_resources(connection, "ports", id=floating_entry["port_id"])
-                }
+            port_id = floating_entry["port_id"]
+            if floating_entry["floating_ip_address"] == floating_ip and port_id and port_id not in ports:
+                ports |= {port["id"]: port for port in _list_resources(connection, "ports", id=port_id)}
     return {
         "networks": networks.result(),
         "subnets": subnets.result(),

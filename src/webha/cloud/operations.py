@@ -32,7 +32,8 @@ class _ProjectCache(dict[tuple[StateStage, str, DesiredCloud, bool], Cloud | Non
     """A query takes over a second, so the operations of a stage share its result until one of them makes a change."""
 
 
-def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool) -> Cloud | None:
+def _query_project_cached(cloud_name: str, desired: DesiredCloud, groups: bool = False) -> Cloud | None:
+    groups = groups or desired.security_group is not None
     key = (state.current_stage, cloud_name, desired, groups)
     cache = get_run().get_part(_ProjectCache)
     if key not in cache:
@@ -57,14 +58,12 @@ def _report_in_dry_run(message: str) -> None:
 
 
 def _apply_plan(
-    planner: Planner, cloud_name: str, desired: DesiredCloud, noop_message: str, groups: bool | None = None
+    planner: Planner, cloud_name: str, desired: DesiredCloud, noop_message: str, groups: bool = False
 ) -> Commands:
     if not is_control_host():
         host.noop("the control machine does it")
         return
-    project = _query_project_cached(
-        cloud_name, desired, desired.security_group is not None if groups is None else groups
-    )
+    project = _query_project_cached(cloud_name, desired, groups)
     if project is None:
         raise shell.RefusedError("cannot parse OpenStack's response: run the same command with -vv to see the query")
     try:
@@ -174,7 +173,7 @@ def trusted_floating_ip(cloud_name: str, wanted: DesiredCloud) -> Commands:
     + cloud_name: name of the cloud in clouds.yaml, or ``envvars``
     + wanted: the desired OpenStack configuration
     """
-    project = _query_project_cached(cloud_name, wanted, wanted.security_group is not None)
+    project = _query_project_cached(cloud_name, wanted)
     try:
         address = project and floating_ips.find_associated_address(project, wanted)
     except ValueError as error:

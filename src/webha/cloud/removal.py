@@ -7,6 +7,7 @@ from webha.cloud.decisions import (
     build_port_update,
     build_untag_request,
     find_managed_pair,
+    find_removable_ports,
     is_managed,
 )
 from webha.cloud.floating_ips import build_disassociate_request
@@ -17,7 +18,7 @@ def plan_previous_vip_removal(cloud: Cloud, desired: DesiredCloud) -> list[Neutr
     """Return the requests that remove the managed ports and address pairs of previous virtual IPs."""
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = [port for port in _find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
+    ports = [port for port in find_removable_ports(cloud, desired) if not port.has_address(desired.vip)]
     return [*_plan_address_pair_removal(cloud, desired, keep=desired.vip), *map(_build_port_delete_request, ports)]
 
 
@@ -28,40 +29,23 @@ def plan_full_removal(cloud: Cloud, desired: DesiredCloud) -> list[NeutronReques
     """
     if cloud.problem:
         raise ValueError(cloud.problem)
-    ports = _find_removable_ports(cloud, desired)
+    ports = find_removable_ports(cloud, desired)
     groups = [group for group in cloud.groups if cloud_groups.is_managed_group(group, desired)]
     managed_group_ids = {group.id for group in groups}
-    return [
-        *(
-            request
-            for floating_ip in cloud.floating
-            for request in _plan_floating_ip_removal(cloud, floating_ip, desired)
-        ),
-        *_plan_address_pair_removal(cloud, desired, keep=None),
-        *map(_build_port_delete_request, ports),
-        *(
-            NeutronRequest(
-                f"detach {', '.join(group.name for group in groups)} from port {port.label}",
-                "PUT",
-                f"/ports/{port.id}",
-                {"port": {"security_groups": [group for group in port.groups if group not in managed_group_ids]}},
-            )
-            for port in cloud.ports
-            if managed_group_ids & set(port.groups) and port not in ports
-        ),
-        *(
-            NeutronRequest(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}")
-            for group in groups
-        ),
+    requests: list[NeutronRequest] = []
+    for floating_ip in cloud.floating:
+        requests += _plan_floating_ip_removal(cloud, floating_ip, desired)
+    requests += _plan_address_pair_removal(cloud, desired, keep=None)
+    requests += map(_build_port_delete_request, ports)
+    for port in cloud.ports:
+        if managed_group_ids & set(port.groups) and port not in ports:
+            description = f"detach {', '.join(group.name for group in groups)} from port {port.label}"
+            changes = {"security_groups": [group_id for group_id in port.groups if group_id not in managed_group_ids]}
+            requests.append(NeutronRequest(description, "PUT", f"/ports/{port.id}", {"port": changes}))
+    return requests + [
+        NeutronRequest(f"remove security group {group.name}", "DELETE", f"/security-groups/{group.id}")
+        for group in groups
     ]
-
-
-def _find_removable_ports(cloud: Cloud, desired: DesiredCloud) -> list[Port]:
-    """Return the managed ports that no machine is using.
-
-    Ports in use are left out because Neutron would allow deleting them from under the machine.
-    """
-    return [port for port in cloud.ports if is_managed(port, desired) and not port.is_bound]
 
 
 def _build_port_delete_request(port: Port) -> NeutronRequest:

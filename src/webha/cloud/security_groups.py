@@ -66,30 +66,19 @@ def plan_security_group(cloud: Cloud, desired: DesiredCloud) -> list[NeutronRequ
             "POST",
             "/security-groups",
             {"security_group": {"name": desired.security_group, "description": desired.tag}},
-            then=(
-                build_tag_request("security-groups", "{id}", desired.tag, f"tag it {desired.tag}"),
-                *(_build_rule_request("{id}", rule) for rule in _sort_rules(build_group_rules(desired, "{id}"))),
-            ),
+            then=(build_tag_request("security-groups", "{id}", desired.tag), *_plan_rules(desired, "{id}")),
         )
         return [create_request]
     requests = []
     if desired.tag not in group.tags:
-        requests.append(
-            build_tag_request(
-                "security-groups", group.id, desired.tag, f"tag security group {group.name} {desired.tag}"
-            )
-        )
-    return [
-        *requests,
-        *(
-            _build_rule_request(group.id, rule)
-            for rule in _sort_rules(build_group_rules(desired, group.id) - group.rules)
-        ),
-    ]
+        requests.append(build_tag_request("security-groups", group.id, desired.tag, f"security group {group.name}"))
+    return requests + _plan_rules(desired, group.id, group.rules)
 
 
-def _sort_rules(rules: frozenset[Rule]) -> list[Rule]:
-    return sorted(rules, key=lambda rule: (rule.protocol, rule.first))
+def _plan_rules(desired: DesiredCloud, group_id: str, existing: frozenset[Rule] = frozenset()) -> list[NeutronRequest]:
+    """Return the requests that add the group's rules, except the ``existing`` ones."""
+    missing = sorted(build_group_rules(desired, group_id) - existing, key=lambda rule: (rule.protocol, rule.first))
+    return [_build_rule_request(group_id, rule) for rule in missing]
 
 
 def _build_rule_request(group_id: str, rule: Rule) -> NeutronRequest:
