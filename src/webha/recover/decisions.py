@@ -73,9 +73,7 @@ def describe_copy_problem(name: str, state: SurvivorState) -> str:
 
 
 def parse_node_list(text: str | None) -> set[str]:
-    if not text:
-        return set()
-    return {name.strip() for name in text.split(",")} - {""}
+    return {name.strip() for name in (text or "").split(",")} - {""}
 
 
 def find_missing_confirmation(lost: Collection[str], settings: Settings, *, is_verified: bool = True) -> str:

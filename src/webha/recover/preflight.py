@@ -6,6 +6,7 @@ from pyinfra.context import state
 
 from webha.recover import decisions
 from webha.recover.facts import Survivor
+from webha.replace.facts import build_membership_arguments
 from webha.run import context, survey
 from webha.run.refusal import RunRefusedError, refuse_run
 
@@ -18,12 +19,7 @@ def check_survivor() -> decisions.SurvivorState:
     lost = {node.name: node.address for node in context.start_run() if node.name in names}
     settings = context.get_settings()
     survivors = survey.query_all_nodes(
-        Survivor(),
-        volume=settings.gluster_volume,
-        brick=settings.gluster_brick,
-        root=settings.volume_mount,
-        vip=settings.active_address,
-        addresses=list(lost.values()),
+        Survivor(), **build_membership_arguments(settings), addresses=list(lost.values())
     )
     if problems := decisions.find_recovery_problems(survivors, lost):
         refuse_run(*problems)

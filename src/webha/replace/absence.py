@@ -4,7 +4,7 @@ from pyinfra.context import state
 
 from webha.deployment import run as deployment
 from webha.replace.decisions import find_absence_problems
-from webha.replace.facts import ClusterMembership
+from webha.replace.facts import ClusterMembership, build_membership_arguments
 from webha.run import arguments, context, outcome, summary, survey
 from webha.run.refusal import refuse_run
 from webha_node.system.task_commands import NeededNodes
@@ -32,14 +32,9 @@ def tolerate_absent_nodes() -> None:
         deployment.require_majority_deploy(failure)
     settings = context.get_settings()
     limit_advice = [] if state.limit_hosts is None else ["--limit leaves out nodes: run without it"]
-    memberships = survey.query_all_nodes(  # not a preflight check, which lets the first node's task go on
-        ClusterMembership(),
-        volume=settings.gluster_volume,
-        brick=settings.gluster_brick,
-        root=settings.volume_mount,
-        vip=settings.active_address,
-    )
-    has_pacemaker = any(view and view.cluster and view.cluster.status for view in memberships.values())
+    # Not a preflight check, which lets the first node's task go on
+    memberships = survey.query_all_nodes(ClusterMembership(), **build_membership_arguments(settings))
+    has_pacemaker = any(view and view.status for view in memberships.values())
     if not has_pacemaker and arguments.get_deploy_files() == ["restore.py"]:
         deployment.require_deployed_cluster(failure, "A restore onto bare machines")
     if problems := find_absence_problems(absent, memberships):

@@ -15,6 +15,7 @@ from webha.gluster import identity
 from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.conversions import JsonSerializable
 from webha.ground.problem import list_messages
+from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint, format_limit_advice
 
 
@@ -31,8 +32,23 @@ class Membership(JsonSerializable):
     holds_vip: bool = False  # whether the node has the virtual IP
 
     @property
+    def status(self) -> CrmStatus | None:
+        """Pacemaker's status, or None if it did not answer."""
+        return self.cluster.status if self.cluster else None
+
+    @property
+    def online_nodes(self) -> set[str]:
+        """The names of the nodes that are online in Pacemaker."""
+        return {node.name for node in self.status.nodes if node.online} if self.status else set()
+
+    @property
+    def ring_nodes(self) -> tuple[tuple[str, str], ...]:
+        """The name and address of each node in the running Corosync's nodelist."""
+        return parse_nodelist(self.cluster.running_configuration or "") if self.cluster else ()
+
+    @property
     def is_running_alone(self) -> bool:
-        return bool(self.cluster and self.cluster.status and self.cluster.status.is_running_alone)
+        return self.status is not None and self.status.is_running_alone
 
 
 MembershipByNode = Mapping[str, Membership | None]
@@ -75,12 +91,9 @@ def _is_readable(membership: Membership | None) -> bool:
     return membership is not None and None not in (membership.galera, membership.cluster, membership.gluster)
 
 
-def find_departing_nodes(nodes: AddressByNode, others: MembershipByNode) -> list[tuple[str, str]]:
+def find_departing_nodes(nodes: AddressByNode, others: Mapping[str, Membership]) -> list[tuple[str, str]]:
     """Return the name and address of each node that is in Corosync but no longer in the inventory."""
-    ring_nodes: set[tuple[str, str]] = set()
-    for membership in others.values():
-        if membership is not None and membership.cluster is not None:
-            ring_nodes.update(parse_nodelist(membership.cluster.running_configuration or ""))
+    ring_nodes = {node for membership in others.values() for node in membership.ring_nodes}
     return sorted(ring_nodes - set(nodes.items()))
 
 
@@ -121,7 +134,7 @@ def find_absence_problems(absent: AddressByNode, memberships: MembershipByNode) 
 
 def _list_layers_without_quorum(view: Membership) -> list[str]:
     layers = []
-    if not (view.cluster and view.cluster.status and view.cluster.status.quorate):
+    if not (view.status and view.status.quorate):
         layers.append("Corosync")
     if not (view.galera and view.galera.is_primary):
         layers.append("Galera")
@@ -142,7 +155,7 @@ def _collect_signs_of_life(
     evidence = []
     arp_replies = []
     for other, membership in others.items():
-        if _is_online_in_pacemaker(name, membership.cluster) and not replacement_runs_corosync:
+        if name in membership.online_nodes and not replacement_runs_corosync:
             evidence.append(f"{other} sees it in Corosync")
         if _is_in_galera_component(address, membership.galera) and not replacement_runs_galera:
             evidence.append(f"{other} sees it in Galera")
@@ -160,21 +173,11 @@ def _find_renamed_member(
 ) -> str | None:
     """Return the inventory's name for a running member whose name or address was changed there, or None."""
     for node, membership in others.items():
-        if _is_renamed_member(member_name, member_address, node, nodes[node], membership):
+        address, ring_nodes = nodes[node], membership.ring_nodes
+        is_same_machine = node == member_name or address == member_address
+        if is_same_machine and (member_name, member_address) in ring_nodes and (node, address) not in ring_nodes:
             return node
     return None
-
-
-def _is_renamed_member(member_name: str, member_address: str, name: str, address: str, membership: Membership) -> bool:
-    """Return True if an inventory node is running in the cluster under another name or address."""
-    if membership.cluster is None:
-        return False
-    ring_nodes = parse_nodelist(membership.cluster.running_configuration or "")
-    return (
-        (name == member_name or address == member_address)
-        and (member_name, member_address) in ring_nodes
-        and (name, address) not in ring_nodes
-    )
 
 
 def _describe_renamed_member(name: str, address: str, member_name: str, member_address: str) -> str:
@@ -182,12 +185,6 @@ def _describe_renamed_member(name: str, address: str, member_name: str, member_a
         f"{name} ({address}) runs as {member_name} ({member_address}): a node keeps its name and address while it is "
         f"a member, so write {member_name} and {member_address} into inventory.py"
     )
-
-
-def _is_online_in_pacemaker(name: str, peer: ClusterNodeState | None) -> bool:
-    if peer is None or peer.status is None:
-        return False
-    return any(node.name == name and node.online for node in peer.status.nodes)
 
 
 def _is_in_galera_component(address: str, member: GaleraNodeState | None) -> bool:
@@ -210,8 +207,7 @@ def _find_remaining_node_problems(others: Mapping[str, Membership], volume: str)
     problems = list_messages(find_cluster_problems(members, sizes=False))
     brick_nodes = identity.find_brick_nodes(volume, {other: membership.gluster for other, membership in others.items()})
     for other, membership in others.items():
-        status = membership.cluster.status if membership.cluster is not None else None
-        if status is None or not status.quorate:
+        if membership.status is None or not membership.status.quorate:
             problems.append(f"{other}: Pacemaker does not answer, or has no quorum")
         gluster_state = membership.gluster
         volume_state = gluster_state.get_volume(volume) if gluster_state is not None else None
@@ -242,12 +238,8 @@ def _find_majority_problems(nodes: AddressByNode, others: Mapping[str, Membershi
 
     Corosync counts new nodes towards quorum before they are online. A recovered node keeps its quorum alone.
     """
-    states = [membership.cluster.status for membership in others.values() if membership.cluster is not None]
-    online: set[str] = set()
-    for status in states:
-        if status is not None:
-            online.update(node.name for node in status.nodes if node.online and node.name in nodes)
-    if 2 * len(online) > len(nodes) or any(status and status.is_running_alone for status in states):
+    online = {name for membership in others.values() for name in membership.online_nodes if name in nodes}
+    if 2 * len(online) > len(nodes) or any(membership.is_running_alone for membership in others.values()):
         return []
     return [
         (

@@ -14,6 +14,7 @@ from webha.gluster.pending_heals import PendingHeals
 from webha.ground import probe
 from webha.ground.fact import ParallelProbe, Probe, parse_nested_fact
 from webha.replace.decisions import Membership
+from webha.settings.schema import Settings
 from webha_node.site.fetch import FETCH_UNIT
 from webha_node.site.local_releases import PROGRESS_FILE
 from webha_node.system import readiness
@@ -65,6 +66,16 @@ class ClusterMembership(ParallelProbe[Membership]):
             answering=tuple(line.lower() for line in answers["answering"].lines) if answers["answering"].ok else (),
             holds_vip=" inet " in answers["vip"].text,
         )
+
+
+def build_membership_arguments(settings: Settings) -> dict[str, str]:
+    """Return the arguments of :class:`ClusterMembership` that come from the settings."""
+    return {
+        "volume": settings.gluster_volume,
+        "brick": settings.gluster_brick,
+        "root": settings.volume_mount,
+        "vip": settings.active_address,
+    }
 
 
 class HealthPage(Probe[str]):
