@@ -3,8 +3,7 @@
 Each message includes the command that undoes the change.
 """
 
-from collections.abc import Collection, Iterator, Mapping
-from functools import partial
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from webha.cluster.state import ClusterNodeState
 from webha.ground.problem import (
@@ -17,7 +16,11 @@ from webha_node.system import behind
 from webha_node.system.crm_mon import INFINITY, CrmStatus, Placement
 from webha_node.system.hints import TaskHint
 
-_build_override = partial(build_problem, "resource-override")
+
+def _build_override(
+    text: str, command: TaskHint | str, advice: str | None = None, nodes: Iterable[str] = ()
+) -> Problem:
+    return build_problem("resource-override", text, command, advice, nodes)
 
 
 def describe_overrides(peer: ClusterNodeState, resource_ids: Collection[str]) -> list[Problem]:
