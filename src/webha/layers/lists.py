@@ -47,11 +47,6 @@ def list_ports(data: Settings) -> tuple[Port, ...]:
     return tuple(sorted(ports, key=lambda port: port.source not in ("anywhere", "web_sources")))
 
 
-def list_stack_ports(corosync_port: int = 5405, https: str = "off") -> tuple[Port, ...]:
-    """Return :func:`list_ports` for the settings of these names, and the defaults of all others."""
-    return list_ports(Settings({"corosync_port": corosync_port, "https": https}))
-
-
 def list_managed_paths(debian: int) -> tuple[str, ...]:
     """Return the managed paths of all layers.
 

@@ -10,8 +10,8 @@ from webha.cloud.security_groups import (
     plan_security_group,
 )
 from webha.cloud.state import Cloud, Rule, SecurityGroup
-from webha.layers.lists import list_stack_ports
 
+from ..stack_ports import list_stack_ports
 from .test_decisions import (
     DESIRED,
     VIP,

@@ -12,8 +12,10 @@ from webha.firewall.state import Connection, Firewall, Listener, find_ambiguous_
 from webha.ground import ports
 from webha.ground.inventory import Node
 from webha.ground.problem import list_messages
-from webha.layers.lists import list_ports, list_stack_ports
+from webha.layers.lists import list_ports
 from webha.settings.schema import Settings
+
+from ..stack_ports import list_stack_ports
 
 VIP = "10.0.0.250"
 NODES = [Node(f"nodoha{i}", f"10.0.0.13{i}", f"nodoha{i}.example.org") for i in (3, 4, 5)]

@@ -9,10 +9,10 @@ from pyinfra.context import ctx_host
 from webha.firewall.facts import Connections, FirewallState
 from webha.firewall.operations import assert_web_ports_open, firewall_rules, remove_firewall
 from webha.firewall.state import NFTABLES_DROP_IN, RULES_FILE, SSH_UNIT, UNIT, Connection, Listener
-from webha.layers.lists import list_stack_ports
 from webha.run import summary
 from webha_node.system.ssh_ports import replace_ssh_rules
 
+from ..stack_ports import list_stack_ports
 from ..stubs import Host, execute_operation, get_stdin
 from .test_firewall import CLOSED, VIP, build_rules
 

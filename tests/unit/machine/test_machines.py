@@ -6,12 +6,12 @@ import pytest
 
 from webha.ground import shell
 from webha.ground.problem import list_messages
-from webha.layers.lists import list_stack_ports
 from webha.machine.decisions import find_machine_problems, find_memory_shortage, find_reboot_collisions
 from webha.machine.facts import _REBOOT_TIME_QUERY
 from webha.machine.state import Listener, Machine
 from webha.settings.schema import Settings
 
+from ..stack_ports import list_stack_ports
 from ..stubs import execute
 
 REQUIREMENTS = (Settings({"vip": "10.0.0.250"}), (12, 13), list_stack_ports(https="self-signed"))

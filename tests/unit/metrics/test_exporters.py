@@ -8,7 +8,7 @@ import pytest
 from webha.galera.facts import AccountGrants, Galera
 from webha.ground.exporters import CLUSTER_EXPORTER, DATABASE_EXPORTER, EXPORTERS, NODE_EXPORTER, WEB_EXPORTER
 from webha.ground.manifest import get_drop_in_path
-from webha.layers.lists import list_ports, list_stack_ports
+from webha.layers.lists import list_ports
 from webha.machine.facts import Files
 from webha.machine.state import FileState
 from webha.metrics import operations
@@ -21,6 +21,7 @@ from webha.programs import rights
 from webha.settings.schema import Settings
 
 from ..prepared import prepare
+from ..stack_ports import list_stack_ports
 from ..stubs import NAMES, execute_operation
 
 UNITS = [exporter.unit for exporter in EXPORTERS]

@@ -12,13 +12,13 @@ from webha.cluster.references import collect_object_ids
 from webha.firewall.decisions import build_allow_rules, build_ssh_rules
 from webha.ground.inventory import Node, find_inventory_problems
 from webha.ground.render import render
-from webha.layers.lists import list_stack_ports
 from webha.settings import failover
 from webha.settings.schema import SECRET_SETTINGS, VALIDATORS, find_invalid_value_problems
 from webha.site.decisions import build_trusted_host_patterns
 
 from ..cluster.test_cib import EMPTY, element
 from ..prepared import get_cached_plan, prepare
+from ..stack_ports import list_stack_ports
 from ..stubs import NAMES
 from . import skeleton
 from .drawn_data import DEFAULTS, PIECES, mutated_setting, valid_settings
