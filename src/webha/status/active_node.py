@@ -1,26 +1,21 @@
 """Status checks for the active node: its addresses, its health URL and the front page."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from http import HTTPStatus
 
 from webha.cluster.address_resources import build_follower_resources
 from webha.cluster.decisions import find_placement_problems
-from webha.ground.problem import (
-    SHOW_RESOURCES,
-    Problem,
-    assign_node,
-    build_problem,
-    build_unknown,
-)
+from webha.ground.problem import SHOW_RESOURCES, Problem, build_problem, build_unknown
 from webha.machine.decisions import find_networkd_vip_problems
 from webha.status import front_page
 from webha.status.hosts import list_node_macs
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.nodes import check_each_node, list_cluster_views
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatus, NodeStatuses
 from webha.vip import manifest as vip
 from webha_node.system.hints import TaskHint
 
 
-def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_active_node(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     data, problems = expected.data, []
     address = data.vip or f"the active node's marker {data.active_address}"
     active_nodes = [name for name, status in statuses.items() if status.vip.held]
@@ -42,15 +37,11 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
         problems.append(build_unknown(f"none of the nodes that answered has {address}"))
     problems += _find_other_claimants(statuses, expected, address)
     problems += find_networkd_vip_problems({name: status.machine for name, status in statuses.items()}, address)
-    for name, status in statuses.items():
-        problems += assign_node(name, _find_access_problems(status, expected))
+    problems += check_each_node(statuses, lambda status: _find_access_problems(status, expected))
     problems += front_page.find_page_problems(statuses, expected)
-    cluster_status = next(
-        (status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status), None
-    )
-    if cluster_status is not None:
+    if views := list_cluster_views(statuses):
         for resource_id in (vip.VIP_RESOURCE, *(follower.id for follower in build_follower_resources(data, ""))):
-            problems += find_placement_problems(cluster_status, vip.WEB_RESOURCE, resource_id, expected.names)
+            problems += find_placement_problems(views[0], vip.WEB_RESOURCE, resource_id, expected.names)
     subject = " and ".join(filter(None, (data.vip, data.vip6))) or "behind a load balancer, active"
     state = f"{subject} on {', '.join(active_nodes) or 'no node'}" if active_nodes or all_answered else "unknown"
     if unreached_active:
@@ -58,18 +49,16 @@ def check_active_node(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
     return LayerStatus(state, tuple(problems))
 
 
-def _list_unreached_active_nodes(statuses: Mapping[str, NodeStatus]) -> list[str]:
+def _list_unreached_active_nodes(statuses: NodeStatuses) -> list[str]:
     """Return the nodes that gave no status, but that the majority sees online and with the virtual IP."""
     names: set[str] = set()
-    for status in statuses.values():
-        if status.cluster and (view := status.cluster.status) and view.quorate:
+    for view in list_cluster_views(statuses):
+        if view.quorate:
             names |= view.get_active_nodes(vip.VIP_RESOURCE) & {node.name for node in view.nodes if node.online}
     return sorted(names - statuses.keys())
 
 
-def _find_other_claimants(
-    statuses: Mapping[str, NodeStatus], expected: ExpectedStack, address: str
-) -> Iterator[Problem]:
+def _find_other_claimants(statuses: NodeStatuses, expected: ExpectedStack, address: str) -> Iterator[Problem]:
     """Yield a problem for each machine that answers for the virtual IP, and is none of the nodes that answered."""
     machines = [status.machine for status in statuses.values() if status.machine is not None]
     are_all_known = len(machines) == len(expected.names)

@@ -1,17 +1,15 @@
 """Status checks for MariaDB and Galera."""
 
-from collections.abc import Mapping
-
 from webha.galera.decisions import SHOW_DATABASE_LOG, decide_bootstrap, describe_root_lockout, find_cluster_problems
 from webha.galera.durability import find_durability_problems
 from webha.galera.flow_control import describe_slow_nodes
 from webha.ground.problem import build_problem
 from webha.status import keys
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatuses
 from webha_node.system.hints import TaskHint
 
 
-def check_galera(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_galera(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     members = {name: status.galera for name, status in statuses.items()}
     all_answered = len(members) == len(expected.names) and None not in members.values()
     primary = [member for member in members.values() if member is not None and member.is_primary]

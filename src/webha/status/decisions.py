@@ -14,7 +14,8 @@ from webha.layers import table
 from webha.layers.record import Layer
 from webha.lock.decisions import merge_recent_entries, summarize_lock_status
 from webha.status import active_node, database, diagnosis, hosts, pacemaker, restore_points, site, volume, web_server
-from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, Report
+from webha.status.nodes import check_each_node
+from webha.status.state import JOURNAL_LINES, Diagnosis, ExpectedStack, LayerStatus, NodeStatus, NodeStatuses, Report
 from webha_node.monitor.alerts.events import CLUSTER_WIDE_CODES
 from webha_node.monitor.codes import KINDS
 from webha_node.monitor.path_problems import CODES as PATH_CODES
@@ -41,9 +42,7 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
         cause = diagnosis.diagnose_problems(layers)
         shown = {name: list(layer.findings) for name, layer in layers.items()}
     if cause:
-        fencing_cause = diagnosis.diagnose_fencing(layers, cause.absent)
-        if fencing_cause:
-            cause = fencing_cause
+        cause = diagnosis.diagnose_fencing(layers, cause.absent) or cause
     runs_by_node = {name: status.recorded.runs for name, status in statuses.items()}
     lock_records = {name: runs_by_node.get(name) for name in expected.names}
     scan_ages = []
@@ -64,7 +63,7 @@ def build_report(nodes: StatusByNode, expected: ExpectedStack) -> Report:
 
 
 def _select_unexplained_findings(
-    layers: Mapping[str, LayerStatus], cause: Diagnosis, statuses: Mapping[str, NodeStatus], expected: ExpectedStack
+    layers: Mapping[str, LayerStatus], cause: Diagnosis, statuses: NodeStatuses, expected: ExpectedStack
 ) -> dict[str, list[Problem]]:
     """Return each layer's findings that do not follow from the absence of the nodes that ``cause`` names."""
     members = {name: status for name, status in statuses.items() if name not in cause.absent}
@@ -78,7 +77,7 @@ def _select_unexplained_findings(
     return shown
 
 
-def _check_layers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> dict[str, LayerStatus]:
+def _check_layers(statuses: NodeStatuses, expected: ExpectedStack) -> dict[str, LayerStatus]:
     not_reached = build_unknown("the node was not reached", code="node-unreachable")
     unknown = [not_reached.found_on(node) for node in expected.names if node not in statuses]
     reported = [problem for node, status in statuses.items() for problem in _list_reported_problems(node, status)]
@@ -105,7 +104,7 @@ def _list_reported_problems(node: str, status: NodeStatus) -> Iterator[Problem]:
         yield problem if found.code in CLUSTER_WIDE_CODES else problem.found_on(node)
 
 
-def _check_daemons(layer: Layer, statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def _check_daemons(layer: Layer, statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     """Check a layer that has no check of its own: its daemons must run."""
     if not layer.is_enabled(expected.data):
         return LayerStatus("off")
@@ -116,7 +115,7 @@ def _check_daemons(layer: Layer, statuses: Mapping[str, NodeStatus], expected: E
     return LayerStatus(f"runs on {problems.count([])} of {len(expected.names)} nodes", tuple(chain(*problems)))
 
 
-def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def _check_cluster(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     reported_elsewhere: set[str] = set()
     for name, layer in table.LAYERS.items():
         if name not in _CHECKS:
@@ -124,17 +123,15 @@ def _check_cluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) 
     return pacemaker.check_cluster(statuses, expected, reported_elsewhere)
 
 
-def _check_firewall(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    problems = []
-    for name, status in statuses.items():
-        node_problems = find_firewall_problems(status.firewall, enabled=expected.data.firewall)
-        problems += [problem.found_on(name) for problem in node_problems]
+def _check_firewall(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
+    is_enabled = expected.data.firewall
+    problems = check_each_node(statuses, lambda status: find_firewall_problems(status.firewall, enabled=is_enabled))
     states = [status.firewall for status in statuses.values() if status.firewall is not None]
     others: set[str] = set()
     for firewall in states:
         others.update(firewall.others)
     beside = f", beside {', '.join(sorted(others))}" if others else ""
-    if not expected.data.firewall:
+    if not is_enabled:
         return LayerStatus(f"off (firewall = False): open to the nodes' network{beside}", tuple(problems))
     closed = sum(bool(firewall.loaded and firewall.in_force) for firewall in states)
     state = f"closed on {closed} of {len(expected.names)} nodes{beside}" if states else "unknown"

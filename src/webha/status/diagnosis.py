@@ -6,7 +6,8 @@ from dataclasses import replace
 from webha.gluster import identity
 from webha.gluster.state import Volume
 from webha.ground.problem import DEPLOY_HINT, STATUS_HINT, Problem
-from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatus
+from webha.status.nodes import list_cluster_views
+from webha.status.state import Diagnosis, ExpectedStack, LayerStatus, NodeStatuses
 from webha_node.failover.eviction import FaultyNode, describe_evicted_node, describe_suspect
 from webha_node.monitor.codes import Severity
 from webha_node.system.hints import TaskHint
@@ -32,7 +33,7 @@ _INDEPENDENT_OF_ABSENCE = (
 _NODES, _RECOVER, _REPAIR = TaskHint("nodes"), TaskHint("recover"), TaskHint("repair")
 
 
-def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
+def diagnose_membership(statuses: NodeStatuses, expected: ExpectedStack) -> Diagnosis | None:
     """Return the diagnosis if nodes are missing, new, slow or evicted, or a recovery is unfinished; otherwise None."""
     unreachable = tuple(name for name in expected.names if name not in statuses)
     advice = "; ".join(expected.login_advice.values())
@@ -65,7 +66,7 @@ def diagnose_membership(statuses: Mapping[str, NodeStatus], expected: ExpectedSt
     return Diagnosis("node-new", cause, f"run {_NODES}", _NODES.line, absent)
 
 
-def diagnose_slow_node(statuses: Mapping[str, NodeStatus]) -> Diagnosis | None:
+def diagnose_slow_node(statuses: NodeStatuses) -> Diagnosis | None:
     """Return the diagnosis if a node is evicted or slows the others down; otherwise None."""
     records = [status.recorded for status in statuses.values()]
     if record := next((record for record in records if record.evicted_node), None):
@@ -87,7 +88,7 @@ def _diagnose_outdated_bricks(states: identity.GlusterNodeStates) -> Diagnosis |
     return Diagnosis("brick-outdated", cause, f"run {command}", command.line, names) if names else None
 
 
-def _diagnose_recovery(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Diagnosis | None:
+def _diagnose_recovery(statuses: NodeStatuses, expected: ExpectedStack) -> Diagnosis | None:
     for name, status in statuses.items():
         if status.cluster and status.cluster.status and status.cluster.status.is_running_alone:
             others = tuple(other for other in expected.names if other != name)
@@ -112,11 +113,9 @@ def is_volume_quorum_off(volume: Volume, expected: ExpectedStack) -> bool:
     return volume.options.get(option) == "none" and expected.data.gluster_options.get(option) != "none"
 
 
-def _diagnose_unreachable_nodes(
-    statuses: Mapping[str, NodeStatus], unreachable: tuple[str, ...], login_advice: str
-) -> Diagnosis:
+def _diagnose_unreachable_nodes(statuses: NodeStatuses, unreachable: tuple[str, ...], login_advice: str) -> Diagnosis:
     names = " and ".join(unreachable)
-    views = [status.cluster.status for status in statuses.values() if status.cluster and status.cluster.status]
+    views = list_cluster_views(statuses)
     online = {node.name for view in views for node in view.nodes if node.online}
     if online >= set(unreachable):
         cause = f"this machine cannot log in to {names}, which the other nodes still see"

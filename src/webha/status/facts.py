@@ -174,23 +174,11 @@ class Status(ParallelProbe[NodeStatus]):
             "heal": _COUNT_HEALS_SCRIPT.format(brick=quote(brick)),
             "health": f"{probe.CURL_WITHOUT_PROXY} -s -m {query_timeout - 2} http://127.0.0.1:{health_port}/",
             "page": f"{page_check.format(seconds=query_timeout - 2, url=f'http://{vip}/')} || true",
-            "secure": f"{page_check.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
-            if https
-            else "true",
-            "served": (
-                f"{probe.CURL_WITHOUT_PROXY} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 "
-                f"-w '%{{certs}}' https://{https}/"
-            )
-            if https
-            else "true",
+            "secure": "true",
+            "served": "true",
             "certificate": build_read_certificates_command(SITE_CERTIFICATE_PATH),
             "handed": f"{_OVERLOAD_COMMAND}; {SHOW_APACHE_UNIT_COMMAND}",
-            "claimants": (
-                f"( {ARPING_SCRIPT.format(address=vip)} ) & ( {ARPING_SCRIPT.format(address=neighbour)} ) | sed "
-                f"'s/^/{_NEIGHBOUR_PREFIX}/'; wait"
-            )
-            if neighbour
-            else ARPING_SCRIPT.format(address=vip),
+            "claimants": ARPING_SCRIPT.format(address=vip),
             "holds": f"{holds_query} || true",
             "disks": DISK_USAGE_SCRIPT.format(brick=quote(brick)),
             "read-only": conditions.build_read_only_script(brick),
@@ -201,6 +189,15 @@ class Status(ParallelProbe[NodeStatus]):
             "failovers": f"[ ! -e {failovers.HISTORY_PATH} ] || cat {failovers.HISTORY_PATH}",
             "upgrade": f"[ ! -e {UPGRADE_RECORD_FILE} ] || echo under way",
         }
+        if https:
+            queries["secure"] = f"{page_check.format(seconds=query_timeout - 2, url=f'https://{vip}/')} || true"
+            queries["served"] = (
+                f"{probe.CURL_WITHOUT_PROXY} -sk -o /dev/null -m {query_timeout - 2} --resolve {https}:443:127.0.0.1 "
+                f"-w '%{{certs}}' https://{https}/"
+            )
+        if neighbour:
+            neighbour_query = f"( {ARPING_SCRIPT.format(address=neighbour)} ) | sed 's/^/{_NEIGHBOUR_PREFIX}/'"
+            queries["claimants"] = f"( {queries['claimants']} ) & {neighbour_query}; wait"
         if folders is not None:
             queries["web tier"] = WebConfiguration().command()
             queries |= site_queries.build_search_queries(Site(root, vip, database, user), brick, folders, max_age)
@@ -222,10 +219,8 @@ class Status(ParallelProbe[NodeStatus]):
                 f"else {queries['certificate']}; fi"
             )
         if only:
-            return (
-                f"{probe.build_parallel_script({name: queries[name] for name in only}, seconds, PARALLEL_RETRIES)}\n"
-                f"{closing_script}"
-            )
+            retried = {name: queries[name] for name in only}
+            return f"{probe.build_parallel_script(retried, seconds, PARALLEL_RETRIES)}\n{closing_script}"
         queries[LATENCY_QUERY] = 'read now _ < /proc/uptime; echo "$begun $now"'
         return f"{probe.build_parallel_script(queries, seconds)}\n{closing_script}"
 

@@ -1,15 +1,13 @@
 """Status checks for the site's front page, as each node fetches it through the virtual IP."""
 
-from collections.abc import Mapping
-
 from webha.cluster.state import PageResponse
 from webha.ground.problem import SHOW_RESOURCES, STATUS_HINT, Problem, build_problem, build_unknown
-from webha.status.state import ExpectedStack, NodeStatus
+from webha.status.state import ExpectedStack, NodeStatuses
 from webha_node.system.hints import TaskHint, format_logs_command
 from webha_node.system.sites import FIRST_SITE
 
 
-def find_page_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+def find_page_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[Problem]:
     """Return a problem for each failed request for the front page."""
     site, address = expected.data.cluster_name, expected.data.active_address
     if expected.data.active_interface:  # only the active node reaches the address

@@ -4,10 +4,11 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import combinations
 from shlex import quote
 
-from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem, build_unknown
 from webha.machine.decisions import describe_unfinished_upgrade, find_boot_problems, find_reboot_collisions, is_masked
 from webha.status.diagnosis import diagnose_slow_node
-from webha.status.state import SLOW_NODE_SECONDS, Capacity, ExpectedStack, LayerStatus, NodeStatus
+from webha.status.nodes import check_each_node
+from webha.status.state import SLOW_NODE_SECONDS, Capacity, ExpectedStack, LayerStatus, NodeStatus, NodeStatuses
 from webha_node.monitor.capacity import FULL_RATIO
 from webha_node.monitor.path_problems import CODES as PATH_CODES
 from webha_node.system.hints import TaskHint
@@ -16,10 +17,8 @@ DISK_FULL_PERCENT = round(100 * (1 - FULL_RATIO))
 _NOTABLE_DELAY_SECONDS = 5.0  # on a small idle node, the status's own queries can cause half of this delay
 
 
-def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    problems = []
-    for name, status in statuses.items():
-        problems += assign_node(name, _find_system_problems(status))
+def check_hosts(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
+    problems = check_each_node(statuses, _find_system_problems)
     releases = {name: status.machine.release for name, status in statuses.items() if status.machine is not None}
     problems += describe_unfinished_upgrade(
         releases, recorded=any(status.recorded.upgrade for status in statuses.values())
@@ -46,7 +45,7 @@ def check_hosts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> 
     return LayerStatus(state, tuple(problems), brief=_describe_answers(statuses, expected, _NOTABLE_DELAY_SECONDS))
 
 
-def _describe_answers(statuses: Mapping[str, NodeStatus], expected: ExpectedStack, slow_seconds: float) -> str:
+def _describe_answers(statuses: NodeStatuses, expected: ExpectedStack, slow_seconds: float) -> str:
     slow = [
         f"{name} slowly ({status.system.pace:.1f} s to start its checks)"
         for name, status in statuses.items()
@@ -55,7 +54,7 @@ def _describe_answers(statuses: Mapping[str, NodeStatus], expected: ExpectedStac
     return ", ".join((f"{len(statuses)} of {len(expected.names)} nodes answer", *slow))
 
 
-def list_path_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
+def list_path_problems(statuses: NodeStatuses) -> list[Problem]:
     """Return the problems of the paths between those nodes that answer and are not evicted."""
     members = set(statuses) - {status.recorded.evicted_node for status in statuses.values()}
     problems = []
@@ -67,7 +66,7 @@ def list_path_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
     return list(dict.fromkeys(problems))
 
 
-def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+def _find_address_conflicts(statuses: NodeStatuses, expected: ExpectedStack) -> list[Problem]:
     """Return a problem for each foreign machine that also answers for a node's IP address.
 
     Such a machine may be one that was replaced and is still running.
@@ -85,7 +84,7 @@ def _find_address_conflicts(statuses: Mapping[str, NodeStatus], expected: Expect
     return problems
 
 
-def list_node_macs(statuses: Mapping[str, NodeStatus]) -> set[str]:
+def list_node_macs(statuses: NodeStatuses) -> set[str]:
     return {mac for status in statuses.values() if status.machine for mac in status.machine.hardware}
 
 

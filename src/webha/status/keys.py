@@ -1,7 +1,6 @@
 """Status checks for the TLS certificates of the site and of the nodes: use, reload and expiry."""
 
 import time
-from collections.abc import Mapping
 
 from webha.galera.encryption import find_tls_mismatches
 from webha.gluster.encryption import describe_tls_mismatches
@@ -17,11 +16,11 @@ from webha.secrets.decisions import (
     find_site_certificate_problems,
 )
 from webha.status.diagnosis import merge_problems
-from webha.status.state import ExpectedStack, NodeStatus
+from webha.status.state import ExpectedStack, NodeStatuses
 from webha_node.system.hints import TaskHint
 
 
-def find_galera_tls_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+def find_galera_tls_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[Problem]:
     """Return each TLS problem of MariaDB.
 
     The problems are: TLS differs from ``galera_tls``, the keys on disk have not been loaded, or a certificate is
@@ -41,7 +40,7 @@ def find_galera_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expec
     return problems
 
 
-def find_site_tls_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+def find_site_tls_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[Problem]:
     """Return each problem with the site's certificate.
 
     The problems are: the certificate is missing, differs between nodes or from the one Apache serves, is about to
@@ -70,7 +69,7 @@ def find_site_tls_problems(statuses: Mapping[str, NodeStatus], expected: Expecte
     ]
 
 
-def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
+def _find_acme_problems(statuses: NodeStatuses) -> list[Problem]:
     """Return the problems that webha-acme reports, and name the nodes that are late in serving a new certificate."""
     command, problems = "journalctl -u webha-acme", []
     for name, status in statuses.items():
@@ -80,10 +79,8 @@ def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
     stored = [status.apache.certificate[0] for status in statuses.values() if status.apache.certificate]
     newest = max(stored, key=lambda certificate: certificate.begins, default=None)
     if newest is None:
-        return [
-            *problems,
-            build_problem("certificate-copies", "no node has a certificate for the site", TaskHint("apache")),
-        ]
+        text = "no node has a certificate for the site"
+        return [*problems, build_problem("certificate-copies", text, TaskHint("apache"))]
     for name, status in statuses.items():
         if status.apache.served and status.apache.served[0] != newest:
             text = "Apache does not serve the newest certificate; if that lasts for a minute"
@@ -93,13 +90,13 @@ def _find_acme_problems(statuses: Mapping[str, NodeStatus]) -> list[Problem]:
     return problems
 
 
-def describe_acme_state(statuses: Mapping[str, NodeStatus]) -> str:
+def describe_acme_state(statuses: NodeStatuses) -> str:
     """Return webha-acme's summary, preferably the active node's, or an empty string without ACME."""
     by_role = sorted(statuses.values(), key=lambda status: not status.vip.held)
     return next((status.apache.acme.summary for status in by_role if status.apache.acme), "")
 
 
-def describe_private_ca_chains(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> str:
+def describe_private_ca_chains(statuses: NodeStatuses, expected: ExpectedStack) -> str:
     """Return a note if a site certificate from a private CA is served without its issuer.
 
     This is not reported as a problem, because a private root CA may sign the certificate directly.
@@ -109,7 +106,7 @@ def describe_private_ca_chains(statuses: Mapping[str, NodeStatus], expected: Exp
 
 
 def _find_incomplete_chains(
-    statuses: Mapping[str, NodeStatus], expected: ExpectedStack
+    statuses: NodeStatuses, expected: ExpectedStack
 ) -> list[tuple[certificates.Certificate, ...]]:
     """Return the distinct site certificate chains that lack the issuer's certificate."""
     if expected.data.https != "files":
@@ -121,7 +118,7 @@ def _find_incomplete_chains(
     ]
 
 
-def find_gluster_tls_problems(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[Problem]:
+def find_gluster_tls_problems(statuses: NodeStatuses, expected: ExpectedStack) -> list[Problem]:
     """Return each TLS problem of Gluster.
 
     The problems are: TLS differs from ``gluster_tls``, a process uses older keys than those on disk, or a certificate

@@ -10,7 +10,8 @@ from webha.cluster.state import ClusterNodeState
 from webha.ground.problem import SHOW_RESOURCES, Problem, assign_node, build_problem, build_unknown
 from webha.ground.verdict import Action
 from webha.status import hosts
-from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatus
+from webha.status.nodes import list_cluster_views
+from webha.status.state import JOURNAL_LINES, ExpectedStack, LayerStatus, NodeStatuses
 from webha.vip import manifest as vip
 from webha_node.monitor import conditions
 from webha_node.monitor.fencing import find_fencing_faults
@@ -18,9 +19,7 @@ from webha_node.system.crm_mon import CrmStatus
 from webha_node.system.hints import TaskHint
 
 
-def check_cluster(
-    statuses: Mapping[str, NodeStatus], expected: ExpectedStack, skipped_units: Collection[str]
-) -> LayerStatus:
+def check_cluster(statuses: NodeStatuses, expected: ExpectedStack, skipped_units: Collection[str]) -> LayerStatus:
     """Check the cluster, and all units except ``skipped_units``."""
     problems = []
     for name, status in statuses.items():
@@ -35,7 +34,7 @@ def check_cluster(
         problems += describe_overrides(peer, vip.CIB_OBJECT_IDS)
         problems += find_unsafe_properties(peer.status, desired_properties, peer.has_sbd)
     problems += _find_key_problems(peers)
-    views = [peer.status for peer in peers.values() if peer.status is not None]
+    views = list_cluster_views(statuses)
     problems += _find_view_problems(views)
     return LayerStatus(_describe_state(views), tuple(problems))
 

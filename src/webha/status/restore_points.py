@@ -1,7 +1,6 @@
 """Status check for the backup layer's restore points."""
 
 import time
-from collections.abc import Mapping
 from dataclasses import replace
 
 from webha.backup.decisions import describe_other_databases
@@ -10,11 +9,11 @@ from webha.ground.problem import (
     build_problem,
 )
 from webha.status.site import check_each_site, view_site
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatuses
 from webha_node.system.progress import format_duration
 
 
-def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_restore_points(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     """Check the restore points that the nodes report, or state that backups are turned off."""
     if expected.data.repository is None:
         return LayerStatus("off (backups = False)")
@@ -22,7 +21,7 @@ def check_restore_points(statuses: Mapping[str, NodeStatus], expected: ExpectedS
     return replace(layer, brief=_summarize_sites(statuses, expected)) if expected.data.further_sites else layer
 
 
-def _summarize_sites(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> str:
+def _summarize_sites(statuses: NodeStatuses, expected: ExpectedStack) -> str:
     """Return one line with the running jobs, and the age of each site's last restore point."""
     activities, ages = [], []
     for site in expected.data.sites:
@@ -34,7 +33,7 @@ def _summarize_sites(statuses: Mapping[str, NodeStatus], expected: ExpectedStack
     return "; ".join([*activities, f"last point: {', '.join(ages) or 'none known'}"])
 
 
-def _check_site_points(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def _check_site_points(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     settings, is_first_site = expected.data, not expected.data.site.further_name
     points_by_node, now = {name: status.points for name, status in statuses.items()}, time.time()
     binlog_minutes = settings.backup_log_minutes if settings.galera_binlog and is_first_site else 0

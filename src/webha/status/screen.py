@@ -29,14 +29,12 @@ def require_writable_files(*files: str | None) -> None:
     """
     for file in filter(None, files):
         path = Path(file)
+        if path.is_dir():
+            raise PyinfraError(f"{file} is a folder. Name another file")
         checked_path = path if path.exists() else path.parent
-        if path.is_dir() or not os.access(checked_path, os.W_OK):
-            reason = (
-                "is a folder"
-                if path.is_dir()
-                else f"cannot be written: {checked_path} is not there, or not yours to write"
-            )
-            raise PyinfraError(f"{file} {reason}. Name another file")
+        if not os.access(checked_path, os.W_OK):
+            reason = f"{checked_path} is not there, or not yours to write"
+            raise PyinfraError(f"{file} cannot be written: {reason}. Name another file")
 
 
 def print_report_and_exit(report: Report, file: str | None) -> None:

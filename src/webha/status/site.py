@@ -1,14 +1,15 @@
 """Status check for the site: its code, settings, database tables and file locations."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from webha.apache import folder_guards
-from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem, build_unknown
 from webha.site import local_files, release_decisions, table_copies, tables
 from webha.site.decisions import find_interruption, find_site_problems
 from webha.site.served_files import describe_code_files, describe_slow_uploads
-from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus
+from webha.status.nodes import check_each_node
+from webha.status.state import SITE_SEPARATOR, ExpectedStack, FurtherSiteStatus, LayerStatus, NodeStatus, NodeStatuses
 from webha.status.updates import find_update_notes
 from webha.status.web_server import OVERLOAD_ADVICE
 from webha_node.system import hints
@@ -17,15 +18,15 @@ from webha_node.system.sites import add_label
 from webha_node.web.fpm import SITE_UNIT
 
 
-def check_sites(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_sites(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     """Check each site. If there are several, every message names its site."""
     return check_each_site(statuses, expected, _check_site_or_empty_staging)
 
 
 def check_each_site(
-    statuses: Mapping[str, NodeStatus],
+    statuses: NodeStatuses,
     expected: ExpectedStack,
-    check: Callable[[Mapping[str, NodeStatus], ExpectedStack], LayerStatus],
+    check: Callable[[NodeStatuses, ExpectedStack], LayerStatus],
 ) -> LayerStatus:
     """Apply a ``check`` of the first site to each site, and merge the results."""
     if len(expected.data.by_site) == 1:
@@ -46,7 +47,7 @@ def view_site(status: NodeStatus, further_name: str) -> NodeStatus:
     return replace(status, site=further.site, points=further.points) if further_name else status
 
 
-def _check_site_or_empty_staging(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def _check_site_or_empty_staging(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     site = expected.data.site
     states = [status.site.drupal for status in statuses.values() if status.site.drupal]
     copy = TaskHint("copy_site", origin=site.staging_of or "", to=site.name)
@@ -61,11 +62,10 @@ def _check_site_or_empty_staging(statuses: Mapping[str, NodeStatus], expected: E
     return check_site(statuses, expected)
 
 
-def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_site(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     """Check the site's state on every node, reporting each site-wide problem only once."""
-    site, findings = expected.data.site, []
-    for name, status in statuses.items():
-        findings += assign_node(name, _find_node_problems(status, site.root))
+    site = expected.data.site
+    findings = check_each_node(statuses, lambda status: _find_node_problems(status, site.root))
     for status in statuses.values():
         findings += _find_site_wide_problems(status, expected)
     copies = {
@@ -77,10 +77,7 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     volumes = {name: status.site.releases for name, status in statuses.items()}
     findings += release_decisions.find_release_problems(volumes)
     if site.further_name:
-        for name, status in statuses.items():
-            findings += assign_node(
-                name, _find_serving_problems(status.further.get(site.name, FurtherSiteStatus()), site.name)
-            )
+        findings += check_each_node(statuses, lambda status: _find_serving_problems(status, site.name))
     findings += _find_notes(statuses, expected)
     if expected.data.has_update_checks:
         findings += find_update_notes((status.site for status in statuses.values()), site)
@@ -91,7 +88,7 @@ def check_site(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> L
     return LayerStatus(", ".join(filter(None, parts)), tuple(findings))
 
 
-def _describe_php_versions(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> list[str]:
+def _describe_php_versions(statuses: NodeStatuses, expected: ExpectedStack) -> list[str]:
     """Return the site's PHP version, or each version with its nodes if they differ."""
     nodes_by_version: dict[str, list[str]] = {}
     for name, status in statuses.items():
@@ -118,7 +115,8 @@ def _find_site_wide_problems(status: NodeStatus, expected: ExpectedStack) -> Ite
     yield from local_files.describe_local_paths(status.site.astray or (), expected.data.site.root)
 
 
-def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[Problem]:
+def _find_serving_problems(node_status: NodeStatus, name: str) -> Iterator[Problem]:
+    status = node_status.further.get(name, FurtherSiteStatus())
     if status.is_running is False:
         command = f"systemctl start {add_label(SITE_UNIT, name)}"
         yield build_problem("unit-stopped", "its PHP-FPM does not run", command, f"{command}, or run {DEPLOY_HINT}")
@@ -131,7 +129,7 @@ def _find_serving_problems(status: FurtherSiteStatus, name: str) -> Iterator[Pro
         yield build_problem("overload", text, format_logs_command("web", name), OVERLOAD_ADVICE)
 
 
-def _find_notes(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> Iterator[Problem]:
+def _find_notes(statuses: NodeStatuses, expected: ExpectedStack) -> Iterator[Problem]:
     searches = [status.site.files for status in statuses.values() if status.site.files]
     for files in searches:
         yield from describe_code_files(files, expected.data.site.app)

@@ -155,6 +155,9 @@ class NodeStatus(JsonSerializable):
     problems: tuple[NodeProblem, ...] | None = ()  # from the node's own checks
 
 
+NodeStatuses = Mapping[str, NodeStatus]  # by name, for the nodes that answered
+
+
 @dataclass(frozen=True)
 class ExpectedStack:
     """The expected configuration of the stack: its node names and settings."""

@@ -1,16 +1,16 @@
 """Status checks for the Gluster volume, its bricks and its mounts."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from webha.gluster import decisions as gluster
 from webha.gluster.state import GlusterNodeState, Volume
 from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
 from webha.status import diagnosis, keys
-from webha.status.state import ExpectedStack, LayerStatus, NodeStatus
+from webha.status.state import ExpectedStack, LayerStatus, NodeStatuses
 from webha_node.system.hints import TaskHint
 
 
-def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
+def check_gluster(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
     volume_name = expected.data.gluster_volume
     problems, volumes = [], []
     bricks: dict[str, bool] = {}
@@ -35,9 +35,7 @@ def check_gluster(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -
         problems.append(build_problem("gluster-peer", text, DEPLOY_HINT, ""))
     problems += _find_heal_problems(statuses, volumes, volume_name)
     problems += _find_single_copies(statuses, volume_name)
-    return LayerStatus(
-        f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else "", tuple(dict.fromkeys(problems))
-    )
+    return LayerStatus(f"{sum(bricks.values())} of {brick_count} bricks serve" if bricks else "", tuple(problems))
 
 
 def _find_glusterd_problems(state: GlusterNodeState | None, expected: ExpectedStack) -> Iterator[Problem]:
@@ -84,9 +82,7 @@ def _find_quorum_problems(volumes: list[Volume], expected: ExpectedStack) -> Ite
         yield from gluster.describe_unsafe_options(volume, expected.data.gluster_options)
 
 
-def _find_heal_problems(
-    statuses: Mapping[str, NodeStatus], volumes: list[Volume], volume_name: str
-) -> Iterator[Problem]:
+def _find_heal_problems(statuses: NodeStatuses, volumes: list[Volume], volume_name: str) -> Iterator[Problem]:
     """Yield the pending heals. In a cluster of more than three nodes, some nodes have no brick and report none."""
     counts = [status.copies.heal for status in statuses.values() if status.copies.heal is not None]
     for name, status in statuses.items():
@@ -99,7 +95,7 @@ def _find_heal_problems(
         )
 
 
-def _find_single_copies(statuses: Mapping[str, NodeStatus], volume_name: str) -> Iterator[Problem]:
+def _find_single_copies(statuses: NodeStatuses, volume_name: str) -> Iterator[Problem]:
     """Yield the files that only one of the reachable bricks has, while another brick's node is down."""
     for name, status in statuses.items():
         peers = [peer for peer in status.copies.lacking if peer != name and peer in statuses]

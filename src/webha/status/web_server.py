@@ -1,21 +1,20 @@
 """Status checks for Apache and PHP."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from webha.apache.state import APACHE_UNIT
-from webha.ground.problem import DEPLOY_HINT, Problem, assign_node, build_problem, build_unknown
+from webha.ground.problem import DEPLOY_HINT, Problem, build_problem, build_unknown
 from webha.status import keys
-from webha.status.state import ApacheStatus, ExpectedStack, LayerStatus, NodeStatus
+from webha.status.nodes import check_each_node
+from webha.status.state import ApacheStatus, ExpectedStack, LayerStatus, NodeStatuses
 from webha_node.system.hints import TaskHint, format_logs_command
 
 OVERLOAD_ADVICE = "see docs/traffic.md, Overload"
 _STEP = TaskHint("apache")
 
 
-def check_apache(statuses: Mapping[str, NodeStatus], expected: ExpectedStack) -> LayerStatus:
-    problems = []
-    for name, status in statuses.items():
-        problems += assign_node(name, _find_node_problems(status.apache))
+def check_apache(statuses: NodeStatuses, expected: ExpectedStack) -> LayerStatus:
+    problems = check_each_node(statuses, lambda status: _find_node_problems(status.apache))
     problems += keys.find_site_tls_problems(statuses, expected)
     ready = [name for name, status in statuses.items() if status.apache.health == "ready"]
     note = keys.describe_private_ca_chains(statuses, expected) or keys.describe_acme_state(statuses)
